@@ -88,6 +88,14 @@ export function canAnswer(context: StepContext, from: string): boolean {
   return upstream === undefined || (upstream !== from && isFollowing(context))
 }
 
+/**
+ * Returns true while rows may be arriving from the upstream. A neighbor's repair has only the other fields, so it would
+ * show a part of their transactions.
+ */
+function isLoadingRows({ outbox: { upstream }, partial, traffic }: StepContext): boolean {
+  return upstream !== undefined && hasMarkedMaps(partial.lacks) && traffic.isBusy(upstream, 'data')
+}
+
 /** Answers `follow`. A follower that is still connecting to its own upstream answers later. */
 export function answerFollow(context: StepContext, settings: OutboxSettings, from: string, asked: Follow): void {
   closeSink(context, settings, from)
@@ -105,9 +113,11 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   }
   const verdicts = { eventual, causal }
   const contact = contactOf(context, from)
-  if (
-    classes.some(of => verdicts[of].action === 'reset' && contact[of].deferred && isAhead(context, settings, of, asked))
-  ) {
+  const mustWait = (of: DataClass): boolean =>
+    verdicts[of].action === 'repair'
+      ? isLoadingRows(context)
+      : verdicts[of].action === 'reset' && contact[of].deferred !== undefined && isAhead(context, settings, of, asked)
+  if (classes.some(mustWait)) {
     setContact(context, from, { asked })
     return
   }
