@@ -244,7 +244,7 @@ describe('resuming', () => {
     expect([client.progress(), server.progress()]).toEqual([{}, {}])
   })
 
-  test('a transfer finishes although each connection first repeats it in vain', () => {
+  test('a transfer finishes although each connection sends it twice', () => {
     const { server, client, timers, cut, connect } = linkPair({ up: 4, down: 4 })
     for (let connection = 0; client.received.length < 2; connection++) {
       expect(connection).toBeLessThan(7)
