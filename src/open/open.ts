@@ -96,6 +96,8 @@ export async function openWithParts(
   return { store: observed?.observedStore(store, schema, options) ?? store, context }
 }
 
+const codeForTransfers: readonly Loadable[] = [features.transfers, features.uploading]
+
 /** The code of servers and their clients. */
 export const codeForPeers: readonly Loadable[] = [
   features.peers,
@@ -104,22 +106,24 @@ export const codeForPeers: readonly Loadable[] = [
   features.serving,
   features.deciding,
   features.settling,
-  features.transfers,
-  features.uploading,
+  ...codeForTransfers,
 ]
 
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): readonly Loadable[] {
-  const { engine, observer, authorize, canApply, actions, onDemand } = options
+  const { engine, observer, authorize, canApply, actions, onDemand, clock, peers = [] } = options
   // Outside browsers, loading is cheap. Loading early keeps `import` and peers from waiting, even under fake timers.
   const isEager = !isDownloaded()
+  // A plain client rarely needs more than transfers. In a test, a server in the same process has loaded the rest.
+  const isPlainClient = peers.length === 1 && peers[0]?.role === 'client' && clock === undefined
   return [
     guarantees.map(name => runtimes[name].code),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     (isEager || engine?.relay || agreed.some(({ type }) => layoutOf(type)[1])) && everyType,
     isEager && features.offer,
     isEager && options.storage && features.slices,
-    ((isEager && options.peers?.length) || engine?.relay) && codeForPeers,
+    isEager && peers.length > 0 && (isPlainClient ? codeForTransfers : codeForPeers),
+    engine?.relay && codeForPeers,
     agreed.length > 0 && features.recovery,
     engine !== undefined && features.engines,
     observer && features.observer,
