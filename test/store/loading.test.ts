@@ -273,6 +273,16 @@ test('outside browsers, open loads all types, so an import never waits', async (
   expect([...old.cart.value]).toEqual(['tea'])
 })
 
+test.each([
+  ['client', ['transfers', 'uploading']],
+  ['server', ['serving', 'settling', 'transfers', 'uploading']],
+] as const)('outside browsers, a %s opens with the code for %j', async (role, expected) => {
+  const loads = unloaded()
+  vi.unstubAllGlobals()
+  await opened(cart(), { peers: [{ label: 'line', role, start: async () => async () => {} }] })
+  expect(loads.filter(name => /serving|settling|transfers|uploading/.test(name)).sort()).toEqual(expected)
+})
+
 test.each(['peer', 'import'])(
   'data from a %s waits while its type cannot be loaded, and local changes are saved',
   async source => {
