@@ -28,6 +28,7 @@ const bodies: readonly RowsBody[] = [
   ...(['resume', 'series', 'resumed'] as const).map(
     kind => ({ kind, of: 'causal', round: 2, id: 9, count: 4 }) as const,
   ),
+  { kind: 'repair', of: 'eventual', rows: bytes, loaded: filters, position: 5 },
   { kind: 'interest', loaded: filters, loading: [] },
   { kind: 'patch', of: 'causal', round: 1, rows: bytes, end: undefined },
   {

@@ -193,3 +193,28 @@ test(
     expect([splits, reader.orders.value.size]).toEqual([[], 3])
   }),
 )
+
+test(
+  'a tab with a late line sees no transaction in part when a tab that is ahead starts to follow it',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const [tabs, quick, late] = [w.channel(), w.at.line(), w.at.line()]
+    const first = await w.open(schema, { peers: [tabs, quick] })
+    const inner = await w.open(schema, { peers: [tabs] })
+    await buy(w, 'a')
+    await w.pass(1000)
+    const behind = await w.open(schema, { peers: [tabs, late] })
+    await w.pass(1000)
+    const splits = [behind, inner].map(splitsIn)
+    late.latencyMs = 3000
+    await buy(w, 'b')
+    await w.pass(200)
+    expect([inner.orders.value.size, behind.orders.value.size]).toEqual([2, 1])
+    await w.close(first)
+    await w.pass(1000)
+    expect([splits, behind.orders.value.size]).toEqual([[[], []], 2])
+    await buy(w, 'c')
+    await w.pass(30_000)
+    expect([splits, inner.orders.value.size, behind.orders.value.size]).toEqual([[[], []], 3, 3])
+  }),
+)

@@ -10,8 +10,10 @@ import { once } from '../../core/base/memo'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { receiveSyncMessage } from '../replicated/part'
+import { rowsHooks } from '../rows/hooks'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import {
+  confirmedOf,
   contactOf,
   isAuthority,
   isAuthorityPeer,
@@ -117,9 +119,11 @@ function receiveAsNeighbor(inbound: Inbound, body: Body): void {
   else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
   else if (body.kind === 'submit') receiveEntries(inbound, body)
   else if (body.kind === 'repair') {
+    const { seen } = confirmedOf(context, of)
     if (decides) settings.deciding().receiveRepair(inbound, body)
     else passRepair(inbound, body)
     showJoined(context, settings)
+    rowsHooks(context)?.afterRepair(context, from, of, confirmedOf(context, of).seen !== seen)
   } else if (body.kind === 'await' && upstream !== undefined) {
     addAwaited(inbound, body.dots)
     postAwait(context, of, body.dots)

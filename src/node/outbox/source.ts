@@ -89,8 +89,8 @@ export function canAnswer(context: StepContext, from: string): boolean {
 }
 
 /**
- * Returns true while rows may be arriving from the upstream. A neighbor's repair has only the other fields, so it would
- * show a part of their transactions.
+ * Returns true while rows may be arriving from the upstream. A neighbor's repair would restart that download, and has
+ * only the rows that the neighbor holds.
  */
 function isLoadingRows({ outbox: { upstream }, partial, traffic }: StepContext): boolean {
   return upstream !== undefined && hasMarkedMaps(partial.lacks) && traffic.isBusy(upstream, 'data')

@@ -202,6 +202,12 @@ export function hasRows(node: Pick<RowsContext, 'rows' | 'partial'>, settings: R
   return isCovered(filter, node.rows[of].loaded)
 }
 
+/** Returns true if this store and a peer are clients with the same read permissions. */
+export function sharesRows(context: RowsContext, settings: RowsSettings, { hello }: Contact): boolean {
+  if (context.outbox.decides || hello?.role !== 'follower' || hello.decides) return false
+  return classes.every(of => sameFields(hello.lacks[of], lacksOf(context, settings[of])))
+}
+
 /** Sends this store's filters to the neighbors that have the same read permissions. */
 export function informNeighbors(
   context: RowsContext,
@@ -210,11 +216,7 @@ export function informNeighbors(
 ): void {
   const { contacts, decides } = context.outbox
   if (decides || settings.onDemand.length === 0) return
-  const isNeighbor = ({ hello }: Contact): boolean =>
-    hello?.role === 'follower' &&
-    !hello.decides &&
-    classes.every(of => sameFields(hello.lacks[of], lacksOf(context, settings[of])))
-  const neighbors = [...contacts].flatMap(([name, contact]) => (isNeighbor(contact) ? name : []))
+  const neighbors = [...contacts].flatMap(([name, contact]) => (sharesRows(context, settings, contact) ? name : []))
   const { rows } = context
   if (neighbors.length + rows.informed.length === 0) return
   const before = earlier.rows

@@ -20,6 +20,10 @@ export interface RowsHooks {
   canResume(context: StepContext, peer: string, of: DataClass, fields: CausalContext): boolean
   /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
+  /** Sends another tab the rows that belong to the next repair. */
+  beforeRepair(context: StepContext, to: string, of: DataClass): void
+  /** Adds the rows of another tab's repair, if that has changed confirmed state. */
+  afterRepair(context: StepContext, from: string, of: DataClass, isMerged: boolean): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */
   hasRowsOf(context: StepContext, neighbor: string): boolean
 }

@@ -102,7 +102,13 @@ export interface Resumed extends SeriesPosition {
   readonly kind: 'resumed'
 }
 
-export type RowsBody = Want | FilterChange | Interest | PatchPart | Resume | SeriesStart | Resumed
+/** All rows of a neighbor. They precede its `repair` of the other fields. */
+export interface RepairRows extends Pick<PatchPart, 'of' | 'rows'>, Pick<PatchEnd, 'position'> {
+  readonly kind: 'repair'
+  readonly loaded: readonly Filter[]
+}
+
+export type RowsBody = Want | FilterChange | Interest | PatchPart | Resume | SeriesStart | Resumed | RepairRows
 
 export interface RowsMessage extends PartOfTransfer {
   readonly to: 'rows'
@@ -167,6 +173,7 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   resume: position,
   series: position,
   resumed: position,
+  repair: { of: oneOf(classes), rows: bytes, loaded: filters, position: number },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

@@ -27,6 +27,7 @@ import { type RowsMessage, rowsCodec } from './messages'
 import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
 import { changedRecords, loadRows, saveRows } from './records'
+import { afterRepair, receiveRepairRows, sendRepairRows } from './repairs'
 import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
@@ -81,6 +82,7 @@ export function rowsPart(settings: RowsSettings): Part {
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
       else if (body.kind === 'resume') receiveResume(context, from, body)
+      else if (body.kind === 'repair') receiveRepairRows(context, settings, from, body)
       else if (body.kind !== 'interest') receiveSeries(context, from, body)
       else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
     },
@@ -126,6 +128,8 @@ export function rowsPart(settings: RowsSettings): Part {
       (context as RowsContext).rows.due.includes(peer) &&
       (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
+    beforeRepair: (context, to, of) => sendRepairRows(context as RowsContext, settings, to, of),
+    afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
       return loaded.every(filter => hasRows(context as RowsContext, settings, filter))
@@ -160,13 +164,14 @@ function request(
 
 function forget(context: RowsContext, peer: string): void {
   park(context, peer)
-  const { sinks, theirs, informed, due } = context.rows
+  const { sinks, theirs, informed, repairs, due } = context.rows
   const isOther = (name: string): boolean => name !== peer
   context.hasNewDemand ||= sinks.has(peer)
   setRows(context, {
     sinks: sinks.without(peer),
     theirs: theirs.has(peer) ? new Map([...theirs].filter(([name]) => isOther(name))) : theirs,
     informed: informed.filter(isOther),
+    repairs: repairs.filter(({ from }) => isOther(from)),
     due: due.filter(isOther),
   })
 }

@@ -19,7 +19,7 @@ import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
 import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
-import type { Interest, PatchEnd, Resume, Want } from './messages'
+import type { Interest, PatchEnd, RepairRows, Resume, Want } from './messages'
 import type { Holder } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
@@ -179,6 +179,8 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   /** The filters that neighbors have announced, and the neighbors that know this store's filters. */
   readonly theirs: ReadonlyMap<string, Interest>
   readonly informed: readonly string[]
+  /** The rows that wait for their repair: at most one message per neighbor and class. */
+  readonly repairs: readonly (RepairRows & { readonly from: string })[]
   /** The filters that the upstream was sent since the handshake `round`, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
   readonly patches: readonly Patch[]
@@ -226,6 +228,7 @@ export function emptyRows(): RowsState {
     written: orderedMap(),
     theirs: new Map(),
     informed: [],
+    repairs: [],
     asked: undefined,
     patches: [],
     sinks: orderedMap(),
