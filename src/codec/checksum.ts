@@ -14,15 +14,19 @@ export function checksum(bytes: Uint8Array, start: number, end: number, seed: nu
 /** Another hash than `checksum`, of the bytes from `start` on. It reads words, so it is faster for long inputs. */
 export function wordChecksum(bytes: Uint8Array, start: number, seed: number): number {
   const { buffer, byteOffset, length } = bytes
-  const words = new DataView(buffer, byteOffset, length)
-  let hash = seed ^ length
-  let at = start
-  for (; at + 4 <= length; at += 4) {
+  const end = length - ((length - start) % 4)
+  return checksum(bytes, end, length, absorbedWords(new DataView(buffer, byteOffset, end), start, end, seed ^ length))
+}
+
+/** A loop that has its own function, and only 32-bit integers, is compiled early and stays so. */
+function absorbedWords(words: DataView, start: number, end: number, before: number): number {
+  let hash = before
+  for (let at = start; at < end; at += 4) {
     const word = Math.imul(words.getInt32(at, true), 0x1b873593)
     hash = Math.imul(hash ^ word ^ (word >>> 15), 0xcc9e2d51)
     hash = (hash << 13) | (hash >>> 19)
   }
-  return checksum(bytes, at, length, hash)
+  return hash
 }
 
 const stepBytes = 16_384
