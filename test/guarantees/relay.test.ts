@@ -8,8 +8,9 @@ import { emptyContext, rangeContext } from '../../src/clocks/causal-context'
 import type { ReplicaId } from '../../src/clocks/replica-id'
 import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../src/guarantees/eventual/engine-chunks'
 import { problemOf, streamCodec, streamLayouts } from '../../src/guarantees/eventual/engine-codec'
-import { mustWait, streamNotices, withOldHold } from '../../src/guarantees/eventual/engine-notices'
+import { streamNotices } from '../../src/guarantees/eventual/engine-notices'
 import { streamReceiver } from '../../src/guarantees/eventual/engine-stream'
+import { mustWait, noTurns, withOldHold } from '../../src/guarantees/eventual/engine-turns'
 import { planOf } from '../../src/open/make-plan'
 import { everyType } from '../../src/open/versions'
 import { fakeClock } from '../store/fake-clock'
@@ -171,7 +172,9 @@ describe('notices between servers', () => {
       held: { joins() {} } as never,
       isEnding: () => false,
     }
-    const notices = streamNotices({ clock, take, state: () => ({ outbox }) } as never, name, parts)
+    const data = { sync: { replica: { seen: emptyContext() } } }
+    const state = () => ({ outbox, eventual: data, causal: data })
+    const notices = streamNotices({ clock, take, state } as never, name, parts)
     function read(messages: readonly Uint8Array[], isCaughtUp = true) {
       for (const message of messages) notices.read(decodePart(message), isCaughtUp)
     }
@@ -216,6 +219,6 @@ describe('notices between servers', () => {
     [3999, true],
     [4000, false],
   ])('extend a hold of unknown age by another after %i ms: %s', (ms, isExtended) => {
-    expect(mustWait(withOldHold(withOldHold({ open: [] }, dots(1), 0), dots(2), ms), dots(1), 5000)).toBe(isExtended)
+    expect(mustWait(withOldHold(withOldHold(noTurns, dots(1), 0), dots(2), ms), dots(1), 5000)).toBe(isExtended)
   })
 })

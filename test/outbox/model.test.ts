@@ -47,7 +47,8 @@ const hardSeedsOfSeveral = [
  * permissions or a second handshake. In the last two, a `saved` report or another tab's data passed a slow download.
  */
 const hardSeedsWithLines = [
-  4_000_025, 4_000_026, 4_000_128, 4_000_288, 4_001_009, 4_001_077, 4_002_609, 4_002_142, 4_002_212,
+  4_000_025, 4_000_026, 4_000_128, 4_000_288, 4_001_009, 4_001_077, 4_002_609, 4_002_142, 4_002_212, 4_002_213,
+  4_003_249,
 ]
 
 const occurrences = [

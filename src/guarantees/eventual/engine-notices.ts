@@ -9,7 +9,6 @@
 import {
   type CausalContext,
   contextLeq,
-  contextsDisjoint,
   emptyContext,
   joinContexts,
   subtractContexts,
@@ -27,60 +26,16 @@ import type { StoreContext } from '../../store/context'
 import { type Assembly, cut, type Incomplete, type Part } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
 import type { EngineStream, StreamContent, streamReceiver } from './engine-stream'
-
-// Servers that announce holds for the same changes take turns to decide about them. They all read the same holds at
-// about the same time, so they compute the same schedule.
-
-type ClassDots = Readonly<Record<DataClass, CausalContext>>
-
-interface Turn {
-  readonly sender: string
-  readonly dots: ClassDots
-  /** When the sender decides. */
-  readonly dueMs: number
-}
-
-export interface Turns {
-  /** The holds that were read live, and are not due yet. */
-  readonly open: readonly Turn[]
-  /**
-   * The union of the holds read while catching up. Their age is unknown, so they cannot be part of the shared schedule.
-   */
-  readonly old?: Omit<Turn, 'sender'> | undefined
-}
-
-/** The assumed time until all servers have read a hold or a decision. */
-const readMs = 2000
-
-const overlap = (a: ClassDots, b: ClassDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
-
-/**
- * Adds a hold, and returns when its sender may decide: after its earlier holds, and after overlapping holds of other
- * servers.
- */
-export function withTurn(
-  turns: Turns,
-  sender: string,
-  dots: ClassDots,
-  nowMs: number,
-): readonly [Turns, dueMs: number] {
-  const open = turns.open.filter(({ dueMs }) => dueMs > nowMs)
-  const after = (turn: Turn): number =>
-    turn.sender === sender ? turn.dueMs : overlap(turn.dots, dots) ? turn.dueMs + readMs : 0
-  const dueMs = open.reduce((latest, turn) => Math.max(latest, after(turn)), nowMs + readMs)
-  return [{ ...turns, open: [...open, { sender, dots, dueMs }] }, dueMs]
-}
-
-/** Adds a hold of unknown age. */
-export function withOldHold(turns: Turns, dots: ClassDots, nowMs: number): Turns {
-  const before = turns.old !== undefined && turns.old.dueMs > nowMs ? turns.old.dots : dots
-  return { ...turns, old: { dots: byClass(of => joinContexts(before[of], dots[of])), dueMs: nowMs + 2 * readMs } }
-}
-
-/** Returns true if a server must not announce a hold yet, because one of unknown age may still be open. */
-export function mustWait({ old }: Turns, dots: ClassDots, nowMs: number): boolean {
-  return old !== undefined && old.dueMs > nowMs && overlap(old.dots, dots)
-}
+import {
+  type ClassDots,
+  mustWait,
+  noTurns,
+  type Turns,
+  withOldHold,
+  withOwnTurn,
+  withoutUsed,
+  withTurn,
+} from './engine-turns'
 
 const prefix = 'notice:'
 const snapshotKey = `${prefix}voids`
@@ -133,11 +88,16 @@ export function streamNotices(
   /** The voids that the stream is known to have. */
   let voids = noDots()
   let sentRound = 0
-  let turns: Turns = { open: [] }
+  let turns = noTurns
   const ownVoids = (of: DataClass): CausalContext => publishedLedger(context.state(), of).voids
   const hasNewVoids = (): boolean => classes.some(of => !contextLeq(ownVoids(of), voids[of]))
   const notify = (notice: Notice): void => {
     if (!isEnding()) context.take({ kind: 'relayed', notice })
+  }
+
+  function turnsAt(nowMs: number): Turns {
+    const decided = byClass(of => context.state()[of].sync.replica.seen)
+    return withoutUsed(turns, decided, nowMs)
   }
 
   /** Returns the holds to announce now. */
@@ -145,7 +105,8 @@ export function streamNotices(
     const unsent = byClass(of => context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound))
     if (classes.every(of => unsent[of].length === 0)) return undefined
     const holds = byClass(of => unsent[of].reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
-    return mustWait(turns, holds, clock.monotonicMs()) ? undefined : holds
+    const nowMs = clock.monotonicMs()
+    return mustWait(turnsAt(nowMs), holds, nowMs) ? undefined : holds
   }
 
   function record(more: ClassDots, versions: StreamContent): void {
@@ -182,13 +143,11 @@ export function streamNotices(
 
   function noteHold(from: string, holds: ClassDots, round: number, isCaughtUp: boolean): void {
     const nowMs = clock.monotonicMs()
-    if (!isCaughtUp && from !== sender) {
-      turns = withOldHold(turns, holds, nowMs)
-      return
-    }
-    const [next, dueMs] = withTurn(turns, from, holds, nowMs)
-    turns = next
-    if (from === sender) clock.after(dueMs - nowMs, () => notify({ kind: 'held', round }), false)
+    const before = turnsAt(nowMs)
+    if (from === sender) {
+      turns = withOwnTurn(before, sender, holds, nowMs)
+      clock.after(turns.ownMs - nowMs, () => notify({ kind: 'held', round }), false)
+    } else turns = isCaughtUp ? withTurn(before, from, holds, nowMs)[0] : withOldHold(before, holds, nowMs)
   }
 
   function read(part: Part, isCaughtUp: boolean): void {
@@ -212,6 +171,8 @@ export function streamNotices(
     lacking,
     read,
     fromSnapshot() {
+      // A snapshot or a gap may hide another server's hold.
+      turns = { ...turns, unused: [] }
       const bytes = begun.pending.get(snapshotKey)?.parts[0]?.bytes
       voids = bytes ? readBlobs(bytes, {}, readBoth) : voids
       return bytes && voids
@@ -227,6 +188,7 @@ export function streamNotices(
     },
     forget() {
       ;[voids, sentRound] = [noDots(), 0]
+      turns = { ...turns, unused: [] }
     },
     reportSaved() {
       const { outbox } = context.state()
