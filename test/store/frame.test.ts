@@ -3,7 +3,13 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type FrameLimits, FrameReader, FrameWriter, frameHeaderBytes } from '../../src/store/connections/frame'
+import {
+  type FrameLimits,
+  FrameReader,
+  FrameWriter,
+  frameHeaderBytes,
+  isLastPiece,
+} from '../../src/store/connections/frame'
 
 const limits: FrameLimits = { frameBytesMax: frameHeaderBytes + 16, messageBytesMax: 100 }
 const bodies = fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 6 })
@@ -33,6 +39,22 @@ describe('frames', () => {
         expect(read(frames)).toEqual(messages)
       }),
     )
+  })
+
+  test('pieces of any size form their message, also if the transport reuses its buffer', () => {
+    const sizes = fc.array(fc.integer({ min: 1, max: 3000 }), { minLength: 1 })
+    const property = fc.property(sizes, fc.boolean(), (lengths, isReused) => {
+      const [writer, buffer] = [new FrameWriter(4096), new Uint8Array(4096)]
+      const reader = new FrameReader({ frameBytesMax: 4096, messageBytesMax: 1e6 })
+      const pieces = lengths.map((length, at) => new Uint8Array(length).fill(at))
+      const received = pieces.map((piece, at) => {
+        const frame = writer.frames('piece', piece, at === pieces.length - 1 ? isLastPiece : 0)[0]!
+        buffer.set(frame)
+        return reader.take(isReused ? buffer.subarray(0, frame.length) : frame)
+      })
+      return Buffer.concat(pieces).equals(received.at(-1)!.body) && reader.unfinishedBytes === 0
+    })
+    fc.assert(property)
   })
 
   test('any one bit that flips is found', () => {

@@ -8,7 +8,7 @@
  *
  * From handshake level 6 on, a long message is sent as `piece` frames instead, between which other frames may travel.
  */
-import { isBytes, partOfBytes } from '../../codec/byte-values'
+import { concatBytes, isBytes, partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At, wordChecksum } from '../../codec/checksum'
 import { DecodeError } from '../../codec/format'
 
@@ -54,10 +54,13 @@ export class FrameWriter {
     this.#frameBytesMax = frameBytesMax
   }
 
-  /** Returns the frames for one message, none longer than allowed, to be sent in this order. */
-  frames(kind: FrameKind, body: Uint8Array = nothing): Uint8Array[] {
+  /**
+   * Returns the frames for one message, none longer than allowed, to be sent in this order. The `flags` of a piece
+   * precede its body, and both must fit one frame.
+   */
+  frames(kind: FrameKind, body: Uint8Array = nothing, flags?: number): Uint8Array[] {
     const bodyMax = this.#frameBytesMax - frameHeaderBytes
-    if (body.length <= bodyMax) return [frameOf(kind, this.#number++, body)]
+    if (body.length <= bodyMax) return [frameOf(kind, this.#number++, body, flags)]
     const frames: Uint8Array[] = []
     let start = 0
     for (; body.length - start > bodyMax; start += bodyMax)
@@ -69,10 +72,12 @@ export class FrameWriter {
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
-function frameOf(kind: FrameKind, number: number, body: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(frameHeaderBytes + body.length)
+function frameOf(kind: FrameKind, number: number, body: Uint8Array, flags?: number): Uint8Array {
+  const start = frameHeaderBytes + (flags === undefined ? 0 : 1)
+  const frame = new Uint8Array(start + body.length)
+  if (flags) frame[frameHeaderBytes] = flags
   frame[0] = frameVersion * kindsMax + frameKinds.indexOf(kind)
-  frame.set(body, frameHeaderBytes)
+  frame.set(body, start)
   putUint32(frame, 1, sumOf(kind, frame, number))
   return frame
 }
@@ -100,21 +105,18 @@ const lanesMax = 4
 export const isLastPiece = 4
 export const isKeptPiece = 8
 
-/** The first `length` bytes of a message. A list of tiny parts would cost a hundred times their size. */
-interface Unfinished {
-  readonly buffer: Uint8Array
-  readonly length: number
-}
+/** Shorter parts of a message are joined as they arrive. A list of tiny ones would cost a hundred times their size. */
+const partBytesMin = 1024
 
 /**
- * Reads the frames of one direction of one connection. Memory: twice the bytes of the unfinished messages, so at most
- * twice `messageBytesMax`.
+ * Reads the frames of one direction of one connection. It keeps the parts of a message until it joins them, so
+ * it needs about twice `messageBytesMax` at most.
  */
 export class FrameReader {
   #next = 0
-  /** By lane. The message of `part` frames comes after the last lane. */
-  readonly unfinished: (Unfinished | undefined)[] = []
-  #unfinishedBytes = 0
+  /** The parts so far, by lane. The message of `part` frames comes after the last lane. */
+  readonly unfinished: (Uint8Array[] | undefined)[] = []
+  unfinishedBytes = 0
   readonly #limits: FrameLimits
 
   constructor(limits: FrameLimits) {
@@ -131,7 +133,7 @@ export class FrameReader {
     this.#next = (this.#next + 1) >>> 0
     const body = partOfBytes(frame, frameHeaderBytes)
     // Fast path: a whole message, while no other is unfinished.
-    if (kind === 'message' && this.#unfinishedBytes === 0 && body.length <= this.#limits.messageBytesMax)
+    if (kind === 'message' && this.unfinishedBytes === 0 && body.length <= this.#limits.messageBytesMax)
       return { kind, body }
     const hasParts = this.unfinished[lanesMax] !== undefined
     const isPart = kind === 'part'
@@ -151,19 +153,18 @@ export class FrameReader {
     const isLast = (flags & isLastPiece) !== 0
     if (!isLast && bytes.length === 0)
       throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
-    this.#checkLength(this.#unfinishedBytes + bytes.length)
-    const before = this.unfinished[lane] ?? { buffer: nothing, length: 0 }
-    const length = before.length + bytes.length
-    let { buffer } = before
-    if (length > buffer.length) {
-      buffer = new Uint8Array(Math.min(Math.max(length, 2 * buffer.length), this.#limits.messageBytesMax))
-      buffer.set(before.buffer)
-    }
-    buffer.set(bytes, before.length)
-    this.#unfinishedBytes += isLast ? -before.length : bytes.length
-    this.unfinished[lane] = isLast ? undefined : { buffer, length }
+    this.#checkLength(this.unfinishedBytes + bytes.length)
+    const parts = this.unfinished[lane] ?? []
+    const short = (parts.at(-1)?.length ?? Infinity) < partBytesMin ? parts.splice(-1) : []
+    // A view would keep a larger buffer alive, which the transport may also reuse.
+    const isView = bytes.buffer.byteLength > frameHeaderBytes + 1 + bytes.length
+    parts.push(isView || short.length > 0 ? concatBytes([...short, bytes]) : bytes)
+    this.unfinishedBytes += bytes.length
+    this.unfinished[lane] = isLast ? undefined : parts
     if (!isLast) return undefined
-    return { kind: 'message', body: buffer.subarray(0, length), ...(flags & isKeptPiece && { isKept: true }) }
+    const body = concatBytes(parts)
+    this.unfinishedBytes -= body.length
+    return { kind: 'message', body, ...(flags & isKeptPiece && { isKept: true }) }
   }
 
   #checkLength(length: number): void {

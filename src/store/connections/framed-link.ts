@@ -39,7 +39,7 @@ export interface FramedLink {
   readonly outbound: OutboundQueue
   readonly framing: {
     readonly reader: FrameReader
-    readonly write: (kind: FrameKind, body?: Uint8Array) => void
+    readonly write: (kind: FrameKind, body?: Uint8Array, flags?: number) => void
     readonly checkQueue: () => void
   }
   readonly stop: (reason: string) => void

@@ -63,9 +63,9 @@ export class Framing {
   }
 
   /** Writes a frame ahead of the messages that wait. */
-  write(kind: FrameKind, body?: Uint8Array): void {
+  write(kind: FrameKind, body?: Uint8Array, flags?: number): void {
     if (this.#link.stage === 'closed') return
-    if (this.#link.outbound.push(this.#writer.frames(kind, body)) > this.#slowBytes) this.checkQueue()
+    if (this.#link.outbound.push(this.#writer.frames(kind, body, flags)) > this.#slowBytes) this.checkQueue()
   }
 
   /** Writes all messages that wait. */

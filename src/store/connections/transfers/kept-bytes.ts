@@ -97,7 +97,7 @@ export class KeptBytes implements Holder {
     if (link === undefined) return
     this.cancelFinish()
     this.#finished = 0
-    const unfinished = link.framing.reader.unfinished.flatMap(each => each?.buffer.slice(0, each.length) ?? [])
+    const unfinished = link.framing.reader.unfinished.flatMap(parts => (parts ? concatBytes(parts) : []))
     this.link = undefined
     this.#messages.push(...unfinished)
     this.#cancelExpiry?.()

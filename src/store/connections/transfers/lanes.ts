@@ -1,6 +1,5 @@
 /** Sends the messages of one link in pieces, as the window allows. The lanes take turns, one piece each. */
 
-import { concatBytes } from '../../../codec/byte-values'
 import { uint32At } from '../../../codec/checksum'
 import { DecodeError } from '../../../codec/format'
 import type { NodeMessage } from '../../../node/node-message'
@@ -180,15 +179,15 @@ export class Lanes {
     if (lane.name !== 'weak') this.#waitingBytes -= covered
     outbound.hold(-covered)
     const flags = lane.number | (isLast ? isLastPiece : 0) | (message.mayRepeat ? isKeptPiece : 0)
-    this.#write(lane, kind, concatBytes([[flags], bytes]), covered)
+    this.#write(lane, kind, bytes, covered, flags)
   }
 
   /** `covered` is the progress that the frame makes. */
-  #write(lane: LaneQueue, kind: 'message' | 'piece' | 'copy', body: Uint8Array, covered: number): void {
+  #write(lane: LaneQueue, kind: 'message' | 'piece' | 'copy', body: Uint8Array, covered: number, flags?: number): void {
     lane.lastReport = this.#reports + 1
     if (lane.name !== 'weak') this.#sentBytes += covered
-    this.#window.add(frameHeaderBytes + body.length)
-    this.#link.framing.write(kind, body)
+    this.#window.add(frameHeaderBytes + body.length + (flags === undefined ? 0 : 1))
+    this.#link.framing.write(kind, body, flags)
   }
 
   #report(): void {
