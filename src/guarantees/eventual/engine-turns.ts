@@ -91,7 +91,7 @@ export function withoutUsed(turns: Turns, decided: ClassDots, nowMs: number): Tu
   return { ...turns, unused }
 }
 
-/** Returns true if a server must not announce a hold yet: one of unknown age may still be open, or a rival goes first. */
+/** Returns true if a hold must not be announced yet: one of unknown age may still be open, or a rival goes first. */
 export function mustWait({ old, unused }: Turns, dots: ClassDots, nowMs: number): boolean {
   if (old !== undefined && old.dueMs > nowMs && overlap(old.dots, dots)) return true
   return unused.some(turn => turn.rivalMs !== undefined && nowMs < turn.rivalMs + yieldMs && overlap(turn.dots, dots))
