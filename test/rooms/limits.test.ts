@@ -108,7 +108,8 @@ describe('unfinished messages', () => {
     })
     const ann = await join('a')
     const reasons: (() => string)[] = []
-    for (let i = 0; i < 6; i++) reasons.push(await begin(url, role, 0.9 * mebibyte))
+    // Four whole frames leave, so each connection holds 1 MiB.
+    for (let i = 0; i < 6; i++) reasons.push(await begin(url, role, 1.1 * mebibyte))
     await until(() => reasons.filter(reason => reason() === '').length <= staying)
     expect([reasons[0]!(), reasons[5]!()]).toEqual(['the server is out of memory for messages', ''])
     expect(await write(ann, 5)).toMatchObject({ kind: 'ok' })
