@@ -82,17 +82,20 @@ const edits = Object.entries(kinds).flatMap(([name, { edits }]) =>
 
 describe.skipIf(only !== undefined)('schedules with all features', () => {
   let result: Search
-  beforeAll(async () => {
-    result = await search([
-      ...seedsFrom(1, schedules),
-      ...seedsFrom(firstSeedWithFeed, schedules / 5),
-      ...seedsFrom(firstSeedOfSeveral, schedules),
-      ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
-      ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
-      ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 1000)),
-      ...hardSeedsWithLines,
-    ])
-  }, 12_000 * schedules)
+  beforeAll(
+    async () => {
+      result = await search([
+        ...seedsFrom(1, schedules),
+        ...seedsFrom(firstSeedWithFeed, schedules / 5),
+        ...seedsFrom(firstSeedOfSeveral, schedules),
+        ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
+        ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
+        ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 1000)),
+        ...hardSeedsWithLines,
+      ])
+    },
+    12_000 * schedules + 30_000 * hardSeedsWithLines.length,
+  )
 
   test('all schedules satisfy the oracle', () => {
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
