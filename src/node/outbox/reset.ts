@@ -60,7 +60,7 @@ import type { Outbox } from './pages'
 import { arrange, isFollowing } from './roles'
 import type { Base, OutboxSettings } from './settings'
 import { currentBase, isOwnWriter, settleAfterReset } from './settle'
-import { rebuildShown, startNewWriter } from './shown'
+import { dropSaved, rebuildShown, startNewWriter } from './shown'
 import type { Reset } from './state'
 
 /**
@@ -158,7 +158,7 @@ export function repairOrReset(
 
 /** Replaces confirmed state in one write, once the sync machine has all that the upstream had. */
 export function finishReset(context: StepContext, settings: OutboxSettings, of: DataClass, upstream: string): void {
-  const { reset, outbox, shown, unverified, doubtful } = followerOf(context, of)
+  const { reset, outbox, shown, unverified, doubtful, durable } = followerOf(context, of)
   const { replica, peers } = context[of].sync
   const peer = peers.get(upstream)
   if (reset === undefined || !(reset.isEmpty || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))))
@@ -179,7 +179,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   setClass(context, of, { ledger, reasons })
   setFollower(context, of, {
     reset: undefined,
-
+    // Rows bring the dots of rejected entries. Those must stay in the outbox until the later ones are rebased.
+    durable: emptyContext(),
     isExact: false,
     unverified: emptyContext(),
     isOffering: false,
@@ -197,6 +198,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   rowsHooks(context)?.afterReset(context, of, base.version)
   if (!settleAfterReset(context, settings, of, base, { version: baseOf(context, of), ledger, lacks }))
     rebuildShown(context, settings[of])
+  dropSaved(context, settings[of], durable)
   // Resend the whole outbox to neighbors: entries that were decided in the old state may be pending again.
   for (const [name, contact] of context.outbox.contacts)
     if (isFollowerPeer(contact)) moveLink(context, name, of, restarted)
