@@ -6,6 +6,7 @@ import { type UndoHandle, undoOf } from 'meldkit/edit'
 import type { RoomServer } from 'meldkit/rooms'
 import {
   OtherUserError,
+  pendingChanges,
   type Receipt,
   type RowFilter,
   type Rows,
@@ -14,13 +15,16 @@ import {
   type Store,
 } from 'meldkit/store'
 import { feedTable } from '../../rooms/feed-table'
-import type { Disk } from '../world/disk'
+import type { Browser } from '../world/browser'
+import { type Disk, noSpace } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
-import type { World } from '../world/world'
+import type { OpenOptions, World } from '../world/world'
+import { actionFields, actionsFor } from './actions'
 import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
+import { RoomClients } from './room-clients'
 import { checkAuthor, rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
@@ -77,6 +81,10 @@ export interface Device extends User {
   readonly homes: (readonly string[])[]
   isCut: boolean
   readonly channel: Channel
+  /** Replaces the channel in the schedule of an application. */
+  readonly browser: Browser
+  /** The number of its connections to a server so far. */
+  connections: number
   version: number
   credentials: string
 }
@@ -114,6 +122,9 @@ export class Cluster {
   serverVersion = 1
   isEnding = false
   witness: Witness | undefined
+  /** Called when a tab starts to use a store. */
+  onOpen: ((running: Running) => void) | undefined
+  readonly clients: RoomClients
   /** Connects different users. */
   readonly hub: Channel
   /** The filters of each tab, which outlast a reload. */
@@ -124,12 +135,13 @@ export class Cluster {
 
   constructor(
     private readonly world: World,
-    private readonly schedule: Schedule,
+    readonly schedule: Schedule,
     private readonly history: History,
   ) {
     const names = serversOf(schedule.topology)
     const stream = world.relay()
     this.hub = world.channel()
+    this.clients = new RoomClients(world, this, history)
     let calls = 0
     const failAt = (place: number) => () => (++calls % 11 === place ? Promise.reject(new Error(feedFault)) : undefined)
     Object.assign(this.table.faults, { before: failAt(3), after: failAt(7) })
@@ -147,7 +159,7 @@ export class Cluster {
       const toAll = () => [...this.servers.values()].map(({ address }) => address.line())
       const first = toAll()
       const home = [homeOf(schedule, user.name)]
-      const lines = [first, names.length > 1 ? toAll() : first]
+      const lines = [first, names.length > 1 || schedule.isApp ? toAll() : first]
       return {
         ...user,
         disk: world.disk(),
@@ -155,6 +167,8 @@ export class Cluster {
         homes: [home, home],
         isCut: false,
         channel: world.channel(),
+        browser: world.browser(),
+        connections: 0,
         version: 1,
         credentials: user.name,
       }
@@ -198,19 +212,22 @@ export class Cluster {
   }
 
   async end(by: string, how: 'close' | 'leave' | 'crash'): Promise<void> {
-    if (!this.isRunning(by)) return
-    const { world, history } = this
+    const { world, history, clients } = this
+    if (!this.isRunning(by)) return clients.tabs.has(by) ? clients.end(by, how) : undefined
     const server = this.servers.get(by)
+    const { isFull } = (server ?? this.devices.get(userOf(by))!).disk
     const { instance, store, rooms } = server?.running ?? { ...this.tabs.get(by)!, rooms: undefined }
     const storage = store?.status().storage.kind ?? 'open'
     history.log(`${by}: ${how}, storage ${storage}`)
     history.count(`${server ? 'server' : 'client'} ${how}`)
-    instance.survives = how !== 'crash' && storage === 'open'
-    if (how === 'close') await world.close((rooms ?? store)!)
+    instance.survives = how !== 'crash' && storage === 'open' && !isFull
+    instance.isKilled = how !== 'close'
+    if (clients.tabs.has(by)) await clients.end(by, how)
+    else if (how === 'close') await world.close((rooms ?? store)!)
     else world[how]((rooms ?? store)!)
     this.tabs.delete(by)
     if (server) server.running = undefined
-    if (server && how === 'crash') history.losses.push({ atMs: world.now(), keptMs: world.now(), isCrash: true })
+    if (server && !instance.survives) history.losses.push({ atMs: world.now(), keptMs: world.now(), isCrash: true })
     // The lock is free a moment later.
     await world.pass(2)
   }
@@ -230,6 +247,14 @@ export class Cluster {
     })
     room?.close().catch(error => this.history.find('error', `closing the room: ${error}`))
     return result
+  }
+
+  /** Returns the changes of rows that are surely still in an outbox. */
+  unsent(): string[] {
+    const offline = [...this.tabs.values()].filter(({ instance }) => this.devices.get(instance.user)!.isCut)
+    return this.schedule.hasRows
+      ? offline.flatMap(({ store }) => pendingChanges(store).map(each => each.operation))
+      : []
   }
 
   async permit(user: string, role: Role): Promise<void> {
@@ -333,21 +358,26 @@ export class Cluster {
     return this.schedule.fields.filter(({ since }) => since <= version)
   }
 
-  private schemaOf(version: number): object {
+  schemaOf(version: number): object {
     const declared = ({ name, kind, of }: Field) => [name, guarantees[of](kinds[kind]!.type(version))]
-    if (!this.schemas.has(version)) this.schemas.set(version, Object.fromEntries(this.fieldsOf(version).map(declared)))
+    if (!this.schemas.has(version))
+      this.schemas.set(version, {
+        ...Object.fromEntries(this.fieldsOf(version).map(declared)),
+        ...(this.schedule.isApp && actionFields),
+      })
     return this.schemas.get(version)!
   }
 
   /** Lists may name only fields of the server's schema. */
   private permissionsOf(name: string, version: number) {
     if (name === expired) return {}
-    const { hasRows, hasSwitches } = this.schedule
+    const { hasRows, hasSwitches, isApp } = this.schedule
     const { read, write, teams } = this.roleOf(name)
-    const user = hasRows ? { name, ...(hasSwitches && { id: name }), ...(teams && { teams }) } : name
+    const user = hasRows ? { name, ...((hasSwitches || isApp) && { id: name }), ...(teams && { teams }) } : name
     const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(version))
     const history = !this.devices.get(name)?.lacksHistory
-    return { user, history, write: write ? known(write) : true, ...(read && { read: known(read) }) }
+    const readable = read && { read: known([...read, ...Object.keys(actionFields)]) }
+    return { user, history, write: write ? known(write) : true, ...readable, ...(isApp && { actions: ['work'] }) }
   }
 
   private async startServer(by: string): Promise<void> {
@@ -381,6 +411,7 @@ export class Cluster {
         const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
         if (mayDispute && /decided differently/.test(String(error))) history.count(disputed)
         else if (String(error).includes(feedFault)) history.count(feedFault)
+        else if (String(error).includes(noSpace)) history.count('full disk reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }
@@ -407,26 +438,40 @@ export class Cluster {
         at: address,
         idle: 1000,
         ...(this.schedule.topology === 'rooms' ? { disk } : { bucket: disk }),
-        ...(this.schedule.hasFeed && { feed: { ...this.table.feed, fields: Object.keys(schema) } as never }),
+        ...(this.schedule.hasFeed && {
+          feed: { ...this.table.feed, fields: this.fieldsOf(version).map(({ name }) => name) } as never,
+        }),
+        ...(this.schedule.isApp && { actions: actionsFor(schema, this.fieldsOf(version), history, world.now) }),
       },
       authorize: ({ credentials }) => this.permissionsOf(credentials, version),
     })
     server.running = { instance, version, rooms }
   }
 
-  private async startTab(by: string): Promise<void> {
+  newInstance(by: string): Instance {
+    const { name: user, version, onDemand } = this.devices.get(userOf(by))!
+    return {
+      by,
+      user,
+      version,
+      onDemand: onDemand?.[version - 1],
+      survives: true,
+      isLast: this.isEnding,
+      rejections: [],
+    }
+  }
+
+  /** Returns the options that plain stores and room clients share. */
+  tabOptions(instance: Instance): OpenOptions {
     const { world, history } = this
-    const device = this.devices.get(userOf(by))!
-    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version } = device
-    const onDemand = device.onDemand?.[version - 1]
-    const instance: Instance = { by, user, version, onDemand, survives: true, isLast: this.isEnding, rejections: [] }
+    const { by, user, onDemand } = instance
+    const device = this.devices.get(user)!
     const refusals = new Set<string>()
-    const store = (await world.open(this.schemaOf(version), {
-      ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
+    return {
+      ...{ name: by, tab: by, credentials: user, aheadMs: device.aheadMs, disk: device.disk },
       ...(this.schedule.hasSwitches && { user, credentials: () => device.credentials }),
       ...sizeOptions(this.schedule),
       ...(onDemand?.[0] && { onDemand }),
-      peers: [channel, ...(device.isOnHub ? [this.hub] : []), ...(lines[Number(by.at(-1)) - 1] ?? [])],
       onRefused(peer, reason) {
         if (!refusals.has(reason)) history.log(`  ${by} and ${peer}: refused, ${reason}`)
         refusals.add(reason)
@@ -442,15 +487,38 @@ export class Cluster {
       onError(error) {
         // A tab that closes without the disk reports the changes that it could not save.
         if (!instance.survives) history.count('unsaved changes reported')
+        else if (String(error).includes(noSpace)) history.count('full disk reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
-    })) as unknown as AnyStore
+    }
+  }
+
+  private async openTab(by: string): Promise<Pick<Running, 'store' | 'instance'> & Partial<Running>> {
+    const { name, isNamed, isOnHub, hasRoomClient, lines, channel, browser } = this.devices.get(userOf(by))!
+    if (hasRoomClient) return this.clients.enterRoom(by)
+    const instance = this.newInstance(by)
+    const store = await this.world.open(this.schemaOf(instance.version), {
+      ...this.tabOptions(instance),
+      ...(isNamed && { replica: name }),
+      peers: [
+        this.schedule.isApp ? browser : channel,
+        ...(isOnHub ? [this.hub] : []),
+        ...(lines[Number(by.at(-1)) - 1] ?? []),
+      ],
+    })
+    return { instance, store: store as unknown as AnyStore }
+  }
+
+  private async startTab(by: string): Promise<void> {
+    const { history } = this
+    const device = this.devices.get(userOf(by))!
+    const { instance, store, undo = {} } = await this.openTab(by)
+    const { version } = instance
     const fields = this.fieldsOf(version)
-    const undo: Running['undo'] = {}
     const hasUndo = ({ isBounded }: Traits) => !isBounded && !device.lacksUndo
     for (const of of ['eventual', 'causal'] as const) {
       const names = fields.filter(field => field.of === of && hasUndo(kinds[field.kind]!)).map(({ name }) => name)
-      if (names.length > 0) undo[of] = undoOf(store as never, names as never[], { groupMs: undoGroupMs })
+      if (names.length > 0) undo[of] ??= undoOf(store as never, names as never[], { groupMs: device.undoGroupMs })
     }
     const running: Running = { instance, store, fields, undo, subscriptions: [] }
     this.tabs.set(by, running)
@@ -460,6 +528,7 @@ export class Cluster {
     history.log(`  ${by} is ${store.status().replica}, version ${version}, storage ${store.status().storage.kind}`)
     for (const change of history.changes)
       if (change.instance.by === by) this.watch(change, store.receipt(change.operation as OperationId), instance)
+    this.onOpen?.(running)
   }
 }
 

@@ -159,7 +159,7 @@ export class Editor {
     if (cluster.devices.get(instance.user)?.aheadMs) history.count('change with a fast clock')
     cluster.watch(change, receipt, instance)
     // A tab that waits for the disk counts its memory as saved.
-    const hasDisk = store.status().storage.kind === 'open'
+    const hasDisk = cluster.schedule.isApp || store.status().storage.kind === 'open'
     void receipt.reached('saved').then(({ kind }) => {
       change.isSaved = hasDisk && kind === 'ok'
     })

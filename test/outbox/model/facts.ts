@@ -8,7 +8,7 @@ import { type Change, type Effect, type History, keyOf, type Loss, mayWrite, oth
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
-import { deletion, isBad } from './tokens'
+import { type Counts, deletion, isBad } from './tokens'
 
 /** Returns when the author first learned that the server had accepted a change. */
 const acceptedMsOf = ({ answers }: Change): number | undefined =>
@@ -297,7 +297,39 @@ export class Facts {
     // After a loss, a store may have received only a part of the change.
     const lostMs = this.lossesOf(change)[0]?.atMs ?? Number.POSITIVE_INFINITY
     const holders = [...shownBy].filter(([{ survives }, atMs]) => survives && atMs <= lostMs).map(([{ user }]) => user)
-    return [...holders, ...(isSaved || instance.survives ? [instance.user] : [])].filter(user => user !== 'server')
+    return [...holders, ...(isSaved || instance.survives ? [instance.user] : [])].filter(
+      user => user !== 'server' && !this.hasErased(user, change),
+    )
+  }
+
+  /**
+   * Returns true if a sign-out has rightly deleted a user's copy of a change. An author answers for each crash of the
+   * server, also after a sign-out, since that must wait until the server has saved the change.
+   */
+  private hasErased(user: string, change: Change): boolean {
+    const isOwed = user === change.instance.user && this.lossesOf(change).every(({ isCrash }) => isCrash)
+    return !isOwed && this.history.signOuts.some(each => each.user === user && change.atMs <= each.atMs)
+  }
+
+  /** Returns true if the server shows a token in the end, and no edit has ever hidden it. */
+  isNeverHidden(change: Change, field: string, token: string, end: ReadonlyMap<string, Counts>): boolean {
+    const { isLww, reusesKeys, overwrites } = this.traitsOf(field)
+    if (isLww || reusesKeys || overwrites || end.get(field)?.get(token) !== 1) return false
+    return (
+      this.changesThat('adds', field, token).length === 1 &&
+      [token, ...this.ancestorsOf(field, token)].every(each => !this.changesThat('removes', field, each)[0]) &&
+      !this.history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
+    )
+  }
+
+  /** Returns the tokens that a server of any version shows exactly if it has the change, unless a restore took that. */
+  lastingTokensOf(change: Change, end: ReadonlyMap<string, Counts>): { field: string; token: string }[] {
+    if (this.lossesOf(change).some(({ isCrash }) => !isCrash)) return []
+    // A token inside an element needs that element, and may be a label of version 2.
+    return change.effects
+      .filter(({ field }) => field !== 'later')
+      .flatMap(({ field, adds }) => adds.map(token => ({ field, token })))
+      .filter(({ field, token }) => !this.ancestorsOf(field, token)[0] && this.isNeverHidden(change, field, token, end))
   }
 
   /** Returns true if the server must have the change in the end, unless it rejects it. */

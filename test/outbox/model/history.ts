@@ -1,6 +1,8 @@
 // The record of a run for the oracle: the changes, their reported outcomes, and the faults that may excuse a loss. A
 // *token* is a unique value that one edit writes.
 
+import type { OperationId, Outcome } from 'meldkit'
+import type { Plan } from './app-schedule'
 import type { DataClass, Role } from './schedule'
 import { type Counts, withoutPadding } from './tokens'
 
@@ -14,6 +16,8 @@ export interface Instance {
   readonly onDemand?: readonly string[] | undefined
   /** True while it runs, and after it has closed with its disk. */
   survives: boolean
+  /** True if it has ended without `close`, so that its promises never settle. */
+  isKilled?: boolean
   /** True for the last opening, when all faults are long over. */
   readonly isLast: boolean
   /** The operation of each call of `onRejected`, if it names one. */
@@ -70,6 +74,29 @@ export interface Change {
   readonly shownBy: Map<Instance, number>
 }
 
+/** A call of an action. */
+export interface Call {
+  readonly number: number
+  readonly instance: Instance
+  readonly atMs: number
+  readonly isQueued: boolean
+  readonly plan: Plan
+  /** Undefined if it failed at once. */
+  readonly operation: OperationId | undefined
+  /** The number of the last change before it. */
+  readonly changesBefore: number
+  readonly results: { readonly outcome: Outcome<number>; readonly to: Instance; readonly atMs: number }[]
+}
+
+/** One run of an action, which the server may not have saved. */
+export interface ActionRun {
+  readonly number: number
+  readonly call: Call
+  readonly atMs: number
+  /** The tokens that it saw in each field. */
+  readonly seen: ReadonlyMap<string, Counts>
+}
+
 /** The server lost what it had not saved by `keptMs`. */
 export interface Loss {
   readonly atMs: number
@@ -109,6 +136,11 @@ export const findingKinds = [
   'wrong user',
   'stalled',
   'unfinished',
+  'unsent',
+  'storm',
+  'second tab',
+  'early result',
+  'out of order',
   'error',
 ] as const
 
@@ -120,6 +152,12 @@ export interface Finding {
 export interface History {
   readonly changes: Change[]
   readonly losses: Loss[]
+  /** The times of `acceptLoss`. */
+  readonly acceptedLosses: number[]
+  readonly calls: Call[]
+  readonly runs: ActionRun[]
+  /** Each has deleted the data on a user's device. */
+  readonly signOuts: { readonly user: string; readonly atMs: number }[]
   /** Each undo or redo that wrote something: what it may have reverted, and the tokens of each field afterwards. */
   readonly undos: { readonly changes: readonly Change[]; readonly shown: ReadonlyMap<string, Counts> }[]
   readonly grants: Grant[]
@@ -153,6 +191,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
+    ...{ acceptedLosses: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, whole) {
@@ -184,6 +223,9 @@ export function rolesOf({ grants }: History, user: string, fromMs: number, toMs 
     .filter((grant, at) => grant.fromMs <= toMs && (own[at + 1]?.fromMs ?? fromMs) >= fromMs)
     .map(({ role }) => role)
 }
+
+export const callText = ({ number, instance, isQueued, plan }: Call): string =>
+  `call ${number} (${instance.by}, ${isQueued ? 'queued' : 'plain'}, ${plan})`
 
 export function changeText({ number, instance, effects, reverts, operation }: Change): string {
   const parts = effects.map(({ field, adds, removes, touches, slot }) =>

@@ -139,15 +139,7 @@ export class RowChecks {
 
   /** Returns true if nothing has ever hidden a token. */
   private lasts(change: Change, field: string, token: string, end: ReadonlyMap<string, Counts>): boolean {
-    const { facts, history } = this
-    const { isLww, reusesKeys, overwrites } = facts.traitsOf(field)
-    if (isLww || reusesKeys || overwrites || end.get(field)?.get(token) !== 1) return false
-    return (
-      facts.lossesOf(change).length === 0 &&
-      facts.changesThat('adds', field, token).length === 1 &&
-      [token, ...facts.ancestorsOf(field, token)].every(each => !facts.changesThat('removes', field, each)[0]) &&
-      !history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
-    )
+    return this.facts.lossesOf(change).length === 0 && this.facts.isNeverHidden(change, field, token, end)
   }
 
   /** Returns true if a tab was sure to receive a token with its change. */

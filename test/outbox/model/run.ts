@@ -2,10 +2,10 @@
 // history.
 
 import type { OperationId } from 'meldkit'
-import { pendingChanges } from 'meldkit/store'
 import type { Disk } from '../world/disk'
 import type { Load } from '../world/network'
 import { inWorld, type World } from '../world/world'
+import { App } from './app'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
 import { FrameText, textIn } from './frame-text'
@@ -39,6 +39,7 @@ const inFlightMs = 1000
 class Run {
   private readonly cluster: Cluster
   private readonly editor: Editor
+  private readonly app: App | undefined
   private readonly rows: RowChecks | undefined
   /** The rows that a user's only tab showed when it closed offline. */
   private readonly offlineRows = new Map<string, string>()
@@ -54,6 +55,7 @@ class Run {
   ) {
     this.cluster = new Cluster(world, schedule, history)
     this.editor = new Editor(this.cluster, history, world.now)
+    this.app = schedule.isApp && new App(world, schedule, this.cluster, history)
     for (const { name, lines } of this.cluster.devices.values())
       for (const line of lines.flat()) {
         line.onFrame = (frame, load) => this.checkFrame(name, frame, load)
@@ -95,6 +97,7 @@ class Run {
     history.log('all faults end')
     await this.heal()
     await this.checkRecovery()
+    await this.app?.freeDisks()
     if (isOver()) return
     history.log('all stores upgrade and reload')
     await this.reloadAll()
@@ -107,6 +110,7 @@ class Run {
     if (history.statistics.has(disputed)) return
     checkHistory(schedule, history, end)
     this.rows?.checkSplits(end)
+    await this.app?.check(end)
   }
 
   private async startServers(): Promise<void> {
@@ -124,7 +128,7 @@ class Run {
     switch (step.do) {
       case 'change':
         // An edit does not end an outage.
-        if (step.by === 'server' && !cluster.isRunning('server')) return
+        if (step.by === 'server' && (!cluster.isRunning('server') || cluster.servers.get('server')!.disk.isFull)) return
         return cluster.with(step.by, running => void editor.change(running, step.edits, step.pick))
       case 'undo':
       case 'redo':
@@ -135,9 +139,11 @@ class Run {
       case 'close':
       case 'leave':
       case 'crash':
-        if (step.do !== 'crash' && device?.isCut && device.tabs === 1 && !device.isOnHub && cluster.isRunning(step.by))
+        if (step.do !== 'crash' && device?.isCut && device.tabs === 1 && !device.isOnHub && this.hasDisk(step.by))
           this.offlineRows.set(step.by, this.rowsText(step.by))
         return cluster.end(step.by, step.do)
+      case 'call':
+        return this.app?.take(step)
       case 'wait':
         return world.pass(step.ms)
     }
@@ -192,7 +198,16 @@ class Run {
         return this.backup && this.replaceDisk(this.backup.disk.copy(), this.backup.atMs, 'restored backup')
       case 'lose disk':
         return this.replaceDisk(world.disk(), -1, 'lost disk')
+      default:
+        return this.app?.take(step)
     }
+  }
+
+  private hasDisk(by: string): boolean {
+    const { tabs, devices } = this.cluster
+    return (
+      tabs.has(by) && tabs.get(by)!.store.status().storage.kind !== 'failing' && !devices.get(userOf(by))!.disk.isFull
+    )
   }
 
   private rowsText(by: string): string {
@@ -211,11 +226,7 @@ class Run {
   private async replaceDisk(disk: Disk, keptMs: number, what: string): Promise<void> {
     await this.cluster.end('server', 'crash')
     this.cluster.servers.get('server')!.disk = disk
-    const offline = [...this.cluster.tabs.values()].filter(
-      ({ instance }) => this.cluster.devices.get(instance.user)!.isCut,
-    )
-    const pending = this.rows ? offline.flatMap(({ store }) => pendingChanges(store).map(each => each.operation)) : []
-    this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false, pending })
+    this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false, pending: this.cluster.unsent() })
     this.history.count(what)
   }
 
@@ -252,7 +263,10 @@ class Run {
     const { history, schedule, world } = this
     // On a finite line, a message may have waited in a queue.
     const queuedMs = schedule.sizes ? load.busySinceMs : world.now()
-    if (!this.texts.has(load)) this.texts.set(load, new FrameText())
+    if (!this.texts.has(load)) {
+      this.texts.set(load, new FrameText())
+      this.cluster.devices.get(user)!.connections++
+    }
     const text = this.texts.get(load)!.read(frame)
     this.rows?.scan(user, 'a frame', text)
     if (text.includes('has since decided differently')) history.count(otherVerdicts)
@@ -271,23 +285,29 @@ class Run {
     const { cluster } = this
     for (const [name, { disk }] of cluster.servers) {
       disk.delayMs = 2
+      disk.isFull = false
       cluster.setCut(name, false)
     }
     await this.startServers()
-    for (const { name, lines, channel, disk, tabs } of cluster.devices.values()) {
+    for (const { name, lines, channel, disk, tabs, homes } of cluster.devices.values()) {
+      if (this.app) homes.fill(['server'])
       cluster.signIn(name, name, 'reconnect')
       cluster.setCut(name, false)
       for (const line of lines.flat()) line.latencyMs = 5
       disk.delayMs = 2
       for (let tab = 1; tab <= tabs; tab++) channel.heal(`${name} ${tab}`)
-      await cluster.start(`${name} 1`)
+      if (!this.app) await cluster.start(`${name} 1`)
     }
+    if (!this.app) return
+    await this.app.sendInBackground()
+    for (const name of cluster.devices.keys()) await cluster.start(`${name} 1`)
   }
 
   /** Leaves one tab per user, and requests the receipts of all that user's changes there. */
   private async reloadAll(): Promise<void> {
     const { cluster, history } = this
-    for (const by of [...cluster.tabs.keys(), ...[...cluster.servers.keys()].reverse()]) await cluster.end(by, 'close')
+    for (const by of [...cluster.tabs.keys(), ...cluster.clients.tabs.keys(), ...[...cluster.servers.keys()].reverse()])
+      await cluster.end(by, 'close')
     cluster.serverVersion = 2
     cluster.isEnding = true
     await this.startServers()
@@ -395,7 +415,8 @@ class Run {
 }
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
-  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 30 : 1)
+  const scale =
+    serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 30 : schedule.isApp ? 4 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))

@@ -3,6 +3,7 @@
 import type { RowFilter } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import type { Capacity } from '../world/network'
+import { type AppStep, withApp } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
 import { rowFieldsOf, withRows } from './row-schedule'
@@ -29,6 +30,8 @@ export const firstSeedWithRows = 2_000_001
 export const firstSeedWithSwitches = 3_000_001
 /** Seeds from this one on have finite lines, small parts and large values. Half have rows, and some switch users. */
 export const firstSeedWithLines = 4_000_001
+/** Seeds from this one on have a room server with actions, room clients and failing disks. Half have rows. */
+export const firstSeedOfApps = 5_000_001
 
 /** Seven seeds in a row have all topologies. */
 const roundOf = (seed: number): number => Math.floor((seed - firstSeedWithLines) / 7)
@@ -61,6 +64,8 @@ export const allFeatures = [
   'lost disks',
   'upgrades',
   'fast clocks',
+  'full disks',
+  'calls',
 ] as const
 export type Feature = (typeof allFeatures)[number]
 
@@ -101,6 +106,8 @@ export interface User {
   readonly lacksUndo?: boolean
   /** True if the user shares a channel with other users. */
   readonly isOnHub?: boolean
+  /** True if its tabs get their stores from `roomClient`. Each of them connects to the server. */
+  readonly hasRoomClient?: boolean
 }
 
 export interface FieldEdit {
@@ -135,6 +142,7 @@ export type Step =
   | { readonly do: 'unsubscribe'; readonly by: string; readonly field: string }
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
   | { readonly do: 'wait'; readonly ms: number }
+  | AppStep
 
 /** The options of all stores that set the size of parts and pieces. */
 export interface Sizes {
@@ -149,6 +157,7 @@ export interface Schedule {
   readonly hasFeed?: true
   readonly hasRows?: true
   readonly hasSwitches?: true
+  readonly isApp?: true
   /** Only schedules with finite lines have it. */
   readonly sizes?: Sizes
   readonly fields: readonly Field[]
@@ -314,6 +323,11 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
   if (seed < firstSeedOfSeveral)
     return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
+  if (seed >= firstSeedOfApps) {
+    const plain: Schedule = { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, fields, users, steps }
+    const change = (by: string, some: readonly Field[] = fields): Step => drawChange(by, some, dice, false)
+    return withApp(hasRowsAt(seed) ? withRows(plain, dice, change) : plain, dice, change)
+  }
   const choices = [...(seed >= firstSeedWithRows ? topologies : []), ...Object.keys(severalServers)] as Topology[]
   const topology = choices[seed % choices.length]!
   const servers = serversOf(topology)

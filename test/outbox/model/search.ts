@@ -45,7 +45,7 @@ export function summaryOf({ wrong }: Search): string[] {
   })
 }
 
-const plainRows = [{ onDemand: [] }, { lacksUndo: true }, { isOnHub: false }]
+const plainRows = [{ onDemand: [] }, { lacksUndo: true }, { isOnHub: false }, { hasRoomClient: false }]
 
 /**
  * Removes steps, then edits of transactions, then traits of users, while a finding of this kind remains.
@@ -81,7 +81,7 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
   for (const at of schedule.users.keys())
     for (const plain of [{ role: {} }, { lacksHistory: false }, { aheadMs: 0 }, { undoGroupMs: 0 }, ...plainRows])
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
-  if (serversOf(schedule.topology).length === 1) await adopt({ topology: 'server' })
+  if (serversOf(schedule.topology).length === 1) await adopt({ topology: schedule.isApp ? 'rooms' : 'server' })
   await adopt({ hasRoles: true })
   for (const name of Object.keys(schedule.sizes ?? {})) await adopt({ sizes: { ...schedule.sizes, [name]: undefined } })
   return schedule

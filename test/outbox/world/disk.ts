@@ -6,6 +6,8 @@ import type { Process, Time } from './time'
 export interface Disk {
   /** The time that a write takes. */
   delayMs: number
+  /** While it is true, each write that adds a record fails, also in the storages beside this one. */
+  isFull: boolean
   /** The bytes of all records that were written so far. */
   writtenBytes: number
   /** Called with each record that is written. */
@@ -27,6 +29,8 @@ export interface Disk {
   readonly copy: () => Disk
 }
 
+export const noSpace = 'No space left on the disk'
+
 export function disk(
   time: Time,
   delayMs = 2,
@@ -34,9 +38,13 @@ export function disk(
   others = new Map<string, Disk>(),
 ): Disk {
   let isLocked = false
+  let isFull = false
   let waiters: (() => void)[] = []
 
+  const fits = (changes: readonly RecordChange[]): boolean => !isFull || changes.every(({ value }) => !value)
+
   function apply(changes: readonly RecordChange[]): void {
+    if (!fits(changes)) throw new Error(noSpace)
     for (const { key, value } of changes) {
       if (value === undefined) records.delete(key)
       else records.set(key, value.slice())
@@ -63,15 +71,16 @@ export function disk(
       ...(uncopiedId !== undefined && { uncopiedId }),
       write(changes) {
         if (!isOpen && process.isAlive()) return Promise.reject(new StorageError('closed', 'The disk is closed.'))
-        last = last.then(async () => {
+        const written = last.then(async () => {
           await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
           if (isOpen) apply(changes)
         })
-        return last
+        last = written.catch(() => {})
+        return written
       },
       close: () => last.then(release),
       closeNow(changes) {
-        if (isOpen) apply(changes)
+        if (isOpen && fits(changes)) apply(changes)
         release()
       },
     }
@@ -79,6 +88,13 @@ export function disk(
 
   const self: Disk = {
     delayMs,
+    get isFull() {
+      return isFull
+    },
+    set isFull(value) {
+      isFull = value
+      for (const other of others.values()) other.isFull = value
+    },
     writtenBytes: 0,
     onWrite() {},
     records,
@@ -104,7 +120,7 @@ export function disk(
         apply([{ key: room, value: bytes }])
       },
     }),
-    beside: name => others.get(name) ?? others.set(name, disk(time)).get(name)!,
+    beside: name => others.get(name) ?? others.set(name, Object.assign(disk(time), { isFull })).get(name)!,
     copy: () =>
       disk(time, self.delayMs, new Map(records), new Map([...others].map(([name, other]) => [name, other.copy()]))),
   }

@@ -1,11 +1,14 @@
 // Real stores and room servers on virtual time, disks and networks. The same seed repeats a run exactly.
 
 import { EventEmitter } from 'node:events'
+import type { Schema } from 'meldkit'
 import { type Feed, type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
+import { type RoomClient, roomClient } from 'meldkit/rooms/client'
 import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
 import { runtimes } from '../../../src/guarantees/runtimes'
 import { features } from '../../../src/open/features'
 import { typeCode } from '../../../src/open/type-code'
+import { type Browser, browser } from './browser'
 import { type Disk, disk } from './disk'
 import { type Address, address, type Channel, channel, type Peer } from './network'
 import { type Relay, type RelayLine, relay } from './relay'
@@ -31,6 +34,17 @@ export interface OpenOptions extends Omit<StoreOptions, 'peers' | 'storage'> {
   readonly aheadMs?: number
 }
 
+/** The options that a room client does not have go to its stores. */
+export interface ClientOptions extends Omit<OpenOptions, 'peers' | 'relay' | 'replica'> {
+  readonly user: string
+  readonly browser: Browser
+  /** Keeps the room `doc`. The lists of the client are beside it. */
+  readonly disk: Disk
+  readonly line: Peer
+}
+
+export type DocClient = RoomClient<{ docs: Schema }>
+
 export interface ServeOptions<S> extends RoomsOptions<S> {
   readonly at: Address
   /** Keeps the room `doc` with the option `storage`. */
@@ -46,6 +60,8 @@ export interface World extends Time {
   readonly address: () => Address
   readonly channel: (latencyMs?: number) => Channel
   readonly relay: () => Relay
+  readonly browser: () => Browser
+  readonly roomClient: (schema: object, options: ClientOptions) => DocClient
   readonly open: <const S>(schema: S, options?: OpenOptions) => Promise<Store<S>>
   readonly rooms: <const S>(schema: S, options: ServeOptions<S>) => Promise<RoomServer<S>>
   /** Closes a store or room server, and ends its process. */
@@ -70,6 +86,13 @@ const loadAllCode = (): Promise<unknown> =>
     import('../../../src/types/facets'),
     import('../../../src/edit/undo-storage'),
   ])
+
+const pageOf = (listeners: Set<(event: PageEvent) => void>): NonNullable<StoreOptions['page']> => ({
+  subscribe(listener) {
+    listeners.add(listener)
+    return () => void listeners.delete(listener)
+  },
+})
 
 function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>): Omit<World, 'warnings'> {
   const pages = new Map<object, Set<(event: PageEvent) => void>>()
@@ -107,19 +130,34 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
         ...(disk && { storage: disk.storage(process, tab) }),
         ...(relay && { engine: { relay: relay.engine(process) } }),
         onRejected: whileAlive(process, options.onRejected ?? (rejection => rejections.push(rejection))),
-        page: {
-          subscribe(listener) {
-            listeners.add(listener)
-            return () => void listeners.delete(listener)
-          },
-        },
+        page: pageOf(listeners),
       })
       const store = (await time.wait(opening)) as Store<S>
       processes.set(store, process)
       pages.set(store, listeners)
       return store
     },
+    browser: () => browser(time),
+    roomClient(schema, { name, user, browser, disk, line, tab, aheadMs, onError, onRejected, ...options }) {
+      const process = time.process(name ?? user, aheadMs)
+      const listeners = new Set<(event: PageEvent) => void>()
+      const client: DocClient = roomClient({
+        ...common(process, onError ? { onError } : {}),
+        url: 'ws://localhost',
+        user,
+        paths: { docs: { ...options, schema } as never },
+        storage: name => (name.endsWith(':doc') ? disk : disk.beside(name)).storage(process, tab),
+        transport: () => line.transport(process),
+        tabs: browser.tabs(process),
+        page: pageOf(listeners),
+        onRejected: whileAlive(process, onRejected ?? (rejection => rejections.push(rejection))),
+      })
+      processes.set(client, process)
+      pages.set(client, listeners)
+      return client
+    },
     async rooms<S>(schema: S, { at, disk, bucket, feed, ...options }: ServeOptions<S>) {
+      await options.actions?.code.load()
       const process = time.process('rooms')
       const http = new EventEmitter()
       const travel = () => new Promise<void>(resolve => process.clock.after(5, resolve, true))
@@ -131,7 +169,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
         server: http,
         ...(options as RoomsOptions),
         ...common(process, options),
-        ...(disk && { storage: room => (room.startsWith('~') ? disk.beside(room) : disk).storage(process) }),
+        ...(disk && { storage: room => (room === 'doc' ? disk : disk.beside(room)).storage(process) }),
         ...(feed && { feeds: { copy: { ...feed, apply } as Feed<unknown> } }),
         ...bucket?.bucket(process),
       })
