@@ -1,5 +1,6 @@
 // Turns a schedule into that of a whole application: it adds room clients, calls of actions and failing disks.
 
+import { kinds } from './kinds'
 import type { Dice, Schedule, Step } from './schedule'
 
 /** What an action does after it has written its run. `refused` is a follow-up that throws in the other room. */
@@ -24,6 +25,7 @@ export type AppStep =
   | { readonly do: 'tab latency'; readonly by: string; readonly ms: number }
   /** `user` may be `server`. */
   | { readonly do: 'fill disk' | 'free disk'; readonly user: string }
+  | { readonly do: 'evict'; readonly user: string }
   /** These use the running server, and leave its other rooms as they are. A copy is a restore under another name. */
   | { readonly do: 'back up room' | 'restore room' | 'copy backup' | 'accept loss' }
 
@@ -47,13 +49,28 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
     has('calls') ? [{ do: 'call', by, isQueued, plan, afterMs: pick([0, 500, 5000]) }] : []
   const work = (by: string): Step[] =>
     Array.from({ length: 1 + below(4) }, () => (below(2) === 0 ? call(by) : change(by))).flat()
-  /** Several users edit the same few rows, and see each other's edits. */
-  const teamwork = (): Step[] =>
-    Array.from({ length: 2 + below(3) }, (): Step[] => {
-      const edits = [{ field: pick(schedule.fields.slice(0, 2)).name, edit: 'add' }]
-      const by = `${pick(users).name} 1`
-      return [below(2) === 0 ? change(by) : { do: 'change', by, edits, pick: below(1e6) }, wait(30, 100)]
-    }).flat()
+  const edit = (user: string, name: string): Step => {
+    const { name: field, kind } = schedule.fields[0]!
+    const edits = [{ field, edit: name in kinds[kind]!.edits ? name : 'add' }]
+    return { do: 'change', by: `${user} 1`, edits, pick: below(1e6) }
+  }
+
+  /** Two users edit the same few rows. The server loses that, and they return at once or one after the other. */
+  function teamwork(): Step[] {
+    const pair = ['ann', pick(['bob', 'eve'])]
+    const join = (user: string): Step[] => [
+      { do: 'permit', user, role: {} },
+      { do: 'heal', user },
+      { do: 'start', by: `${user} 1` },
+    ]
+    const edits = [...pair, ...pair].flatMap(user => [
+      edit(user, pick(['add', 'edit', 'edit', 'blind'])),
+      wait(30, 100),
+    ])
+    const restart = below(2) === 0 ? kill() : whileCut(pick(pair), ...kill(), wait(500, 3000))
+    const loss = below(2) === 0 ? [...edits, ...restart] : whileFull('server', ...edits, ...restart)
+    return [...pair.flatMap(join), edit('ann', 'add'), wait(300, 3000), ...loss, wait(500)]
+  }
 
   function drawSteps(): Step[] {
     const { name: user, tabs } = pick(users)
@@ -67,8 +84,13 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
       () => [...each('start'), ...work(by), wait(5, 50, 500)],
       () => whileCut(user, ...work(by), wait(1, 300), ...work(by)),
       () => [...work(by), wait(8, 15, 100), ...kill()],
-      () => [...teamwork(), ...kill()],
-      () => whileFull('server', ...teamwork(), ...work(by), wait(100, 3000), ...maybe(...kill(), wait(300, 3000))),
+      () =>
+        has('evictions')
+          ? maybe(...whileCut(user, ...work(by), wait(100), { do: 'evict', user }, ...work(by), wait(3000)))
+          : [],
+      teamwork,
+      teamwork,
+      () => whileFull('server', ...work(by), wait(100, 3000), ...maybe(...kill(), wait(300, 3000))),
       () => whileFull(user, ...maybe(...each('start')), ...work(by), wait(100, 3000), ...work(pick(all))),
       () => (has('full disks') ? [{ do: pick(['fill disk', 'free disk']), user }] : []),
       () => [...work(by), wait(1, 100, 100, 3000), { do: 'sign out', by }, ...maybe(...kill())],

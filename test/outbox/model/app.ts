@@ -14,7 +14,7 @@ import { Caller } from './calls'
 import { type Cluster, type Running, userOf } from './cluster'
 import { countsIn } from './edits'
 import { Facts } from './facts'
-import { changeText, type History } from './history'
+import { changeText, type History, type Instance } from './history'
 import type { Schedule } from './schedule'
 import { type Counts, valueText } from './tokens'
 
@@ -27,6 +27,7 @@ export class App {
   private readonly caller: Caller
   private readonly facts: Facts
   private backup: { readonly bytes: Uint8Array; readonly atMs: number } | undefined
+  private readonly instances = new Set<Instance>()
   private copies = 0
   /** What the server had once these users' clients had nothing left to send. */
   private sent: { users: readonly string[]; changes: number; counts: ReadonlyMap<string, Counts> } | undefined
@@ -40,6 +41,7 @@ export class App {
     this.caller = new Caller(history, world.now)
     this.facts = new Facts(schedule, history)
     cluster.onOpen = running => {
+      this.instances.add(running.instance)
       withActionFields(running.store).ledger.subscribe(() => {})
       this.caller.listen(running)
     }
@@ -65,8 +67,24 @@ export class App {
         if (step.do === 'fill disk')
           this.history.count(`full disk of a ${step.user === 'server' ? 'server' : 'client'}`)
         return
+      case 'evict':
+        return this.evict(step.user)
       default:
         if (this.rooms() && !cluster.servers.get('server')!.disk.isFull) await this.operate(step.do)
+    }
+  }
+
+  /** Only the open stores of the user still have its earlier work. */
+  private async evict(user: string): Promise<void> {
+    const { cluster } = this
+    cluster.devices.get(user)!.disk.evict()
+    // A tab learns of the last write a moment later.
+    await this.world.pass(5)
+    for (const change of this.history.changes) if (change.instance.user === user) change.isSaved = false
+    for (const instance of this.instances) {
+      if (instance.user !== user) continue
+      instance.isEvicted = true
+      instance.survives &&= cluster.tabs.get(instance.by)?.instance === instance
     }
   }
 
@@ -134,6 +152,7 @@ export class App {
       store.status().storage.kind === 'failing' || callsOf(store).pending.length > 0
     const busy = () => [...cluster.tabs.values()].filter(isBusy)
     for (let ms = 0; ms < patienceMs && busy().length > 0; ms += 1000) await world.pass(1000)
+    for (const { instance } of cluster.tabs.values()) instance.isEvicted = false
     for (const { instance, store } of busy()) {
       const left = `${callsOf(store).pending.length} calls, and its storage is ${store.status().storage.kind}`
       history.find('stalled', `${instance.by} still has ${left}`)

@@ -1,11 +1,11 @@
 // Makes the calls of a schedule, and records each result that reaches a user.
 
 import type { Outcome } from 'meldkit'
-import { callsOf } from 'meldkit/store'
+import { callsOf, type Rejection } from 'meldkit/store'
 import { type ModelActions, withActionFields } from './actions'
 import type { CallStep } from './app-schedule'
 import type { Running } from './cluster'
-import { type Call, callText, type History } from './history'
+import { type Call, callText, type History, type Instance } from './history'
 
 export class Caller {
   constructor(
@@ -55,6 +55,15 @@ export class Caller {
       error => history.find('error', `${callText(call)} rejects with ${error}`),
     )
   }
+}
+
+/** Records a queued call that `onRejected` has reported. */
+export function recordReport(history: History, to: Instance, rejection: Rejection, atMs: number): void {
+  const { operation, outcome: kind } = rejection.call!
+  const call = history.calls.find(each => each.operation === operation)!
+  call.results.push({ outcome: { kind, operation, reason: rejection.reason }, to, atMs })
+  history.log(`  ${to.by}: onRejected call ${call.number} ${kind}`)
+  history.count('onRejected for a call')
 }
 
 /** The limit "A restored backup forgets the calls made since". A backup may also lack a write that was in flight. */

@@ -21,6 +21,7 @@ import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
 import type { OpenOptions, World } from '../world/world'
 import { actionFields, actionsFor } from './actions'
+import { recordReport } from './calls'
 import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
@@ -220,7 +221,7 @@ export class Cluster {
     const storage = store?.status().storage.kind ?? 'open'
     history.log(`${by}: ${how}, storage ${storage}`)
     history.count(`${server ? 'server' : 'client'} ${how}`)
-    instance.survives = how !== 'crash' && storage === 'open' && !isFull
+    instance.survives = how !== 'crash' && storage === 'open' && !isFull && !instance.isEvicted
     instance.isKilled = how !== 'close'
     if (clients.tabs.has(by)) await clients.end(by, how)
     else if (how === 'close') await world.close((rooms ?? store)!)
@@ -411,7 +412,8 @@ export class Cluster {
         const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
         if (mayDispute && /decided differently/.test(String(error))) history.count(disputed)
         else if (String(error).includes(feedFault)) history.count(feedFault)
-        else if (String(error).includes(noSpace)) history.count('full disk reported')
+        else if (String(error).includes(noSpace) || (disk.isFull && Object(error).name === 'StorageError'))
+          history.count('full disk reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }
@@ -478,6 +480,8 @@ export class Cluster {
       },
       onRejected: rejection => {
         this.witness?.scan(user, 'a rejection', valueText(rejection))
+        history.reports.push({ user, text: valueText(rejection) })
+        if (rejection.call) return recordReport(history, instance, rejection, world.now())
         instance.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
         if (named) named.rejection ??= { atMs: world.now(), reason: rejection.reason }
@@ -488,6 +492,7 @@ export class Cluster {
         // A tab that closes without the disk reports the changes that it could not save.
         if (!instance.survives) history.count('unsaved changes reported')
         else if (String(error).includes(noSpace)) history.count('full disk reported')
+        else if (device.disk.evictions > 0 && /evicted/.test(String(error))) history.count('eviction reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }

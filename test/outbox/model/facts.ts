@@ -15,6 +15,9 @@ const acceptedMsOf = ({ answers }: Change): number | undefined =>
   answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
 
 export class Facts {
+  /** The results of `mayRestore`, which asks about all earlier changes of a row. */
+  private readonly restorable = new Map<string, boolean>()
+
   constructor(
     private readonly schedule: Schedule,
     private readonly history: History,
@@ -102,6 +105,12 @@ export class Facts {
 
   /** The exception that a client restores the rows of a map only from its outbox. */
   private mayRestore(change: Change, user: string): boolean {
+    const key = `${change.number} ${user}`
+    if (!this.restorable.has(key)) this.restorable.set(key, this.findRestorable(change, user))
+    return this.restorable.get(key)!
+  }
+
+  private findRestorable(change: Change, user: string): boolean {
     if (!this.isAlwaysPermitted(change, user)) return false
     if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
     const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
@@ -117,7 +126,19 @@ export class Facts {
         other.number < change.number &&
         this.lossesOf(other).some(({ atMs }) => atMs <= failedMs) &&
         other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)) &&
-        (other.instance !== change.instance || !this.mayRestore(other, change.instance.user)),
+        !this.isRestoredFor(other, change),
+    )
+  }
+
+  /** Returns true if a lost change of a row must return in time for a later edit of that row. */
+  private isRestoredFor(lost: Change, edit: Change): boolean {
+    const { user } = lost.instance
+    if (lost.instance === edit.instance) return this.mayRestore(lost, user)
+    // The edit waits 30 s for the other author.
+    const failedMs = edit.rejection?.atMs ?? edit.answers.find(({ kind }) => kind === 'failed')?.atMs ?? 0
+    const isInTime = this.lossesOf(lost).every(({ atMs, isCrash }) => isCrash && failedMs < atMs + 30_000)
+    return (
+      this.schedule.isApp === true && isInTime && this.holdersOf(lost).includes(user) && this.mayRestore(lost, user)
     )
   }
 

@@ -18,6 +18,8 @@ export interface Instance {
   survives: boolean
   /** True if it has ended without `close`, so that its promises never settle. */
   isKilled?: boolean
+  /** True if its storage was evicted, and it may not have noticed that yet. */
+  isEvicted?: boolean
   /** True for the last opening, when all faults are long over. */
   readonly isLast: boolean
   /** The operation of each call of `onRejected`, if it names one. */
@@ -154,6 +156,8 @@ export interface History {
   readonly losses: Loss[]
   /** The times of `acceptLoss`. */
   readonly acceptedLosses: number[]
+  /** All that `onRejected` has received, as text. */
+  readonly reports: { readonly user: string; readonly text: string }[]
   readonly calls: Call[]
   readonly runs: ActionRun[]
   /** Each has deleted the data on a user's device. */
@@ -191,7 +195,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
-    ...{ acceptedLosses: [], calls: [], runs: [], signOuts: [] },
+    ...{ acceptedLosses: [], reports: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, whole) {

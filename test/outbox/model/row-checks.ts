@@ -4,7 +4,7 @@ import type { RowFilter } from 'meldkit/store'
 import { type Cluster, handleOf, type Running } from './cluster'
 import { countsIn } from './edits'
 import { Facts } from './facts'
-import { type Change, changeText, type History, type Instance, keyOf, mayRead, rolesOf } from './history'
+import { type Change, changeText, createdKeys, type History, type Instance, keyOf, mayRead, rolesOf } from './history'
 import { kinds } from './kinds'
 import { valuesIn } from './row-kinds'
 import { mayReadOwner, mayReadRow } from './row-rules'
@@ -104,6 +104,28 @@ export class RowChecks {
       })
       return [...ofRows, ...ofFilters]
     })
+  }
+
+  /** A row that the server has lost returns from the device of its author, or that application receives it. */
+  checkLostRows(end: ReadonlyMap<string, Counts>): void {
+    const { facts, history } = this
+    const { name: field } = this.fields[0]!
+    for (const key of createdKeys(history, field)) {
+      const title = titleOf(key)
+      const change = history.creators.get(keyOf(field, title))!
+      const { user } = change.instance
+      if (facts.lossesOf(change).length === 0 || !facts.holdersOf(change).includes(user)) continue
+      const mayBeUnloaded =
+        this.cluster.devices.get(user)!.onDemand?.flat().includes(field) ||
+        facts.meetsHiddenRow(change, user) ||
+        !rolesOf(history, user, change.atMs).every(role => mayRead(role, field))
+      const isRejected = change.isReportedDropped || change.answers.some(({ kind }) => kind === 'failed')
+      if (mayBeUnloaded || isRejected || facts.changesThat('removes', field, title).length > 0) continue
+      if (end.get(field)?.get(title)) history.count('lost row returned')
+      else if (history.reports.some(each => each.user === user && each.text.includes(title)))
+        history.count('lost row reported')
+      else history.find('lost', `the row of ${changeText(change)} has vanished without a report`)
+    }
   }
 
   /** A tab that shows a change must show all of it, and its causes, as far as it has their rows. */

@@ -110,6 +110,7 @@ class Run {
     if (history.statistics.has(disputed)) return
     checkHistory(schedule, history, end)
     this.rows?.checkSplits(end)
+    if (this.app) this.rows?.checkLostRows(end)
     await this.app?.check(end)
   }
 
@@ -204,10 +205,9 @@ class Run {
   }
 
   private hasDisk(by: string): boolean {
-    const { tabs, devices } = this.cluster
-    return (
-      tabs.has(by) && tabs.get(by)!.store.status().storage.kind !== 'failing' && !devices.get(userOf(by))!.disk.isFull
-    )
+    const tab = this.cluster.tabs.get(by)
+    if (tab === undefined || tab.instance.isEvicted) return false
+    return tab.store.status().storage.kind !== 'failing' && !this.cluster.devices.get(userOf(by))!.disk.isFull
   }
 
   private rowsText(by: string): string {

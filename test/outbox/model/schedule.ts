@@ -65,6 +65,7 @@ export const allFeatures = [
   'upgrades',
   'fast clocks',
   'full disks',
+  'evictions',
   'calls',
 ] as const
 export type Feature = (typeof allFeatures)[number]

@@ -8,6 +8,9 @@ export interface Disk {
   delayMs: number
   /** While it is true, each write that adds a record fails, also in the storages beside this one. */
   isFull: boolean
+  /** Deletes all records, also those beside this storage, as a browser may. Open sessions then fail to write. */
+  readonly evict: () => void
+  evictions: number
   /** The bytes of all records that were written so far. */
   writtenBytes: number
   /** Called with each record that is written. */
@@ -54,6 +57,7 @@ export function disk(
   }
 
   function session(process: Process, uncopiedId: string | undefined): StorageSession {
+    const { evictions } = self
     let isOpen = true
     let last: Promise<void> = Promise.resolve()
     function release(): void {
@@ -73,6 +77,7 @@ export function disk(
         if (!isOpen && process.isAlive()) return Promise.reject(new StorageError('closed', 'The disk is closed.'))
         const written = last.then(async () => {
           await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
+          if (evictions < self.evictions) throw new Error('The storage was evicted')
           if (isOpen) apply(changes)
         })
         last = written.catch(() => {})
@@ -80,7 +85,7 @@ export function disk(
       },
       close: () => last.then(release),
       closeNow(changes) {
-        if (isOpen && fits(changes)) apply(changes)
+        if (isOpen && fits(changes) && evictions === self.evictions) apply(changes)
         release()
       },
     }
@@ -94,6 +99,12 @@ export function disk(
     set isFull(value) {
       isFull = value
       for (const other of others.values()) other.isFull = value
+    },
+    evictions: 0,
+    evict() {
+      self.evictions++
+      records.clear()
+      for (const other of others.values()) other.evict()
     },
     writtenBytes: 0,
     onWrite() {},
