@@ -102,6 +102,8 @@ export interface Writer {
   text(text: string, packer: Packer): void
   /** Declares that data written in another form removes the dots `from` to `to`, which may not have been seen. */
   gone(id: ReplicaId, from: number, to: number): void
+  /** Declares that data written in another form has the dots `from` to `to`. @internal */
+  holds?(id: ReplicaId, from: number, to: number): void
   /** Groups the parts that `write` writes. A tuple is an array in JSON and adds nothing in bytes. */
   tuple(write: () => void): void
   /** Returns the number of bytes written. Only byte writers have this method. */

@@ -12,14 +12,14 @@ import type { Reader, Writer } from './format'
 export function writeReplicaMap<Value>(
   writer: Writer,
   map: ReplicaMap<Value>,
-  write: (writer: Writer, value: Value) => void,
+  write: (writer: Writer, value: Value, id: ReplicaId) => void,
 ): void {
   const { ids, values } = map
   writer.beginList(ids.length)
   for (let i = 0; i < ids.length; i++) {
     writer.beginTuple()
     writer.id(ids[i] as ReplicaId)
-    write(writer, values[i] as Value)
+    write(writer, values[i] as Value, ids[i] as ReplicaId)
     writer.end()
   }
   writer.end()

@@ -44,6 +44,8 @@ export type NodeEffect<Message = NodeMessage> =
       readonly of: IncomingChange['of']
       readonly data: readonly string[]
       readonly reason: string
+      /** Rows that the server has lost, and does not take back. */
+      readonly rows?: ReadonlyMap<string, unknown>
       /**
        * The rejected change, and the version on which it was made. Absent if the store does not have it as a separate
        * delta, as with imported data.

@@ -156,8 +156,8 @@ export class OpenStore implements StoreContext, ReportSource {
     this.onError(error)
   }
 
-  rejected({ peer, of, data, reason, change }: Parameters<StoreContext['rejected']>[0]): void {
-    const rejection = { by: peer, data: data.map(name => labelOf(this.plan, name)), reason }
+  rejected({ peer, of, data, reason, change, rows }: Parameters<StoreContext['rejected']>[0]): void {
+    const rejection = { by: peer, data: data.map(name => labelOf(this.plan, name)), reason, ...(rows && { rows }) }
     // The code that produced `change` is in `settling`, so that module is loaded.
     this.refusals.rejected(
       change ? features.settling.get().rejected.withChange(rejection, this.plan, of as DataClass, change) : rejection,

@@ -180,7 +180,8 @@ function rowSince(row: CounterRow, id: ReplicaId, gap: Gap, old: CounterRow = no
   return hasSum || hasBase ? withBaseline(hasSum ? row : noRow, hasBase ? row : noRow) : undefined
 }
 
-function writeRow(writer: Writer, row: CounterRow): void {
+function writeRow(writer: Writer, row: CounterRow, id: ReplicaId): void {
+  if (row.at > 0) writer.holds?.(id, row.at, row.at)
   writeSum(writer, row.at, row.sum)
   writeSum(writer, row.baseAt, row.baseSum)
 }

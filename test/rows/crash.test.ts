@@ -2,6 +2,7 @@
 // first.
 
 import { causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
+import { type Rules, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type Story, story } from '../outbox/stories'
 
@@ -12,8 +13,12 @@ describe.each([
   ['causal', causal as never as typeof eventual],
 ])('%s', (_, guarantee) => {
   const schema = { cards: guarantee(orMap(card, { onConflict: 'delete' })) }
+  const authorize = (_: unknown, { name }: { name: string }) => ({ write: true, user: name })
+  const onlyAnnCreates = rulesOf(schema, {
+    cards: { write: ({ user, key, before }) => key !== '1' || before !== undefined || user === 'ann' || 'Ask Ann' },
+  })
 
-  async function afterCrash(w: Story) {
+  async function afterCrash(w: Story, rules?: Rules<never>) {
     const disk = w.disk()
     const first = await w.serve(schema, { disk })
     const [annsLine, bobsLine] = [w.at.line(), w.at.line()]
@@ -36,17 +41,35 @@ describe.each([
     })
     const later = bob.cards.change(cards => cards.at('2').votes.increment())
     await w.pass(1000)
-    return { server: await w.serve(schema, { disk }), ann, bob, annsLine, edit, later }
+    return {
+      server: await w.serve(schema, { disk, authorize, ...(rules && { rules }) }),
+      ann,
+      bob,
+      annsLine,
+      edit,
+      later,
+    }
   }
 
   test(
-    'the edit waits until the author has returned the row',
+    'the client returns the row, so its edit does not need the author',
     story(true, async w => {
-      const { server, ann, bob, annsLine, edit } = await afterCrash(w)
+      const { server, annsLine, edit } = await afterCrash(w)
+      expect(await w.reached(edit, 'majority')).toBe('ok')
+      annsLine.heal()
+      await w.pass(60_000)
+      expect([server.cards.value.get('1'), w.rejections]).toEqual([{ title: 'Bob', body: 'teas', votes: 0 }, []])
+    }),
+  )
+
+  test(
+    'if it may not return the row, the edit waits for the author',
+    story(true, async w => {
+      const { server, ann, bob, annsLine, edit } = await afterCrash(w, onlyAnnCreates)
       await w.pass(10_000)
       annsLine.heal()
       await w.pass(15_000)
-      expect([await w.reached(edit, 'majority'), w.rejections]).toEqual(['ok', []])
+      expect([await w.reached(edit, 'majority'), w.rejections.filter(({ rows }) => !rows)]).toEqual(['ok', []])
       for (const { cards } of [server, ann, bob]) {
         const [one, two] = [cards.value.get('1'), cards.value.get('2')]
         expect([one?.title, String(one?.body), two?.votes]).toEqual(['Bob', 'teas', 1])
@@ -55,12 +78,15 @@ describe.each([
   )
 
   test(
-    'the edit is rejected if the author stays away, and later changes count',
+    'that edit is rejected if the author stays away, and later changes count',
     story(true, async w => {
-      const { server, edit, later } = await afterCrash(w)
+      const { server, edit, later } = await afterCrash(w, onlyAnnCreates)
       await w.pass(40_000)
       expect([await w.reached(edit), await w.reached(later)]).toEqual(['failed', 'ok'])
-      expect(w.rejections.map(({ reason }) => reason)).toEqual(['It depends on a change that the server has lost.'])
+      expect(w.rejections.map(({ reason }) => reason)).toEqual([
+        expect.stringMatching(/lost changes to some rows.*Ask Ann/),
+        'It depends on a change that the server has lost.',
+      ])
       expect(server.cards.value.get('2')?.votes).toBe(1)
     }),
   )

@@ -47,10 +47,13 @@ function hashOf(writer: ReplicaId): number {
   return hash.hash() + 1
 }
 
-/** Returns the markers which record that a server instance has rewritten some changes. */
-export function markersOf(server: ReplicaId, dots: CausalContext): CausalContext {
+/**
+ * Returns the markers which record that a server instance has rewritten some changes. Those without a server belong to
+ * `returned-dots.ts`.
+ */
+export function markersOf(server: ReplicaId | undefined, dots: CausalContext): CausalContext {
   if (!hasDots(dots)) return dots
-  const name = rewriteName + hashOf(server)
+  const name = rewriteName + (server === undefined ? 0 : hashOf(server))
   return replicaMapOf(dots.ids.map((id, at) => [replicaId(name, hashOf(id)), dots.values[at] as Runs]))
 }
 

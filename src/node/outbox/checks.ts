@@ -38,7 +38,8 @@ import { isConnected, isUpstream, keepReasons, ledgerIn, ownerOf, post } from '.
 import type { Entry } from './entry'
 import type { Confirmed } from './field-join'
 import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
-import { commonDots, hasDots, hasMissing, type Ledger, missingIn } from './ledger'
+import { commonDots, hasDots, hasMissing, type Ledger } from './ledger'
+import { lostIn } from './returned-dots'
 import type { Inbound } from './settings'
 import { needsLost, needsVoid } from './settle-step'
 import { replicaWithout } from './shown'
@@ -60,7 +61,7 @@ export function problemOf(
   const { type, judge } = settings[of]
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
   // A row that the server has lost looks like a deleted one, but its author may still return it.
-  const isIncomplete = (field: string): boolean => hasDots(missingIn(ledgerIn(context, of), field))
+  const isIncomplete = (field: string): boolean => hasDots(lostIn(ledgerIn(context, of), field))
   if (rejection?.reason === splitRowReason && rejection.data.some(isIncomplete))
     return { reason: needsLost, data: rejection.data }
   if (rejection !== undefined) return rejection
@@ -86,7 +87,7 @@ export function missingCause(
   const fields = fieldsAcross(type, delta.state, after.state).filter(
     ({ name, type: field, parts: [change, merged] }) => {
       if (staysWaiting(field, change, merged)) return true
-      const missing = subtractContexts(missingIn(ledger, name), delta.seen)
+      const missing = subtractContexts(lostIn(ledger, name), delta.seen)
       if (contextsDisjoint(delta.ahead, missing)) return false
       return !contextsDisjoint(subtractContexts(aheadIn(field, change), ledger.voids), missing)
     },
@@ -102,7 +103,7 @@ export function missingCause(
 export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
   return inputs.some(({ state, ahead }) =>
     fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
-      const dots = subtractContexts(commonDots(ahead, missingIn(ledger, name)), ledger.voids)
+      const dots = subtractContexts(commonDots(ahead, lostIn(ledger, name)), ledger.voids)
       // Texts and lists keep such a deletion, so check whether the merge has really dropped it.
       return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
     }),

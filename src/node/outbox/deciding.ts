@@ -9,6 +9,7 @@ import { compareWith, receiveFromEqual, receiveNotice } from './equal-servers'
 import { advanceHolds, repeatHolds } from './holds'
 import { stopAwaitingAuthors } from './lost-entries'
 import { receiveRepair, resumeRepairs, takeFields } from './repair'
+import { resumeAuthority } from './resume-authority'
 import type { Deciding } from './settings'
 
 export const deciding: Deciding = {
@@ -17,6 +18,7 @@ export const deciding: Deciding = {
   releaseVoids,
   receiveRepair,
   resumeRepairs,
+  resumeAuthority,
   takeFields,
   checkAtEdge,
   compareWith,

@@ -31,6 +31,7 @@ import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { notifyMachines } from '../replicated/part'
+import { restartAuthority } from './adopt-repair'
 import {
   disputeName,
   disputesIn,
@@ -64,7 +65,6 @@ import { decodeDelta, limitError } from './incoming'
 import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere, voidsOnlyIn, withVoids } from './ledger'
 import type { Body, BodyOf, Claim, Notice, Repair } from './messages'
-import { restartAuthority } from './repair'
 import type { Inbound, OutboxSettings } from './settings'
 import { addAndPublishVoids, lacksFor } from './source'
 import { submitAll } from './submit'

@@ -17,12 +17,14 @@ import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
 import type { FieldSet } from '../field-set'
 import { hasField, noFields, unite } from '../field-set'
+import { heldDots } from '../held-dots'
 import type { DataClass } from '../node-message'
 import type { FieldParts } from '../sync/leaf-fields'
 import { fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
 import { ledgerIn, type OfNode, syncedOf } from './context'
 import type { Ledger } from './ledger'
-import { commonDots, filterWriters, hasDots, ledgerOf, missingAnywhere, missingIn } from './ledger'
+import { commonDots, filterWriters, hasDots, ledgerOf, missingAnywhere, missingIn, unionOf } from './ledger'
+import { knownIn, lostIn, returnedIn, withReturned } from './returned-dots'
 
 /** Confirmed state with its ledger. */
 export interface Confirmed {
@@ -54,14 +56,14 @@ type Contexts = readonly [ours: CausalContext, theirs: CausalContext]
 
 /** Returns the dots that a version and an offer really have in a field. */
 const contextsIn = ({ replica, ledger }: Confirmed, offer: Offer, field: string): Contexts => [
-  contextIn(replica.seen, ledger, field),
-  contextIn(offer.delta.seen, offer.ledger, field),
+  knownIn(replica.seen, ledger, field),
+  knownIn(offer.delta.seen, offer.ledger, field),
 ]
 
 /** Returns true if an offer has dots in a field which the version lacks there. */
 export function hasNewDots(held: Confirmed, offer: Offer, field: string): boolean {
-  const [ours, theirs] = contextsIn(held, offer, field)
-  return !hasField(offer.lacks, field) && !contextLeq(theirs, ours)
+  const offered = subtractContexts(offer.delta.seen, lostIn(offer.ledger, field))
+  return !hasField(offer.lacks, field) && !contextLeq(offered, contextIn(held.replica.seen, held.ledger, field))
 }
 
 /** Joins each field that has new dots with its own contexts, and returns those that change. */
@@ -139,7 +141,7 @@ export function withGains(
   }
   // A sender must not be able to fill the ledger with invented field names.
   const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
-  const next = ledgerOf(voids, names, missingOf)
+  const next = withReturned(ledgerOf(voids, names, missingOf), returnedBy(offer, gains))
   const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead
   const joined = gains.reduce(
     (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.next),
@@ -151,9 +153,16 @@ export function withGains(
   return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: next }
 }
 
+/** Returns the returned dots that come with some fields of an offer. */
+function returnedBy({ ledger }: Offer, gains: readonly Gain[]): CausalContext {
+  const returned = returnedIn(ledger)
+  if (!hasDots(returned)) return returned
+  return unionOf(gains, ({ type, parts }) => commonDots(returned, heldDots(type, parts[1])))
+}
+
 /**
- * Drops the removals of missing dots. A field's own join keeps them, but a replica that holds the removal of a seen dot
- * cannot be decoded. A field has no content under its missing dots, so nothing else changes.
+ * Drops the removals of lost dots. A field's own join keeps them, but a replica that holds the removal of a seen dot
+ * cannot be decoded. A field has no content under its lost dots, so nothing else changes.
  */
 function withoutRemovals(
   type: AnyCrdt,
@@ -164,9 +173,9 @@ function withoutRemovals(
 ): unknown {
   if (contextsDisjoint(removed, missingAnywhere(ledger))) return state
   return fieldsAcross(type, state).reduce((all, field) => {
-    const dots = commonDots(removed, missingIn(ledger, field.name))
+    const dots = commonDots(removed, lostIn(ledger, field.name))
     if (!hasDots(dots)) return all
-    const next = field.type.join(field.parts[0], field.type.bottom, contextIn(seen, ledger, field.name), dots, null)
+    const next = field.type.join(field.parts[0], field.type.bottom, knownIn(seen, ledger, field.name), dots, null)
     return withLeafField(all, leafAlong(type, [field]), next)
   }, state)
 }

@@ -118,7 +118,9 @@ export interface LinkNotes {
   /** The confirmed dots of the repairs between the two. */
   readonly offered?: CausalContext
   /** Its repair, while another server may still bring the same changes. */
-  readonly deferred?: { readonly repair: Repair; readonly untilMs: number } | undefined
+  readonly deferred?: { readonly repair: Repair; readonly news: CausalContext; readonly untilMs: number } | undefined
+  /** Its repair that only the upstream can merge, and the handshake with which that was sent. */
+  readonly forwarded?: { readonly repair: Repair; readonly round?: number | undefined } | undefined
 }
 
 export const newLink: Link = {

@@ -14,6 +14,7 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { markedMaps } from '../rows/markers'
 import type { Rejection } from '../sync/sync'
+import { adoptRepair } from './adopt-repair'
 import { missingCause, problemOf, safeBlank, withValidStamps } from './checks'
 import { findContact, moveLink, serversOf, setServers, startTimer } from './context'
 import { dotsOf, type Entry } from './entry'
@@ -24,18 +25,19 @@ import { emptyLedger } from './ledger'
 import { asked } from './link'
 import { isBusy } from './link-receiving'
 import { joinOf } from './pages'
-import { adoptRepair, otherVerdicts } from './repair'
+import { otherVerdicts } from './repair'
+import { withIncludedDots } from './row-versions'
 import type { Inbound } from './settings'
 import { needsLost } from './settle-step'
 import { isDecided, replicaWithout } from './shown'
 import { lacksFor } from './source'
 
-/** The timeout, counted from the first waiting entry. After a restored backup, the row may never return. */
+/** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 const authorTimeoutMs = 30_000
 
 /**
- * Returns true if an entry must wait for a row that the server has lost. Only the row's author can restore it, and may
- * reconnect later. The sender then resubmits the entry.
+ * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
+ * row's author may reconnect later. The sender then resubmits the entry.
  */
 export function awaitsAuthor({ context, settings, from, of }: Inbound): boolean {
   const now = nowMs(context)
@@ -113,11 +115,12 @@ function filled(
     return { reason: otherVerdicts, data: [] }
   const fitting = withValidStamps(inbound, held.replica, delta)
   const offer = { delta: isBlank ? blankFor(inbound, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
-  const next = withAllGains(type, held, offer)
+  const known = withIncludedDots(inbound, held, offer.delta)
+  const next = withAllGains(type, known, offer)
   if (isBlank) return next
   return (
     problemOf(inbound, held.replica, next.replica, delta, false) ??
-    missingCause(type, held.ledger, delta, next.replica) ??
+    missingCause(type, known.ledger, delta, next.replica) ??
     next
   )
 }

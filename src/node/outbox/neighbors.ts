@@ -34,6 +34,7 @@ import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidde
 import { hasOutgrown } from './arrange'
 import {
   addIrreversible,
+  allContacts,
   confirmedOf,
   contactOf,
   followerOf,
@@ -56,6 +57,7 @@ import {
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
+import { awaitsForwarding, forwardRepairs } from './forwarded-repairs'
 import { decodeDelta, growthProblem, limitError, refuseForged, submittedEntries, typeOf } from './incoming'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { Needs } from './link'
@@ -67,7 +69,7 @@ import { hasSecondServer, passOn, stopSending } from './several-sources'
 import { isDecided } from './shown'
 import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Follower } from './state'
-import { isOpenTo, postInOrder, submitTo } from './submit'
+import { isOpenTo, submitTo } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(inbound: Inbound, submit: Submit): void {
@@ -220,6 +222,7 @@ function withChange(inbound: Inbound, before: Shown, { delta }: Entry): Shown {
 export function tendNeighbors(context: StepContext, settings: OutboxSettings, before: OfNode): void {
   const { expectsServer, contacts } = context.outbox
   if (!expectsServer && hasSinks(context) && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
+  if (!context.outbox.decides && allContacts(context).some(awaitsForwarding)) forwardRepairs(context, settings)
   for (const [name, { asked, eventual, causal }] of contacts)
     if (asked || eventual.receiving.state === 'behind' || causal.receiving.state === 'behind')
       resumeNeighbor(context, settings, name)
@@ -247,15 +250,16 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
  * A state that it cannot merge may still have the only copy of lost changes, so that goes to the upstream as it is.
  */
 export function passRepair(inbound: Inbound, repair: Repair): void {
-  const { context, settings, from, of } = inbound
+  const { context, from, of } = inbound
   const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
-  const { upstream } = context.outbox
-  if (reset !== undefined) return
-  if (mergeRepair(inbound, repair)) {
+  if (reset === undefined && mergeRepair(inbound, repair)) {
     // The neighbor's ledger vouches for the other new dots.
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
-  } else if (upstream !== undefined && canAnswer(context, from)) postInOrder(context, settings, upstream, repair)
+  } else {
+    // The transport may reuse its buffer.
+    noteOnLink(context, from, of, { forwarded: { repair: { ...repair, bytes: new Uint8Array(repair.bytes) } } })
+  }
 }
 
 /**

@@ -55,6 +55,7 @@ const hasVoidedFlag = 16
 const storedReasons = 100
 
 export const ledgerKey = (of: DataClass): string => `${of}/ledger`
+const rowVersionsKey = (of: DataClass): string => `returned/${of}`
 const outboxKey = (of: DataClass, number: number | ''): string => `${of}/outbox/${number}`
 
 export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Array {
@@ -120,6 +121,7 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   const added = outboxRecords(settings, outbox, kept, disk.next)
   for (const { key, value } of added) persist(context, key, value)
   if (disk.isLedgerDirty) persist(context, ledgerKey(of), encodeLedgerRecord(context, of))
+  if (disk.unsavedRowVersions) persist(context, rowVersionsKey(of), disk.unsavedRowVersions)
   // Entries that were dropped before their first write are saved with confirmed state.
   const last = context.token > token ? context.token : context[of].disk.writing?.token
   const { seen } = shownOf(context, of)
@@ -129,6 +131,7 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   setDisk(context, of, {
     isDirty: false,
     isLedgerDirty: false,
+    unsavedRowVersions: undefined,
     writing,
     saved: writing ? disk.saved : seen,
     records,
@@ -201,18 +204,25 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
   }
   if (isRepaged) records = records.map(({ number }) => ({ number, content: 0 }))
   if (numbers.length > 0) setDisk(context, of, { records, next: (numbers.at(-1) as number) + 1 })
-  const known = readRecord(context, start, ledgerKey(of), ledgerMark, from => readLedgerRecord(context, of, from))
+  const known = readRecord(context, start, ledgerKey(of), ledgerMark, from =>
+    readLedgerRecord(context, of, from, start),
+  )
   return { outbox, unverified: undefined, ...known }
 }
 
-function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader): Omit<Stored, 'outbox'> | undefined {
+function readLedgerRecord(
+  context: StepContext,
+  of: DataClass,
+  from: BlobReader,
+  { records }: NodeStart,
+): Omit<Stored, 'outbox'> | undefined {
   const { head } = from
   setClass(context, of, { ledger: readLedger(head), repaired: readContext(head) })
   const kind = head.uint()
   const more = kind & hasMoreFlag ? readContext(head) : emptyContext()
   if (kind & hasVoidedFlag) setClass(context, of, { voided: reasons.read(from) })
   if ((kind & 3) === 0) {
-    setServers(context, of, { holds: more })
+    setServers(context, of, { holds: more, rowVersions: records.get(rowVersionsKey(of)) })
     setDisk(context, of, { holds: more })
     return undefined
   }

@@ -17,37 +17,25 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
-  sameContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
 import { authoredDots } from '../../clocks/initial-writer'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import { show } from '../../core/base/error'
-import { merge } from '../../replica/merge'
-import { type Delta, emptyDelta, type Replica } from '../../replica/replica'
+import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
-import { type FieldSet, hasField, noFields, sameFields, unite } from '../field-set'
-import type { DataClass } from '../node-message'
+import { type FieldSet, hasField, sameFields, unite } from '../field-set'
 import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import { withoutEdition } from '../old-storage/retired-writers'
 import type { StepContext } from '../part'
-import { keepOwn } from '../replicated/class-data'
 import { lacksOf } from '../replicated/partial-state'
-import { withMarkedMaps, withoutMarkers } from '../rows/markers'
+import { markedMaps, withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { leafAlong, namesHeld, withLeafField } from '../sync/leaf-fields'
-import { newsFor } from '../sync/receive-changes'
-import {
-  haveSameMissing,
-  haveSameVerdicts,
-  listedFields,
-  markedDots,
-  markersFor,
-  markersOf,
-  withoutHidden,
-} from './agreement'
+import { adoptRepair } from './adopt-repair'
+import { haveSameMissing, haveSameVerdicts, markedDots, markersFor, markersOf, withoutHidden } from './agreement'
 import { forgetsRemoval, permissionProblem, problemOf, withValidStamps } from './checks'
 import {
   contactOf,
@@ -55,36 +43,32 @@ import {
   hasDeferredRepair,
   isConnected,
   isFollower,
-  markDirty,
   noteOnLink,
   ownerOf,
-  peerNames,
   serversOf,
-  setClass,
   setContact,
-  setFollower,
   setServers,
   startTimer,
   warn,
 } from './context'
-import { startOver } from './direct-peers'
 import type { Confirmed, Gain, Offer } from './field-join'
 import { confirmedWithLedger, contextIn, gainsOf, hasNewDots, withAllGains, withGains } from './field-join'
-import { adoptLedger, endLinks, replaceConfirmed } from './follow'
 import { hasEqualServers, isTrusted, nowMs } from './holds'
 import { decodeDelta, refuseForged, typeOf } from './incoming'
-import { commonDots, filterWriters, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from './ledger'
+import { commonDots, filterWriters, hasDots, missingAnywhere, voidsOnlyIn } from './ledger'
 import type { Reason, Repair } from './messages'
 import { guarded, showJoined } from './receive'
-import { arrange, isFollowing } from './roles'
+import { withReturnedRows } from './returned-rows'
+import { isFollowing } from './roles'
+import { keepRowVersions, withIncludedDots } from './row-versions'
 import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
 import { needsLost } from './settle-step'
-import { rebuildShown } from './shown'
-import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
+import { answerFollow, awaitsRepair, canAnswer, lacksFor } from './source'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 export const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
+const onlyWhole = 'The server can take these changes only in all their fields.'
 const tooEarly = "Their time is too far ahead of this server's clock."
 
 const refusalOf = (reason: string, fields: readonly { readonly name: string }[]): Reason => ({
@@ -99,8 +83,8 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   // An edge that is fetching its own state answers the next `follow` afterwards.
   if (!canAnswer(context, from)) return
   const { type } = settings[of]
-  const held = confirmedWithLedger(context, of)
-  const { replica } = held
+  const before = confirmedWithLedger(context, of)
+  const { replica } = before
   const { overdue, holds } = serversOf(context, of)
 
   // 1. Build the offer: the sender's state, with valid timestamps, limited to the fields that it can restore.
@@ -108,13 +92,14 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   const isSameEdition = editionOf(sent.seen) === editionOf(replica.seen)
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
   const delta = withValidStamps(inbound, replica, unfitted)
+  const held = withIncludedDots(inbound, before, delta)
   const isRestamped = delta.state !== unfitted.state
   // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  // A sender without edit history still has the visible content. One with only some rows of a map cannot restore that
-  // map.
+  // A sender without edit history still has the visible content. One with only some rows of a map returns those in
+  // step 5.
   const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
   const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
   // A client of an earlier release could not change the fields that it lacked.
@@ -158,35 +143,41 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
     return
   }
   noteOnLink(context, from, of, {
-    deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? nowMs(context) + waitMs },
+    deferred: waitMs === 0 ? undefined : { repair, news, untilMs: deferred?.untilMs ?? nowMs(context) + waitMs },
   })
   if (waitMs > 0) {
     startTimer(context, 'repairs', pollMs)
     return
   }
 
-  // 4. Apply the result.
+  // 4. Check the result as a whole.
   // A relay's stream cannot record missing dots. An unreachable server may still have the complete changes, unless they
   // are an import.
   const isRefused = settings.options.isRelayed
     ? !haveSameMissing(next.ledger, held.ledger)
     : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
   if (isRefused || forgetsRemoval(type, next, replica))
-    [next, refusals] = refuseAll(
-      held,
-      refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
-    )
+    [next, refusals] = refuseAll(held, refusals[0]?.reason ?? onlyWhole)
   if (isFollower(context)) noteOnLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
   // Initial content is checked only if all of it was taken. In fields hidden from the sender, it has the dots of that
   // content but not the content.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
   if (next !== held) refuseForged(type, replica, next.replica, checked)
-  const all = [...refusals, ...hiddenRefusals(type, held, offer, lacked)]
+
+  // 5. Add the rows that the rules allow, and apply the result.
+  const hasAllDots = contextLeq(authoredDots(news), next.replica.seen)
+  const rows = withReturnedRows(inbound, next, offer, markedMaps(repair.lacks, of), map => {
+    const isDisputed = disputed?.includes(map) ?? true
+    return refusal ?? (isDisputed ? otherVerdicts : hasAllDots ? undefined : onlyWhole)
+  })
+  keepRowVersions(inbound, rows.versions)
+  const all = [...refusals, ...hiddenRefusals(type, held, offer, lacked), ...rows.refusals]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
   const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'
-  adoptRepair(inbound, held, withMarkers(inbound, held, next, repair.ledger.voids, form), delta, repair.unverified)
+  const after = withMarkers(inbound, held, rows.confirmed, repair.ledger.voids, form)
+  adoptRepair(inbound, before, after, delta, repair.unverified)
 }
 
 /**
@@ -265,7 +256,7 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
       for (const of of classes) {
         const { deferred } = contact[of]
         if (deferred === undefined) continue
-        if (asked && canAnswer(context, from) && !isAhead(context, settings, of, asked))
+        if (asked && canAnswer(context, from) && !awaitsRepair(context, settings, from, of, asked))
           noteOnLink(context, from, of, { deferred: undefined })
         else if (deferred.untilMs <= nowMs(context))
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
@@ -390,82 +381,4 @@ export function takeFields(inbound: Inbound, { delta, ledger, lacks }: Offer): b
   // The delta may have content in fields that this store lacks.
   adoptRepair(inbound, held, next, sameFields(lacks, hidden) ? delta : undefined)
   return true
-}
-
-/**
- * Installs a repaired state. If the missing dots are unchanged, anti-entropy spreads the new changes. Otherwise all
- * followers repeat their handshake.
- */
-export function adoptRepair(
-  { context, settings, of }: Inbound,
-  before: Confirmed,
-  after: Confirmed,
-  delta?: Delta<AnyCrdt>,
-  unverified = emptyContext(),
-): void {
-  const { type } = settings[of]
-  const { replica, ledger } = after
-  const { replica: old, ledger: oldLedger } = before
-  const names = listedFields(oldLedger, ledger, noFields)
-  const isSame = haveSameMissing(oldLedger, ledger)
-  if (isSame && sameContexts(replica.seen, old.seen)) return
-  const voids = voidsOnlyIn(ledger, oldLedger)
-  // Imported (`unverified`) dots do not count as lost. Other clients get them only from this server, so they agree with
-  // it until the missing content is restored.
-  const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), old.seen), unverified)
-  const filled = (replica.state === old.state ? [] : names).map(field =>
-    subtractContexts(missingIn(oldLedger, field), missingIn(ledger, field)),
-  )
-  const { follower } = context.outbox[of]
-  const checksChanges = follower === undefined || context.outbox.decides
-  if (follower !== undefined) adoptLedger(context, settings, of, ledger)
-  else if (hasDots(voids) || !isSame) {
-    setClass(context, of, { ledger, repaired: [lost, ...filled].reduce(joinContexts, context.outbox[of].repaired) })
-    markDirty(context, settings[of], true)
-  }
-  if (isSame) {
-    if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
-    const news =
-      delta?.names && sameContexts(joinContexts(old.seen, delta.seen), replica.seen)
-        ? delta
-        : newsFor(type, replica, old)
-    keepOwn(context, settings[of], merge(type, old, news), news)
-  } else if (follower === undefined) restartAuthority(context, settings, of, replica)
-  else {
-    // A follower offers the result to its own server.
-    endLinks(context, settings)
-    const taken = checksChanges ? subtractContexts(replica.seen, old.seen) : emptyContext()
-    setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
-    markDirty(context, settings[of], true)
-    replaceConfirmed(context, settings[of], replica)
-    rebuildShown(context, settings[of])
-    arrange(context, settings)
-  }
-  // A client with a `read` list does not show which fields are incomplete. A later repair may.
-  const named = incompleteIn(oldLedger)
-  const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
-  if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
-}
-
-export function restartAuthority(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  replica: Replica<AnyCrdt>,
-): void {
-  replaceConfirmed(context, settings[of], replica)
-  for (const name of peerNames(context)) startOver(context, settings, name)
-}
-
-const incompleteIn = ({ missing }: Ledger): string[] =>
-  [...missing].flatMap(([name, dots]) => (hasDots(dots) ? [name] : []))
-
-function warnOfLoss(context: StepContext, ledger: Ledger): void {
-  const fields = incompleteIn(ledger)
-  warn(
-    context,
-    'Store: this server lost changes, and its clients have restored only a part of them. ' +
-      `${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may ` +
-      'write there.',
-  )
 }

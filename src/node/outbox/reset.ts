@@ -33,6 +33,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
 import { rowsHooks } from '../rows/hooks'
+import { markedMaps } from '../rows/markers'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { agree, joinLedgers } from './agreement'
 import {
@@ -57,6 +58,7 @@ import { restarted } from './link-sending'
 import type { BodyOf } from './messages'
 import { hasTotalsOf, namesWriter } from './overturned'
 import type { Outbox } from './pages'
+import { lostIn, returnedIn } from './returned-dots'
 import { arrange, isFollowing } from './roles'
 import type { Base, OutboxSettings } from './settings'
 import { currentBase, isOwnWriter, settleAfterReset } from './settle'
@@ -138,11 +140,11 @@ export function repairOrReset(
       if (offered !== undefined && sameContexts(offered, replica.seen)) continue
       noteOnLink(context, from, of, { offered: replica.seen })
     }
-    const isWhole = !hasDots(seen) || hasMissing(ledger) || editionOf(replica.seen) !== ''
+    const withRows = rowsHooks(context)?.beforeRepair(context, from, of)
+    const isWhole = withRows || !hasDots(seen) || hasMissing(ledger) || editionOf(replica.seen) !== ''
     const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
     // Only the whole state reveals to the upstream that a counter total includes a rejected amount.
-    const delta = news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(replica)
-    rowsHooks(context)?.beforeRepair(context, from, of)
+    const delta = news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(withRows ?? replica)
     sendRepair(context, settings, from, of, delta, { unverified: followerOf(context, of).unverified })
     note(context, 'repair sent')
   }
@@ -165,6 +167,9 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     return
   const { old, ledger, lacks } = reset
   const base = currentBase(context, settings[of])
+  const maps = markedMaps(base.lacks, of)
+  const refusals = reset.refusals.filter(({ data }) => !data.some(field => maps.includes(field)))
+  reportLostRows(context, of, base, reset)
   const held = subtractContexts(old.seen, missingAnywhere(base.ledger))
   const lost = subtractContexts(
     subtractContexts(held, outbox.dots),
@@ -188,7 +193,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
       reset,
       base.ledger,
       replica.seen,
-      reset.refusals.reduce(
+      refusals.reduce(
         (all, { dots }) => [lost, subtractContexts(dots, outbox.dots)].reduce(joinContexts, all),
         doubtful,
       ),
@@ -206,6 +211,17 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   replaceOnDisk(context, settings[of])
   // Neighbors and other servers have waited for the reset to finish.
   arrange(context, settings)
+}
+
+/** Reports the rows with content that neither the new state nor the outbox has. */
+function reportLostRows(context: StepContext, of: DataClass, old: Base, { refusals, ledger }: Reset): void {
+  const { outbox } = followerOf(context, of)
+  const unexplained = markedMaps(old.lacks, of).map(map => ({ dots: lostIn(ledger, map), reason: '', data: [map] }))
+  const losses = [...refusals, ...unexplained].map(loss => ({
+    ...loss,
+    dots: [outbox.dots, old.ledger.voids, returnedIn(ledger)].reduce(subtractContexts, loss.dots),
+  }))
+  rowsHooks(context)?.reportLost(context, of, old.version, losses)
 }
 
 /**

@@ -108,6 +108,7 @@ export interface Deciding {
   takeFields(inbound: Inbound, offer: Offer): boolean
   checkAtEdge(inbound: Inbound, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
+  readonly resumeAuthority: Step<[of: DataClass, previous: NodeState]>
   readonly resumeRepairs: Step<[]>
   readonly compareWith: Step<[name: string]>
   readonly receiveFromEqual: Step<[from: string, body: Body]>

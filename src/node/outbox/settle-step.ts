@@ -29,7 +29,8 @@ import { hasProperties, isCreated, type Row } from '../../types/row-marks'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
-import { hasDots, hasMissing, type Ledger, missingIn } from './ledger'
+import { hasDots, hasMissing, type Ledger } from './ledger'
+import { lostIn } from './returned-dots'
 import { isDecided, withoutDots } from './shown'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
@@ -90,7 +91,7 @@ export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger)
 function needsMissing(type: AnyCrdt, { loss, now }: Pass, { delta }: Entry): boolean {
   if (loss === undefined) return false
   return fieldsAcross(type, delta.state, loss.rejected.state, now.state).some(({ name, type: field, parts }) =>
-    removesMissing(field, parts[0], parts.slice(1), missingIn(loss.ledger, name)),
+    removesMissing(field, parts[0], parts.slice(1), lostIn(loss.ledger, name)),
   )
 }
 

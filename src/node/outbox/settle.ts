@@ -33,6 +33,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
+import { rowsHooks } from '../rows/hooks'
 import { privateMapsIn } from '../rows/markers'
 import { schemasOf } from '../schema/state'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
@@ -68,6 +69,7 @@ import { restarted } from './link-sending'
 import type { BodyOf, Reason } from './messages'
 import { dependentOn, overturnedBy } from './overturned'
 import { allEntries, emptyOutbox, endOf, entriesMax, type Outbox, standingDots, withEntry } from './pages'
+import { lostAnywhere } from './returned-dots'
 import type { Base, OutboxSettings } from './settings'
 import { advanced, blanked, isIn, type Pass, rebasedOrVetoed, startPass, undecidedIn, withLoss } from './settle-step'
 import { isDecided, rebuildShown, startNewWriter, withoutDots } from './shown'
@@ -291,6 +293,9 @@ export function dropEntry(
   setFollower(context, of, { doubtful: joinContexts(doubtful, dots) })
   settleOutbox(context, settings, of, undefined, { ...reason, dots })
   if (!isLost) return
+  const data = namesHeld(settings[of].type, shown.state)
+  const lost = commonDots(dots, lostAnywhere(ledgerIn(context, of)))
+  rowsHooks(context)?.reportLost(context, of, shown, [{ ...reason, dots: lost, data }])
   warn(
     context,
     'Store: the server lost an accepted change, and this store may not restore it. ' +

@@ -202,7 +202,12 @@ export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>
   if (named > 0 && named > highestOf(seen, id)) throw new ForkedReplicaError(id, highestOf(seen, id) + 1)
 }
 
-/** Records what the authority has saved, and drops the entries that are decided and saved. */
+/**
+ * Records what the authority has saved, and drops those entries.
+ *
+ * Invariant: a client keeps a change until the server has saved its content. That takes a `saved` report since the last
+ * handshake, and a ledger in which no field of the change is missing. `resume-authority.ts` asserts the server's share.
+ */
 export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
   const { of } = settings
   const { outbox, reset, provisional, durable: before } = followerOf(context, of)

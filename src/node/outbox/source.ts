@@ -38,7 +38,7 @@ import { receiveSyncMessage } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
 import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
-import { agree, canCombine, listedFields, waitsForMissing, withoutHidden } from './agreement'
+import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from './agreement'
 import {
   addVoids,
   contactOf,
@@ -112,11 +112,9 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     return
   }
   const verdicts = { eventual, causal }
-  const contact = contactOf(context, from)
   const mustWait = (of: DataClass): boolean =>
-    verdicts[of].action === 'repair'
-      ? isLoadingRows(context)
-      : verdicts[of].action === 'reset' && contact[of].deferred !== undefined && isAhead(context, settings, of, asked)
+    (verdicts[of].action !== 'open' && contactOf(context, from)[of].forwarded !== undefined) ||
+    (verdicts[of].action === 'repair' ? isLoadingRows(context) : awaitsRepair(context, settings, from, of, asked))
   if (classes.some(mustWait)) {
     setContact(context, from, { asked })
     return
@@ -164,16 +162,33 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   if (isAuthority(context) && sync.session !== 0) receiveSyncMessage(context, settings, from, { to: of, sync })
 }
 
-/** Returns true if a follower has content that this store lacks. */
-export function isAhead(context: StepContext, settings: OutboxSettings, of: DataClass, { claims }: Follow): boolean {
-  return hasMore(claims[of], claimOf(context, settings[of]), of)
+/** Returns true if a follower's repair is deferred, and no other server has delivered its content yet. */
+export function awaitsRepair(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  of: DataClass,
+  { claims }: Follow,
+): boolean {
+  const { deferred } = contactOf(context, from)[of]
+  if (deferred === undefined) return false
+  const ours = claimOf(context, settings[of])
+  return !contextLeq(deferred.news, ours.seen) || hasMore(claims[of], ours, withMarkedMaps(claims[of].lacks, of))
 }
 
-/** Compares the summaries of two states. Returns true if the first state has content that the second lacks. */
-function hasMore(theirs: Claim, ours: Claim, of: DataClass): boolean {
+/** Returns true if a follower may have content that this server has lost, if only in single rows. */
+function hasLostContent(theirs: Claim, ours: Claim): boolean {
+  return (
+    hasMore(theirs, ours, theirs.lacks) ||
+    namesAny(voidsOnlyIn(theirs.ledger, ours.ledger), missingAnywhere(ours.ledger))
+  )
+}
+
+/** Returns true if the first state has content that the second lacks, in the fields outside `ignored`. */
+function hasMore(theirs: Claim, ours: Claim, ignored: FieldSet): boolean {
   if (!contextLeq(theirs.seen, ours.seen)) return true
   if (!hasMissing(ours.ledger)) return false
-  return listedFields(theirs.ledger, ours.ledger, withMarkedMaps(theirs.lacks, of)).some(field => {
+  return listedFields(theirs.ledger, ours.ledger, ignored).some(field => {
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
     return !contextsDisjoint(fillable, theirs.seen)
   })
@@ -220,7 +235,10 @@ function verdictOn(
     reasons: [],
     doubtful: none,
   }
-  const hasNews = !(isMutual && !hasUpstream(context)) && hasMore(theirs, ours, of)
+  const hasNews =
+    isAuthority(context) && !isMutual
+      ? hasLostContent(theirs, ours)
+      : !(isMutual && !hasUpstream(context)) && hasMore(theirs, ours, withMarkedMaps(theirs.lacks, of))
   const fits = hasDots(seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&

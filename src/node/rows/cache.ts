@@ -44,6 +44,7 @@ import {
   withCells,
 } from './fields'
 import type { PatchEnd } from './messages'
+import { staleRowsAfter } from './stale-rows'
 import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
 import { isSelected } from './updates'
 
@@ -273,5 +274,6 @@ export function finish(draft: Draft, isLive: boolean): void {
   }
   for (const map of mapsOf(settings, of))
     if (!maps.includes(map)) eachCell(draft.table, map, (_, key) => remove(draft, map, key))
-  setCache(context, of, { table: draft.table, kept, seen, first: outbox.first, lacks: context.partial.lacks })
+  const stale = staleRowsAfter(draft, isLive)
+  setCache(context, of, { table: draft.table, stale, kept, seen, first: outbox.first, lacks: context.partial.lacks })
 }

@@ -157,6 +157,9 @@ const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity((cell: object) => hashOfState(type, cell)),
 )
 
+export const isSameCell = ({ cell }: RowMap, a: unknown, b: unknown): boolean =>
+  a !== undefined && hashesBy(cell)(a as object) === hashesBy(cell)(b as object)
+
 /** Returns the bucket of a key. `count` is a power of two. */
 export const bucketOf = (key: string, count: number): number => hashKey(key, 0) & (count - 1)
 

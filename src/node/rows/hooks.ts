@@ -3,11 +3,13 @@
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
+import { hashKey } from '../../core/collections/key'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'
-import type { Follow } from '../outbox/messages'
+import type { Follow, Reason } from '../outbox/messages'
 import type { StepContext } from '../part'
+import type { StaleRows } from './messages'
 
 export interface RowsHooks {
   /** Starts to send rows to a peer whose `follow` was accepted. */
@@ -20,8 +22,12 @@ export interface RowsHooks {
   canResume(context: StepContext, peer: string, of: DataClass, fields: CausalContext): boolean
   /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
-  /** Sends another tab the rows that belong to the next repair. */
-  beforeRepair(context: StepContext, to: string, of: DataClass): void
+  /** Sends what must precede a repair. Returns confirmed state with its rows, if the repair itself must have those. */
+  beforeRepair(context: StepContext, to: string, of: DataClass): Delta<AnyCrdt> | undefined
+  /** Returns the stale rows of a client's repair. Undefined stands for all. */
+  staleRowsOf(context: StepContext, client: string, of: DataClass): StaleRows | undefined
+  /** Passes the rows of a version that hold lost dots to the application. */
+  reportLost(context: StepContext, of: DataClass, version: Delta<AnyCrdt>, losses: readonly Reason[]): void
   /** Adds the rows of another tab's repair, if that has changed confirmed state. */
   afterRepair(context: StepContext, from: string, of: DataClass, isMerged: boolean): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */
@@ -31,3 +37,6 @@ export interface RowsHooks {
 /** Returns undefined if the node has not added the plug-in for partly loaded maps. */
 export const rowsHooks = ({ parts }: StepContext): RowsHooks | undefined =>
   parts.find(({ name }) => name === 'rows') as RowsHooks | undefined
+
+/** Returns the number under which `StaleRows` lists a key. */
+export const staleHashOf = (key: string): number => hashKey(key, 0) >>> 0

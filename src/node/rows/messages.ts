@@ -108,7 +108,32 @@ export interface RepairRows extends Pick<PatchPart, 'of' | 'rows'>, Pick<PatchEn
   readonly loaded: readonly Filter[]
 }
 
-export type RowsBody = Want | FilterChange | Interest | PatchPart | Resume | SeriesStart | Resumed | RepairRows
+/** The rows of a follower that may be behind its confirmed state (`stale-rows.ts`). */
+export interface StaleRows {
+  /** The confirmed changes that any row may lack. */
+  readonly dots: CausalContext
+  /** The rows that may lack any change, by the hashes of their keys. */
+  readonly keyHashes: readonly number[]
+}
+
+/** Precedes a `repair` that returns rows to a server. */
+export interface Returning {
+  readonly kind: 'returning'
+  readonly of: DataClass
+  /** Undefined stands for all rows. */
+  readonly stale: StaleRows | undefined
+}
+
+export type RowsBody =
+  | Want
+  | FilterChange
+  | Interest
+  | PatchPart
+  | Resume
+  | SeriesStart
+  | Resumed
+  | RepairRows
+  | Returning
 
 export interface RowsMessage extends PartOfTransfer {
   readonly to: 'rows'
@@ -140,6 +165,8 @@ const hashes: Format<readonly number[]> = {
     return isValid ? all : from.head.refuse('a number of buckets that is a power of two', all.length)
   },
 }
+
+export const staleRows: Format<StaleRows> = /* @__PURE__ */ recordOf<StaleRows>({ dots, keyHashes: listOf(number) })
 
 const position = { of: /* @__PURE__ */ oneOf(classes), round: number, id: number, count: number }
 
@@ -174,6 +201,7 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   series: position,
   resumed: position,
   repair: { of: oneOf(classes), rows: bytes, loaded: filters, position: number },
+  returning: { of: oneOf(classes), stale: optional(staleRows) },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

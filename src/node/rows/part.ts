@@ -23,11 +23,12 @@ import {
 import type { RowsSettings } from './fields'
 import type { Filter } from './filter'
 import type { RowsHooks } from './hooks'
+import { reportLostRows } from './lost-rows'
 import { type RowsMessage, rowsCodec } from './messages'
 import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
 import { changedRecords, loadRows, saveRows } from './records'
-import { afterRepair, receiveRepairRows, sendRepairRows } from './repairs'
+import { afterRepair, beforeRepair, keepForRepair, staleRowsOf } from './repairs'
 import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
@@ -82,7 +83,7 @@ export function rowsPart(settings: RowsSettings): Part {
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
       else if (body.kind === 'resume') receiveResume(context, from, body)
-      else if (body.kind === 'repair') receiveRepairRows(context, settings, from, body)
+      else if (body.kind === 'repair' || body.kind === 'returning') keepForRepair(context, settings, from, body)
       else if (body.kind !== 'interest') receiveSeries(context, from, body)
       else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
     },
@@ -128,7 +129,9 @@ export function rowsPart(settings: RowsSettings): Part {
       (context as RowsContext).rows.due.includes(peer) &&
       (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
-    beforeRepair: (context, to, of) => sendRepairRows(context as RowsContext, settings, to, of),
+    beforeRepair: (context, to, of) => beforeRepair(context as RowsContext, settings, to, of),
+    staleRowsOf,
+    reportLost: (context, of, version, losses) => reportLostRows(context as RowsContext, settings, of, version, losses),
     afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}

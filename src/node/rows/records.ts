@@ -7,6 +7,7 @@
  * | `rows/<class>/<digits>` | an encoded version with the rows whose hashes start with these digits |
  * | `rows/<class>/filters` | the loaded filters |
  * | `rows/<class>/position` | the position of the last patch |
+ * | `stale/<class>` | the stale rows; without it, all are |
  */
 
 import { DecodeError } from '../../codec/format'
@@ -25,16 +26,17 @@ import type { NodeState } from '../node-state'
 import { confirmedOf, syncedOf } from '../outbox/context'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
-import { checked, opened } from '../wire/blobs'
+import { checked, opened, tryDecode } from '../wire/blobs'
 import { number } from '../wire/formats'
 import { type Cells, cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, tableOf, versionOfCells } from './fields'
-import { filters } from './messages'
+import { filters, staleRows } from './messages'
 import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
 
 /** The checksum seed of these records: `row1` in ASCII. */
 const mark = 0x726f7731
 
 const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
+const staleKey = (of: DataClass): string => `stale/${of}`
 
 /** Digits are those of the trie, five bits each, so that the rows of a record are one of its nodes. */
 function digitsOf(key: string, count: number): string {
@@ -54,7 +56,7 @@ export function changedRecords(
   of: DataClass,
   disk: CacheDisk,
 ): readonly [readonly Written[], CacheDisk] {
-  const { table, loaded, position } = node.rows[of]
+  const { table, loaded, position, stale } = node.rows[of]
   const { type } = settings[of]
   const maps = mapsOf(settings, of)
   const digits = Math.max(disk.digits, digitsFor(table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)))
@@ -72,7 +74,7 @@ export function changedRecords(
   }
   const keys = new Set(records.size > 0 ? disk.keys : [])
   for (const [key, value] of records) value === undefined ? keys.delete(key) : keys.add(key)
-  const next = { saved: { table, loaded, position }, keys: records.size > 0 ? keys : disk.keys, digits }
+  const next = { saved: { table, loaded, position, stale }, keys: records.size > 0 ? keys : disk.keys, digits }
   if (loaded !== saved?.loaded)
     records.set(
       keyOf(of, 'filters'),
@@ -83,6 +85,8 @@ export function changedRecords(
       keyOf(of, 'position'),
       checked(mark, to => number.write(to, position)),
     )
+  if (!saved || stale !== saved.stale)
+    records.set(staleKey(of), stale && checked(mark, to => staleRows.write(to, stale)))
   return [Array.from(records, ([key, value]) => ({ key, value })), next]
 }
 
@@ -90,8 +94,10 @@ export function changedRecords(
  * Rows and confirmed state must match on disk. So rows wait while changes are being batched, and are written with them.
  */
 export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
-  const { table, loaded, position, disk } = context.rows[of]
-  const isSaved = table === disk.saved?.table && loaded === disk.saved.loaded && position === disk.saved.position
+  const { table, loaded, position, stale, disk } = context.rows[of]
+  const { saved } = disk
+  const isSaved =
+    table === saved?.table && loaded === saved.loaded && position === saved.position && stale === saved.stale
   if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
   const [records, next] = changedRecords(context, settings, of, disk)
   for (const { key, value } of records) persist(context, key, value)
@@ -132,6 +138,8 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
   const known = [...loaded.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
   if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
   if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
-  const disk = { saved: isExact ? { table, loaded, position } : undefined, keys, digits: Math.min(3, digits) }
-  setCache(context, of, { table, loaded, position, disk, seen: syncedOf(context, of).seen })
+  const record = isExact ? start.records.get(staleKey(of)) : undefined
+  const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
+  const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
+  setCache(context, of, { table, loaded, position, stale, disk, seen: syncedOf(context, of).seen })
 }

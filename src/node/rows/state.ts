@@ -19,7 +19,7 @@ import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
 import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
-import type { Interest, PatchEnd, RepairRows, Resume, Want } from './messages'
+import type { Interest, PatchEnd, RepairRows, Resume, Returning, StaleRows, Want } from './messages'
 import type { Holder } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
@@ -41,6 +41,8 @@ export interface Cache {
   readonly position: number
   /** The rows that the upstream no longer sends, and that stay for a pending change or an undo. */
   readonly kept: ReadonlyMap<string, readonly [map: RowMap, key: string]>
+  /** Undefined stands for all rows. */
+  readonly stale: StaleRows | undefined
   /** The number of the handshake since which the upstream keeps these rows up to date. */
   readonly round: number | undefined
   /** The confirmed dots, the first outbox position and the hidden fields at the last update of the cache. */
@@ -76,7 +78,7 @@ export interface Pause {
 
 export interface CacheDisk {
   /** The content of the records. Undefined if all must be written again. */
-  readonly saved: Pick<Cache, 'table' | 'loaded' | 'position'> | undefined
+  readonly saved: Pick<Cache, 'table' | 'loaded' | 'position' | 'stale'> | undefined
   /** The keys of the records with rows. */
   readonly keys: ReadonlySet<string>
   /** A record has the rows whose hashes share this many digits. */
@@ -179,8 +181,8 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   /** The filters that neighbors have announced, and the neighbors that know this store's filters. */
   readonly theirs: ReadonlyMap<string, Interest>
   readonly informed: readonly string[]
-  /** The rows that wait for their repair: at most one message per neighbor and class. */
-  readonly repairs: readonly (RepairRows & { readonly from: string })[]
+  /** The messages that wait for their repair: at most one per peer and class. */
+  readonly repairs: readonly ((RepairRows | Returning) & { readonly from: string })[]
   /** The filters that the upstream was sent since the handshake `round`, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
   readonly patches: readonly Patch[]
@@ -209,7 +211,7 @@ export interface RowsContext extends StepContext, WithRows {
 }
 
 export function emptyRows(): RowsState {
-  const saved = { table: [], loaded: noFilters, position: 0 }
+  const saved = { table: [], loaded: noFilters, position: 0, stale: undefined }
   const disk = { saved, keys: new Set<string>(), digits: 1 }
   const cache = {
     ...saved,

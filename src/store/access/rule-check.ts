@@ -41,6 +41,12 @@ export interface Rejection {
   /** The reason for the rejection, such as the string that a rule returned. */
   readonly reason: string
   /**
+   * Rows of the map `data[0]` as this client had them, if the server has lost their latest changes and refuses them.
+   *
+   * @see docs/rows.md#after-a-data-loss
+   */
+  readonly rows?: ReadonlyMap<string, unknown>
+  /**
    * The change itself. Absent if an editor's edit broke a rule, an import was refused, or the store has several
    * servers.
    */

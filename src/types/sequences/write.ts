@@ -178,7 +178,9 @@ function writeTree<C extends Content>(
   const expected = new Map<ReplicaId, number>()
   const gaps = runs.map(run => {
     const gap = zigzag(run.start - (expected.get(run.id) ?? 1))
-    expected.set(run.id, run.start + (lengths.get(run) as number))
+    const end = run.start + (lengths.get(run) as number)
+    expected.set(run.id, end)
+    writer.holds?.(run.id, run.start, end - 1)
     return gap
   })
   const order = segments.runs.map(run => ordinals.get(run) as number)

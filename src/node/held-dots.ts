@@ -1,0 +1,20 @@
+/** Finds the ids (*dots*) of the writes in a state. */
+
+import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import type { AnyCrdt } from '../types/contract'
+import { scanningWriter } from './sync/item-size'
+
+/** Returns the dots that a state holds or removes, also those of texts, lists and counters. O(state). */
+export function heldDots(type: AnyCrdt, state: unknown): CausalContext {
+  let dots: CollectedDots
+  const add = (id: ReplicaId, from: number, to?: number): void => {
+    dots = collectDot(dots, id, from, to)
+  }
+  const hooks = { dot: (id: ReplicaId, counter: number) => add(id, counter), gone: add, holds: add }
+  type.write(
+    scanningWriter(hooks, entry => add(entry.id, entry.counter)),
+    state,
+  )
+  return contextOfDots(dots)
+}

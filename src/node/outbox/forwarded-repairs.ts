@@ -1,0 +1,48 @@
+/**
+ * A tab without a socket may have the only copy of changes that the server has lost. If its neighbor cannot merge that
+ * *repair*, it forwards it. The tab gets no answer, and so keeps its state, until the neighbor has the server's result.
+ */
+
+import { contextLeq } from '../../clocks/causal-context'
+import { classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { contactOf, noteOnLink, post, upstreamOf } from './context'
+import { endLinks, follow } from './follow'
+import { hasDots } from './ledger'
+import { arrange, isFollowing } from './roles'
+import type { OutboxSettings } from './settings'
+import type { Contact } from './state'
+import { postInOrder } from './submit'
+
+export const awaitsForwarding = (contact: Contact): boolean => classes.some(of => contact[of].forwarded !== undefined)
+
+/**
+ * Sends the waiting repairs, followed by a new handshake. Its answer proves that they have arrived. If another handshake
+ * replaces it, they are sent again.
+ */
+export function forwardRepairs(context: StepContext, settings: OutboxSettings): void {
+  const { upstream, contacts } = context.outbox
+  if (upstream === undefined || !isFollowing(context)) return
+  const links = [...contacts].flatMap(([name, contact]) =>
+    classes.flatMap(of => (contact[of].forwarded && name !== upstream ? { name, of, ...contact[of].forwarded } : [])),
+  )
+  if (links.every(({ round }) => round === upstreamOf(context)?.source?.round)) {
+    for (const { name, of } of links)
+      if (isCaughtUp(context, of, upstream)) noteOnLink(context, name, of, { forwarded: undefined })
+    return
+  }
+  endLinks(context, settings)
+  post(context, upstream, { kind: 'unfollow' })
+  for (const { repair } of links) postInOrder(context, settings, upstream, repair)
+  follow(context, settings, upstream)
+  const round = contactOf(context, upstream).source?.round
+  for (const { name, of, repair } of links) noteOnLink(context, name, of, { forwarded: { repair, round } })
+  arrange(context, settings)
+}
+
+/** An upstream without data sends no sync handshake. */
+function isCaughtUp(context: StepContext, of: DataClass, upstream: string): boolean {
+  const { replica, peers } = context[of].sync
+  const peer = peers.get(upstream)
+  return peer?.out === undefined ? !hasDots(replica.seen) : contextLeq(peer.seen, replica.seen)
+}

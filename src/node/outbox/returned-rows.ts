@@ -1,0 +1,210 @@
+/**
+ * Takes back the rows that a server has lost, from a client that holds only some rows of a map. Each row is joined and
+ * checked alone. A row that the client lacks stays as it is.
+ *
+ * `returned-dots.ts` explains the terms. A *cell* is the CRDT state of one row.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
+import { replicaId } from '../../clocks/replica-id'
+import { aheadIn } from '../../codec/hash-writer'
+import { type Champ, champEach, champGet, champOf, champUpdate } from '../../core/collections/champ'
+import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { cellOf } from '../../types/settle/structure'
+import { showsSame } from '../../types/shows-same'
+import { newInstanceId } from '../effects'
+import { hasField } from '../field-set'
+import { heldDots } from '../held-dots'
+import { rowsHooks, staleHashOf } from '../rows/hooks'
+import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
+import { markersOf } from './agreement'
+import { permissionProblem, problemOf } from './checks'
+import { isFollower } from './context'
+import type { Confirmed, Offer } from './field-join'
+import { hasEqualServers } from './holds'
+import { typeOf } from './incoming'
+import { commonDots, hasDots, missingIn, unionOf, withVoids } from './ledger'
+import type { Reason } from './messages'
+import { knownIn, lostIn, withReturned } from './returned-dots'
+import { type RowVersion, versionOfRow } from './row-versions'
+import type { Inbound } from './settings'
+import { needsLost } from './settle-step'
+import { lacksFor } from './source'
+
+type Cells = Champ<string, unknown>
+
+/** A row of the sender that would change the server's. */
+interface NewerRow {
+  readonly key: string
+  readonly offered: unknown
+  readonly joined: unknown
+  /** The lost dots that it holds. */
+  readonly dots: CausalContext
+}
+
+export interface ReturnedRows {
+  confirmed: Confirmed
+  readonly versions: RowVersion[]
+  /** Each has the lost dots of some refused rows of one map. */
+  readonly refusals: Reason[]
+}
+
+/**
+ * @param held has the other fields of the offer already, and lists its new dots as missing in these maps.
+ * @param refusalOf returns the reason if the sender may restore nothing of a map.
+ */
+export function withReturnedRows(
+  inbound: Inbound,
+  held: Confirmed,
+  offer: Offer,
+  maps: readonly string[],
+  refusalOf: (map: string) => string | undefined,
+): ReturnedRows {
+  const result: ReturnedRows = { confirmed: held, versions: [], refusals: [] }
+  for (const map of fieldsAcross(typeOf(inbound), held.replica.state, offer.delta.state)) {
+    const { name, type, parts } = map
+    if (!maps.includes(name) || cellOf(type) === undefined || parts[1] === type.bottom) continue
+    const reason = refusalOf(name) ?? mapProblem(inbound, name)
+    if (reason === undefined) returnMap(inbound, result, offer, map)
+    else {
+      const dots = subtractContexts(heldDots(type, parts[1]), knownIn(held.replica.seen, held.ledger, name))
+      addRefusal(result.refusals, name, reason, dots)
+    }
+  }
+  return result
+}
+
+function mapProblem(inbound: Inbound, map: string): string | undefined {
+  const { context, settings, from, of } = inbound
+  if (isFollower(context) || settings.options.isRelayed || hasEqualServers(context, settings))
+    return 'Only a single central server takes rows back.'
+  if (hasField(lacksFor(context, settings[of], from), map)) return `There is no permission to read ${map}.`
+  return permissionProblem(inbound, [map])
+}
+
+function returnMap(inbound: Inbound, result: ReturnedRows, offer: Offer, map: FieldParts): void {
+  const { context } = inbound
+  const { name } = map
+  const { ledger } = result.confirmed
+  const { newer, current, covered } = compareRows(inbound, result.confirmed, offer, map)
+  const taken = takeAllowed(inbound, result, offer.delta, map, newer)
+  const returned = unionOf(taken, ({ dots }) => dots)
+  let next = withReturned(ledger, returned)
+  // Removals alone return no dot, but the ledger must show that the content has changed.
+  if (taken.length > 0 && !hasDots(returned)) {
+    const missing = commonDots(missingIn(ledger, name), offer.delta.seen)
+    next = withVoids(next, markersOf(replicaId(context.self, newInstanceId(context.moment)), missing))
+  }
+  result.confirmed = { ...result.confirmed, ledger: next }
+
+  const dots = commonDots(covered, lostIn(next, name))
+  const changed = taken.map(({ key }) => key).filter(key => current.has(key))
+  for (const { key } of newer) current.delete(key)
+  const isNews = (key: string): boolean => !contextLeq(dots, versionOfRow(inbound, name, key) ?? emptyContext())
+  const keys = [...changed, ...current].filter(isNews)
+  if (keys.length > 0) result.versions.push({ field: name, keys, dots })
+}
+
+interface Comparison {
+  readonly newer: readonly NewerRow[]
+  /** The keys of the sender's rows that include all changes in `covered`. */
+  readonly current: Set<string>
+  readonly covered: CausalContext
+}
+
+/** A stale row may lack a write that nobody has removed. So it only adds content. */
+function compareRows(inbound: Inbound, { replica, ledger }: Confirmed, offer: Offer, map: FieldParts): Comparison {
+  const { context, from, of } = inbound
+  const { name, type } = map
+  const cellType = cellOf(type) as AnyCrdt
+  const [ours, theirs] = map.parts as [Cells, Cells]
+  const { seen } = offer.delta
+  const stale = rowsHooks(context)?.staleRowsOf(context, from, of)
+  const staleKeys = new Set(stale?.keyHashes)
+  const covered = [lostIn(offer.ledger, name), stale?.dots ?? seen].reduce(subtractContexts, seen)
+  const known = knownIn(replica.seen, ledger, name)
+  const lost = lostIn(ledger, name)
+  const newer: NewerRow[] = []
+  const current = new Set<string>()
+  if (!hasDots(commonDots(missingIn(ledger, name), seen))) return { newer, current, covered }
+  champEach(theirs, (offered, key) => {
+    const own = champGet(ours, key) ?? cellType.bottom
+    const held = heldDots(cellType, offered)
+    const isStale = staleKeys.has(staleHashOf(key)) || !hasDots(covered)
+    const joined: unknown = cellType.join(
+      own,
+      offered,
+      known,
+      isStale ? emptyContext() : joinContexts(covered, held),
+      null,
+    )
+    const dots = commonDots(held, lost)
+    const asMap = (cell: unknown): Cells => champOf(cell === cellType.bottom ? [] : [[key, cell]])
+    // The join alone would also differ in the history that clients do not get.
+    if (hasDots(dots) || !showsSame(type, asMap(own), asMap(joined))) newer.push({ key, offered, joined, dots })
+    if (!isStale) current.add(key)
+  })
+  return { newer, current, covered }
+}
+
+/** Checks rows together, and halves them on failure. Returns those that it has added to the result. */
+function takeAllowed(
+  inbound: Inbound,
+  result: ReturnedRows,
+  delta: Delta<AnyCrdt>,
+  map: FieldParts,
+  rows: readonly NewerRow[],
+): readonly NewerRow[] {
+  const [first] = rows
+  if (first === undefined) return rows
+  const type = typeOf(inbound)
+  const { replica } = result.confirmed
+  const after = withRows(type, replica, map, rows)
+  const offered = champOf(rows.map(({ key, offered }) => [key, offered]))
+  const part = { ...delta, state: withLeafField(type.bottom, leafAlong(type, [map]), offered) }
+  const reason = hasDots(aheadIn(map.type, offered))
+    ? needsLost
+    : problemOf(inbound, replica, after, part, false)?.reason
+  if (reason === undefined) {
+    result.confirmed = { ...result.confirmed, replica: after }
+    return rows
+  }
+  if (rows.length === 1) {
+    addRefusal(result.refusals, map.name, reason, first.dots)
+    return []
+  }
+  const half = rows.length >> 1
+  return [rows.slice(0, half), rows.slice(half)].flatMap(some => takeAllowed(inbound, result, delta, map, some))
+}
+
+function withRows(
+  type: AnyCrdt,
+  replica: Replica<AnyCrdt>,
+  map: FieldParts,
+  rows: readonly NewerRow[],
+): Replica<AnyCrdt> {
+  const leaf = leafAlong(type, [map])
+  const { bottom } = cellOf(map.type) as AnyCrdt
+  let cells = leaf.get(replica.state) as Cells
+  for (const { key, joined } of rows) cells = champUpdate(cells, key, () => (joined === bottom ? undefined : joined))
+  return replicaOf(replica.id, { ...replica, state: withLeafField(replica.state, leaf, cells) }, emptyDeltaLog())
+}
+
+/** A rule can have another reason for each row. */
+const reasonsMax = 20
+
+function addRefusal(refusals: Reason[], map: string, given: string, dots: CausalContext): void {
+  if (!hasDots(dots)) return
+  const reason = refusals.length < reasonsMax ? given : 'The server refuses them.'
+  const at = refusals.findIndex(each => each.data[0] === map && each.reason === reason)
+  const same = refusals[at]
+  if (same === undefined) refusals.push({ dots, reason, data: [map] })
+  else refusals[at] = { ...same, dots: joinContexts(same.dots, dots) }
+}
