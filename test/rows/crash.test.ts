@@ -68,8 +68,8 @@ describe.each([
       const { server, ann, bob, annsLine, edit } = await afterCrash(w, onlyAnnCreates)
       await w.pass(10_000)
       annsLine.heal()
-      await w.pass(15_000)
-      expect([await w.reached(edit, 'majority'), w.rejections.filter(({ rows }) => !rows)]).toEqual(['ok', []])
+      await w.pass(45_000)
+      expect([await w.reached(edit, 'majority'), w.rejections]).toEqual(['ok', []])
       for (const { cards } of [server, ann, bob]) {
         const [one, two] = [cards.value.get('1'), cards.value.get('2')]
         expect([one?.title, String(one?.body), two?.votes]).toEqual(['Bob', 'teas', 1])
@@ -85,7 +85,7 @@ describe.each([
       expect([await w.reached(edit), await w.reached(later)]).toEqual(['failed', 'ok'])
       expect(w.rejections.map(({ reason }) => reason)).toEqual([
         expect.stringMatching(/lost changes to some rows.*Ask Ann/),
-        'It depends on a change that the server has lost.',
+        'Ask Ann',
       ])
       expect(server.cards.value.get('2')?.votes).toBe(1)
     }),

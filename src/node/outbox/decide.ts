@@ -53,7 +53,7 @@ import { guarded } from './receive'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
-import { advanced, isIn, needsLost, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
+import { advanced, isIn, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
 import { isDecided } from './shown'
 import { addAndPublishVoids, publishVoids } from './source'
 import type { HoldRound } from './state'
@@ -228,7 +228,7 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
         : acceptRun(inbound, decisions, entries.slice(at, lengths.endOf(at)))
       lengths.accepted(at, at + count)
       at += count
-      if (problem?.reason === needsLost && awaitsAuthor(inbound)) stop = 'author'
+      if (problem !== undefined && awaitsAuthor(inbound, problem)) stop = 'author'
       else if (!decisions.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
       else if (problem !== undefined) {
         const rejected = entries[at] as Entry

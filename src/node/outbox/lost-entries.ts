@@ -5,7 +5,7 @@
  * content. A *veto* asks the server to reject an entry.
  */
 
-import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, emptyContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
@@ -16,7 +16,7 @@ import { markedMaps } from '../rows/markers'
 import type { Rejection } from '../sync/sync'
 import { adoptRepair } from './adopt-repair'
 import { missingCause, problemOf, safeBlank, withValidStamps } from './checks'
-import { findContact, moveLink, serversOf, setServers, startTimer } from './context'
+import { findContact, ledgerIn, moveLink, serversOf, setServers, startTimer } from './context'
 import { dotsOf, type Entry } from './entry'
 import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
 import { nowMs } from './holds'
@@ -26,6 +26,7 @@ import { asked } from './link'
 import { isBusy } from './link-receiving'
 import { joinOf } from './pages'
 import { otherVerdicts } from './repair'
+import { lostIn } from './returned-dots'
 import { withIncludedDots } from './row-versions'
 import type { Inbound } from './settings'
 import { needsLost } from './settle-step'
@@ -39,7 +40,11 @@ const authorTimeoutMs = 30_000
  * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
  * row's author may reconnect later. The sender then resubmits the entry.
  */
-export function awaitsAuthor({ context, settings, from, of }: Inbound): boolean {
+export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason, data }: Rejection): boolean {
+  // A rule may forbid an edit only because it sees the row without its lost content.
+  const { refusedRows = emptyContext() } = serversOf(context, of)
+  const lacksRows = data.some(field => !contextsDisjoint(refusedRows, lostIn(ledgerIn(context, of), field)))
+  if (reason !== needsLost && !lacksRows) return false
   const now = nowMs(context)
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
   if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
@@ -90,8 +95,7 @@ export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
     else {
       const together = filledTogether(inbound, held, lost.slice(at))
       if (together === undefined) {
-        if (alone.reason !== needsLost || !awaitsAuthor(inbound))
-          sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
+        if (!awaitsAuthor(inbound, alone)) sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
         return
       }
       held = together

@@ -26,7 +26,8 @@ export function resumeAuthority(
 ): void {
   const stored = confirmedWithLedger(context, of)
   const memory = { replica: syncedOf(previous, of), ledger: publishedLedger(previous, of) }
-  const { rowVersions } = serversOf(previous, of)
+  const { rowVersions, refusedRows } = serversOf(previous, of)
+  setServers(context, of, { refusedRows })
   const isSame = isSameLedger(stored.ledger, memory.ledger) && rowVersions === undefined
   if (isSame || editionOf(stored.replica.seen) !== editionOf(memory.replica.seen)) return
   const offer = { delta: deltaOf(stored.replica), ledger: stored.ledger, lacks: noFields }

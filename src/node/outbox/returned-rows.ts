@@ -26,7 +26,7 @@ import { rowsHooks, staleHashOf } from '../rows/hooks'
 import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
 import { markersOf } from './agreement'
 import { permissionProblem, problemOf } from './checks'
-import { isFollower } from './context'
+import { isFollower, serversOf, setServers } from './context'
 import type { Confirmed, Offer } from './field-join'
 import { hasEqualServers } from './holds'
 import { typeOf } from './incoming'
@@ -177,6 +177,8 @@ function takeAllowed(
     return rows
   }
   if (rows.length === 1) {
+    const { context, of } = inbound
+    setServers(context, of, { refusedRows: joinContexts(serversOf(context, of).refusedRows ?? first.dots, first.dots) })
     addRefusal(result.refusals, map.name, reason, first.dots)
     return []
   }

@@ -23,7 +23,7 @@ import {
 import type { RowsSettings } from './fields'
 import type { Filter } from './filter'
 import type { RowsHooks } from './hooks'
-import { reportLostRows } from './lost-rows'
+import { findLostRows, reportLater, reportStillLost } from './lost-rows'
 import { type RowsMessage, rowsCodec } from './messages'
 import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
@@ -56,12 +56,17 @@ interface HandOver {
   readonly lacks: readonly string[]
 }
 
-type Request = RowsRequest | WrittenRows | HandOver | Extract<ReplicatedRequest, { kind: 'change' }>
+type Request =
+  | RowsRequest
+  | WrittenRows
+  | HandOver
+  | Extract<ReplicatedRequest, { kind: 'change' }>
+  | { readonly kind: 'quit' }
 
 export function rowsPart(settings: RowsSettings): Part {
   const part: Part<WithRows, RowsMessage, Request> & RowsHooks = {
     name: 'rows',
-    requests: ['rows', 'written rows', 'previous rows', 'change'],
+    requests: ['rows', 'written rows', 'previous rows', 'change', 'quit'],
     initial: { rows: emptyRows() },
     codec: rowsCodec,
     classesLoaded(context, event) {
@@ -90,6 +95,7 @@ export function rowsPart(settings: RowsSettings): Part {
     timer(context, [, name, id]) {
       if (name === 'idle') endIdle(context, id as string)
       else if (name === 'pause') endPause(context, id as DataClass)
+      else if (name === 'lost') reportStillLost(context)
       else if (name === 'series') expireSeries(context)
       else if (name === 'hellos') deliverHellos(context, id as string)
     },
@@ -131,7 +137,7 @@ export function rowsPart(settings: RowsSettings): Part {
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
     beforeRepair: (context, to, of) => beforeRepair(context as RowsContext, settings, to, of),
     staleRowsOf,
-    reportLost: (context, of, version, losses) => reportLostRows(context as RowsContext, settings, of, version, losses),
+    reportLost: (context, of, version, losses) => findLostRows(context as RowsContext, settings, of, version, losses),
     afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
@@ -146,6 +152,10 @@ function request(
   settings: RowsSettings,
   { request: body, operation }: RequestEvent<Request>,
 ): void {
+  if (body.kind === 'quit') {
+    reportStillLost(context)
+    return
+  }
   if (body.kind === 'change') {
     if (body.undoes !== undefined) keepWritten(context, settings, body.of)
     return
@@ -154,7 +164,8 @@ function request(
   else if (body.kind === 'written rows')
     for (const map of settings.maps) keepRows(context, map, map.name === body.field ? body.keys : [])
   else {
-    const { own, written } = body.rows
+    const { own, written, lost } = body.rows
+    for (const each of lost) reportLater(context, each)
     for (const { filter, subscribers } of own.values()) subscribe(context, filter, subscribers)
     for (const map of settings.maps)
       for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])

@@ -174,6 +174,22 @@ export interface OwnFilter {
   readonly subscribers: number
 }
 
+/** Rows of one map that the server has lost, and refuses for one reason. */
+export interface LostRows {
+  readonly peer: string
+  readonly of: DataClass
+  readonly field: string
+  readonly reason: string
+  readonly rows: readonly LostRow[]
+}
+
+export interface LostRow {
+  readonly key: string
+  readonly value: unknown
+  /** The dots of its lost content. */
+  readonly dots: CausalContext
+}
+
 export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly own: ReadonlyMap<string, OwnFilter>
   /** The latest rows that an undo history may need, each as a filter. */
@@ -185,6 +201,8 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly repairs: readonly ((RepairRows | Returning) & { readonly from: string })[]
   /** The filters that the upstream was sent since the handshake `round`, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
+  /** The lost rows that are not reported yet. */
+  readonly lost: readonly LostRows[]
   readonly patches: readonly Patch[]
   readonly sinks: OrderedMap<Sink>
   /** A cached index of the rows that the sinks hold. It is rebuilt on demand. */
@@ -231,6 +249,7 @@ export function emptyRows(): RowsState {
     theirs: new Map(),
     informed: [],
     repairs: [],
+    lost: [],
     asked: undefined,
     patches: [],
     sinks: orderedMap(),
