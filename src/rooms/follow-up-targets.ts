@@ -51,7 +51,7 @@ export function targets(lobby: Lobby, lend: (room: string) => Promise<Lent>): Ta
   }
 
   return {
-    async deliver({ room = '', action, args, user, operation }) {
+    async deliver({ room = '', action, args, user, operation }, mode) {
       const target = all.get(room) ?? { found: find(room), users: 0, cancel: ignore }
       let isUsable = false
       all.set(room, target)
@@ -69,7 +69,10 @@ export function targets(lobby: Lobby, lend: (room: string) => Promise<Lent>): Ta
         const { context } = found.opened
         if (context.isClosed) return { result: undefined, done: leave }
         const caller = callerFor(context)
-        const outcome = await caller.call(action, args, { operation, user, otherwise: 'queue', deadline: attemptMs })
+        const outcome =
+          mode === 'look'
+            ? await caller.outcome(operation, { deadline: attemptMs })
+            : await caller.call(action, args, { operation, user, otherwise: 'queue', deadline: attemptMs })
         isUsable = !context.isClosed
         const result =
           outcome.kind === 'unknown'

@@ -7,6 +7,7 @@ import { failed, ok } from '../core/base/outcome'
 import { emptyChamp } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { pauseOf } from '../guarantees/actions/batch'
+import { mayHaveRunUnrecorded } from '../guarantees/actions/follow-up-ids'
 import { type FollowUp, type FollowUps, followUpPrefix } from '../guarantees/actions/follow-ups'
 import type { Result } from '../guarantees/actions/messages'
 import type { ActionsRequest } from '../guarantees/actions/part'
@@ -17,15 +18,15 @@ import type { Registration } from './registry'
 import type { RoomDisk } from './room-disk'
 import { retryPauseMs, sleep } from './scheduling'
 
-/** The answer of a room. `done` must be called; with true, the room may forget the result. */
+/** The answer of a room. `done` must be called; with true, the result starts to expire there. */
 export interface Delivered {
   readonly result: Result | undefined
   readonly done: (isSaved: boolean) => void
 }
 
 export interface FollowUpsHost {
-  /** Makes one attempt. It has no `result` if the room has not answered in time. */
-  readonly deliver: (followUp: FollowUp) => Promise<Delivered>
+  /** Makes one attempt. It has no `result` if the room has not answered in time. `look` never runs it. */
+  readonly deliver: (followUp: FollowUp, mode: 'run' | 'look') => Promise<Delivered>
   readonly register: (room: string) => Registration
   readonly isClosing: () => boolean
 }
@@ -66,9 +67,12 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
     const { operation } = followUp
     const own = instance
     const isCurrent = (): boolean => own === context.currentNode() && !context.isClosed
+    const mode = mayHaveRunUnrecorded(operation, actionsNow().followUps.restoredMs, clock.wallMs()) ? 'look' : 'run'
     untried++
     for (let failures = 0; ; failures++) {
-      const delivered = await host.deliver(followUp).catch(error => void (host.isClosing() || context.onError(error)))
+      const delivered = await host
+        .deliver(followUp, mode)
+        .catch(error => void (host.isClosing() || context.onError(error)))
       const result = isCurrent() ? delivered?.result : undefined
       if (delivered !== undefined && result !== undefined) {
         answered.set(operation, delivered)

@@ -8,6 +8,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { show } from '../core/base/error'
+import { restoredRecord } from '../guarantees/actions/follow-ups'
 import type { Schema } from '../schema/schema'
 import { StorageError } from '../store/adapter'
 import { generationMark, roomNameIn, roomRecord } from '../store/persistence/identity'
@@ -154,8 +155,9 @@ export function management(host: ManagementHost): Management {
       if (damaged.length > 0)
         throw new StorageError('damaged', `rooms: the backup has damaged records: ${damaged.join(', ')}.`)
       const own = identityIn(backup.room) ?? ''
+      const records = applyChanges(new Map(backup.room), options.actions ? [restoredRecord(host.clock.wallMs())] : [])
       // The clients of another room must not merge their data into this one.
-      await write(room, backup, old =>
+      await write(room, { ...backup, room: records }, old =>
         roomNameIn(own) === room ? own : exists(old) ? newIdentity(room) : (identityIn(old.records) ?? room),
       )
     },

@@ -158,7 +158,7 @@ export async function serve<S>(
   }
   const followUps: FollowUpsHost = {
     register: room => due.register(room, 'follow-ups'),
-    deliver: followUp => followUpTargets.deliver(followUp),
+    deliver: (followUp, mode) => followUpTargets.deliver(followUp, mode),
     isClosing: () => lobby.isClosing,
   }
   const engine = await startEngine(options, onError)

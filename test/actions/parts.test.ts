@@ -19,7 +19,6 @@ import {
   type CallRequest,
   type CallsMessage,
   callerOf,
-  followUpId,
   type Result,
   rememberedMs,
 } from '../../src/guarantees/actions/messages'
@@ -39,6 +38,7 @@ import { type Schedule, withItem } from '../../src/guarantees/actions/schedule'
 import { type ActionsState, addCall, dropCalls, takeCalls } from '../../src/guarantees/actions/state'
 import { startAfter, stepContext, takeSent } from '../guarantees/steps'
 
+const followUpId = operationId('~1-0.0', 1)
 const id = (number: number, startMs = 0) => operationId(callerOf('ann', startMs), number)
 const askOf = (number: number, more?: Partial<CallRequest>): CallRequest => ({
   operation: id(number),
@@ -306,7 +306,7 @@ test.each([
   [false, askOf(1, queued), ['failed']],
   [true, askOf(1), ['unknown']],
   [true, askOf(1, queued), []],
-  [false, askOf(1, { operation: followUpId(1, 0, 0) }), []],
+  [false, askOf(1, { operation: followUpId }), []],
   [false, undefined, []],
 ])('a server without actions, which had some: %s, answers %j with %j', (hadActions, ask, kinds) => {
   const context = stepContext({ hadActions })
@@ -379,7 +379,7 @@ describe('the results of a server', () => {
     forgetExpired(results, rememberedMs - 1)
     expect(findResult(results, id(2), rememberedMs - 1)).toBeUndefined()
     expect(findResult(results, id(2), rememberedMs)).toMatchObject({ kind: 'unknown' })
-    expect(findResult(results, followUpId(1, 0, 0), rememberedMs)).toBeUndefined()
+    expect(findResult(results, followUpId, rememberedMs)).toBeUndefined()
     forgetExpired(results, rememberedMs)
     saveResults(context, results)
     const loaded = loadResults(context, startAfter(context))
@@ -393,8 +393,15 @@ describe('the results of a server', () => {
 
 test('follow-ups are loaded as they were saved, and damaged ones are reported and deleted', () => {
   const [saved, before, context] = [noFollowUps(), stepContext({}), stepContext({})]
-  addFollowUp(before, saved, { action: 'buy', args: 1, atMs: 5, user: 'ann', room: undefined, orElse: undefined })
-  const key = followUpPrefix + followUpId(9, 9, 9)
+  addFollowUp(before, saved, followUpId, {
+    action: 'buy',
+    args: 1,
+    atMs: 5,
+    user: 'ann',
+    room: undefined,
+    orElse: undefined,
+  })
+  const key = `${followUpPrefix}~9-9.9/1`
   expect(loadFollowUps(context, startAfter(before, [key]))).toEqual(saved)
   expect(context.effects).toMatchObject([{ kind: 'error' }, { key, value: undefined }])
   expect(saved.bytes).toBeGreaterThan(300)

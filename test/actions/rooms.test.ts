@@ -115,7 +115,7 @@ describe('a follow-up in another room', () => {
     await Promise.all([hasOrders(jazz.store, 'ann refund'), hasOrders(fest.store, 'ann A1', 'ann last')])
     await until(() => keys('jazz', 'actions/later/').length === 0)
     await server.close()
-    expect(keys('fest', 'actions/result/')).toEqual([])
+    expect(keys('fest', 'actions/received/at/')).toHaveLength(3)
   })
 
   test('fails if that room is deleted or does not exist, and does not create it', async () => {

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { emptyContext, joinContexts, rangeContext } from '../../src/clocks/causal-context'
 import type { ReplicaId } from '../../src/clocks/replica-id'
 import { operationId } from '../../src/core/base/outcome'
-import { callerOf, followUpId, rememberedMs } from '../../src/guarantees/actions/messages'
-import { acknowledge, findResult, forgetExpired, keepResult, noResults } from '../../src/guarantees/actions/results'
+import { callerOf, rememberedMs } from '../../src/guarantees/actions/messages'
+import { findResult, forgetExpired, keepResult, noResults } from '../../src/guarantees/actions/results'
 import { emptyAge, withAnswer, withGrowth, withPoll } from '../../src/guarantees/bounded/age'
 import { assembly, cut, decodePart, encodePart, partOverhead } from '../../src/guarantees/eventual/engine-chunks'
 import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-stream'
@@ -24,16 +24,6 @@ describe('the results of calls', () => {
     expect(findResult(results, call(2050), 0)).toBeUndefined()
     forgetExpired(results, rememberedMs)
     expect(results.bytes).toBe(0)
-  })
-
-  test('of follow-ups expire only once they are acknowledged', () => {
-    const [results, id] = [noResults(), followUpId(1, 0, 0)]
-    keepResult(results, id, kept)
-    forgetExpired(results, rememberedMs)
-    expect(findResult(results, id, rememberedMs)).toMatchObject(kept)
-    acknowledge(results, id)
-    forgetExpired(results, rememberedMs)
-    expect([results.callers.size, results.bytes]).toEqual([0, 0])
   })
 })
 

@@ -28,7 +28,7 @@ function target() {
     lent,
     hold,
     close,
-    deliver: () => deliver({ room: 'a', operation: 'id' } as never),
+    deliver: () => deliver({ room: 'a', operation: 'id' } as never, 'run'),
   }
 }
 

@@ -8,6 +8,7 @@
 import { emptyContext } from '../../clocks/causal-context'
 import { DecodeError } from '../../codec/format'
 import { show } from '../../core/base/error'
+import type { OperationId } from '../../core/base/outcome'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
@@ -26,6 +27,8 @@ import { byClass } from '../../schema/schema'
 import type { AnyCrdt } from '../../types/contract'
 import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
+import { callAsParent, childIds, followUpAsParent, type Parent } from './follow-up-ids'
+import { forgetReceived } from './follow-up-results'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation } from './follow-ups'
 import {
   argsBytesIn,
@@ -42,13 +45,13 @@ import {
   valueBytesMax,
 } from './messages'
 import { admitCalls, isCalm } from './overload'
+import type { KeptResult } from './result-records'
 import {
   findResult,
   forgetExpired,
   hasCaller,
   includeDeferred,
   includeRefusal,
-  type KeptResult,
   keepResult,
   type Results,
   saveResults,
@@ -121,6 +124,8 @@ const deferredMax = 16
 const answersMax = 32
 /** Follow-ups that use a stopped field are tried again together, at each multiple of this time. */
 const retryMs = 10_000
+/** The results of follow-ups outlast their 30 days within this memory, so that older backups get them too. */
+const spareBytesMax = 512 * 1024
 
 interface Batch {
   readonly context: ActionsContext
@@ -167,6 +172,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     return true
   })
   forgetExpired(results, context.moment.wallMs)
+  forgetReceived(results, moment.wallMs, Math.min(spareBytesMax, settings.replicated.limits.storeBytesMax / 16))
   if (isCalm(context)) includeDeferred(results, deferredMax)
   state.results = saveResults(context, results)
   state.followUps = followUps
@@ -183,17 +189,26 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   if (staged.token <= context.saved) publish(context, settings, staged)
 }
 
-/** Runs an action, and schedules its follow-ups. */
+function parentOf({ context, settings, followUps }: Batch, operation: OperationId, isReceived: boolean): Parent {
+  return isFollowUp(operation)
+    ? followUpAsParent(operation, isReceived, followUps.restoredMs, context.moment.wallMs)
+    : callAsParent(operation, settings.room())
+}
+
+/** Runs an action, and schedules its follow-ups. This room's own follow-ups have no `reply`. */
 function run(
   batch: Batch,
-  invocation: Invocation,
+  invocation: Invocation & { readonly operation: OperationId },
   user: CallRequest['user'],
   isLimited: boolean,
   reply?: Reply,
 ): Result {
   const { context, settings, draft, followUps } = batch
   const { result, planned, hasEdits } = runAction(context, settings, draft, invocation, user, isLimited)
-  for (const each of planned) addFollowUp(context, followUps, each)
+  if (planned.length > 0) {
+    const nextId = childIds(parentOf(batch, invocation.operation, reply !== undefined))
+    for (const each of planned) addFollowUp(context, followUps, nextId(each), each)
+  }
   if (reply !== undefined) reply.hasEdits ||= hasEdits
   return result
 }
@@ -243,9 +258,9 @@ function runHere(batch: Batch, followUp: FollowUp): void {
  * handle goes to `onError`.
  */
 function finish(batch: Batch, followUp: FollowUp, result: Result): void {
-  const { action, orElse, room, user } = followUp
+  const { operation, action, orElse, room, user } = followUp
   const isHandled = result.kind === 'failed' && orElse !== undefined
-  const { kind, value } = isHandled ? run(batch, orElse, user, false) : result
+  const { kind, value } = isHandled ? run(batch, { ...orElse, operation }, user, false) : result
   if (batch.draft.isBlocked) return
   endFollowUp(batch.context, batch.followUps, followUp)
   if (kind === 'ok') return
@@ -253,7 +268,8 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
     ? `${orElse.action}, the orElse of ${action},`
     : `${action}${room ? ` in the room ${room}` : ''}`
   const how = kind === 'failed' ? 'has failed' : 'has an unknown outcome'
-  batch.context.effects.push({ kind: 'error', text: `Actions: the follow-up ${what} ${how}. ${value}` })
+  const advice = kind === 'failed' ? '' : ' Neither it nor an orElse runs now. Compare the two rooms.'
+  batch.context.effects.push({ kind: 'error', text: `Actions: the follow-up ${what} ${how}. ${value}${advice}` })
 }
 
 /** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
@@ -268,8 +284,7 @@ function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply:
     if ('result' in known && known.result.kind === 'ok') reply.hasRepeats = true
     return 'result' in known ? shownTo(rights, known) : known
   }
-  if (mode === 'look')
-    return unknownResult('The server has no result of this call. It has not run yet, or was never sent.')
+  if (mode === 'look') return unknownResult(isFollowUp(operation) ? unrecorded : notRun)
   if (pause !== undefined && ask.isQueued) return undefined
   const isFull = isFullFor(rights, batch, settings)
   const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
@@ -299,6 +314,8 @@ function decodeAndRun(batch: Batch, rights: CallerRights, received: ReceivedRequ
   return run(batch, ask, ask.user ?? rights.user, !rights.isTrusted, reply)
 }
 
+const notRun = 'The server has no result of this call. It has not run yet, or was never sent.'
+const unrecorded = 'It comes from a backup, and an earlier release of Meldkit may have run it without keeping a record.'
 const tooLong = `The arguments have more than ${valueBytesMax} bytes.`
 const withdrawn = 'The call did not reach the server before its caller stopped waiting.'
 const noMemory =

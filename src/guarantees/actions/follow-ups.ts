@@ -10,7 +10,7 @@ import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
 import { number, optional, recordOf } from '../../node/wire/formats'
-import { encodeRecord, followUpId, isCallId, json, readRecords, type StoredRecord, text } from './messages'
+import { encodeRecord, isCallId, json, readRecords, type StoredRecord, text } from './messages'
 import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** An action with its arguments. */
@@ -44,15 +44,29 @@ export interface FollowUps {
   readonly outgoing: Champ<string, FollowUp>
   /** The next `order`. */
   readonly count: number
+  /** When the room was last restored from a backup, or -1. Follow-ups that were due by then may have run before. */
+  readonly restoredMs: number
   /** Approximate memory use. */
   readonly bytes: number
 }
 
 type Draft = Mutable<FollowUps>
 
-export const noFollowUps = (): FollowUps => ({ scheduled: undefined, outgoing: emptyChamp(), count: 0, bytes: 0 })
+export const noFollowUps = (): FollowUps => ({
+  scheduled: undefined,
+  outgoing: emptyChamp(),
+  count: 0,
+  restoredMs: -1,
+  bytes: 0,
+})
 
 export const followUpPrefix = 'actions/later/'
+const restoredKey = 'actions/restored'
+
+export const restoredRecord = (atMs: number): StoredRecord => ({
+  key: restoredKey,
+  value: encodeRecord(number, Math.ceil(atMs)),
+})
 
 const format = /* @__PURE__ */ recordOf<Stored>({
   action: text,
@@ -72,8 +86,7 @@ function add(draft: Draft, operation: OperationId, stored: Stored, recordBytes: 
 }
 
 /** Schedules a follow-up, and writes its record. */
-export function addFollowUp(context: StepContext, draft: Draft, planned: Planned): void {
-  const operation = followUpId(context.life, draft.count, planned.atMs)
+export function addFollowUp(context: StepContext, draft: Draft, operation: OperationId, planned: Planned): void {
   const stored = { ...planned, order: draft.count }
   const record = encodeRecord(format, stored)
   persist(context, followUpPrefix + operation, record)
@@ -87,10 +100,11 @@ export function endFollowUp(context: StepContext, draft: Draft, { operation, byt
 }
 
 /** Returns all records, for a backup. */
-export function followUpRecords({ scheduled, outgoing }: FollowUps): readonly StoredRecord[] {
+export function followUpRecords({ scheduled, outgoing, restoredMs }: FollowUps): readonly StoredRecord[] {
   const all = Array.from(champEntries(outgoing), ([, followUp]) => followUp)
   for (let left = scheduled; left !== undefined; left = withoutFirst(left)) all.push(left.item)
-  return all.map(each => ({ key: followUpPrefix + each.operation, value: encodeRecord<Stored>(format, each) }))
+  const records = all.map(each => ({ key: followUpPrefix + each.operation, value: encodeRecord<Stored>(format, each) }))
+  return restoredMs < 0 ? records : [...records, restoredRecord(restoredMs)]
 }
 
 export function loadFollowUps(context: StepContext, start: NodeStart): FollowUps {
@@ -101,5 +115,7 @@ export function loadFollowUps(context: StepContext, start: NodeStart): FollowUps
       context.effects.push({ kind: 'error', text: `Actions: the follow-up ${operation} is damaged, and cannot run.` })
       persist(context, followUpPrefix + operation, undefined)
     }
+  for (const [, atMs = context.moment.wallMs] of readRecords(context, start, restoredKey, number))
+    draft.restoredMs = atMs
   return draft
 }

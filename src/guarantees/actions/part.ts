@@ -11,6 +11,7 @@ import type { Mutable, Part, StepContext } from '../../node/part'
 import type { ReplicatedSettings } from '../../node/replicated/settings'
 import { claimRegisters, holdsRegisters } from '../strong/direct'
 import { pauseOf, publish, runBatch } from './batch'
+import { acknowledgeReceived } from './follow-up-results'
 import { followUpRecords, loadFollowUps, noFollowUps } from './follow-ups'
 import type { ActionsMessage, Result } from './messages'
 import { isFollowUp } from './messages'
@@ -164,7 +165,8 @@ function receive(context: ActionsContext, settings: ActionsSettings, from: strin
   if (rights !== undefined) {
     const results = { ...draft.results }
     for (const operation of acks.slice(0, acksMax))
-      if (rights.isTrusted || !isFollowUp(operation)) acknowledge(results, operation)
+      if (!isFollowUp(operation)) acknowledge(results, operation)
+      else if (rights.isTrusted) acknowledgeReceived(results, operation, context.moment.wallMs)
     draft.results = results
   }
   if (ask !== undefined && !settings.isStopped())

@@ -19,7 +19,15 @@ import {
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
-import { listOf, number, optional, recordOf } from '../../node/wire/formats'
+import { number } from '../../node/wire/formats'
+import {
+  findReceived,
+  keepReceived,
+  loadReceived,
+  noneReceived,
+  type Received,
+  receivedRecords,
+} from './follow-up-results'
 import {
   encodeRecord,
   isCallId,
@@ -27,23 +35,20 @@ import {
   type Result,
   readRecords,
   rememberedMs,
-  resultFormat,
   type StoredRecord,
   startOf,
-  text,
   unknownResult,
 } from './messages'
+import {
+  callerPrefix,
+  dropped,
+  entryBytes,
+  type KeptResult,
+  keptFormat,
+  resultPrefix,
+  sweepMax,
+} from './result-records'
 import { type Schedule, withItem, withoutFirst } from './schedule'
-
-/** A result, and who may see it. */
-export interface KeptResult {
-  readonly result: Result
-  readonly action: string
-  /** A digest of the user. */
-  readonly owner: string
-  /** The fields that the user could read. Undefined means all. */
-  readonly read: readonly string[] | undefined
-}
 
 interface Caller {
   /** No call up to this number runs any more. */
@@ -56,6 +61,8 @@ export interface Results {
   readonly expiries: Schedule<string>
   /** The latest start of a forgotten caller. It keeps old calls from running if the clock is set back. */
   readonly forgottenMs: number
+  /** The results of follow-ups from other rooms. */
+  readonly received: Received
   /** The records for the next write. Null deletes one. */
   readonly unsaved: Champ<string, Uint8Array | null>
   /** The records about refused calls, which wait until the storage has time for them. */
@@ -71,45 +78,29 @@ export const noResults = (): Results => ({
   callers: emptyChamp(),
   expiries: undefined,
   forgottenMs: -1,
+  received: noneReceived(),
   unsaved: emptyChamp(),
   deferred: emptyChamp(),
   bytes: 0,
 })
 
-const resultPrefix = 'actions/result/'
-const callerPrefix = 'actions/caller/'
 const forgottenKey = 'actions/forgotten'
-/** The memory of a caller or a result, without its content. */
-const entryBytes = 300
 /** A caller that acknowledges nothing keeps between half and all of this many results. */
 const resultsMax = 2048
-/** One batch forgets at most this many callers. */
-const sweepMax = 1000
-
-const keptFormat = /* @__PURE__ */ recordOf<KeptResult>({
-  result: resultFormat,
-  action: text,
-  owner: text,
-  read: optional(listOf(text)),
-})
 
 const expired = /* @__PURE__ */ unknownResult(
   'The call is older than 30 days, so the server does not run it and has forgotten whether it ran. ' +
     'Check the clock of this device.',
 )
-const dropped = /* @__PURE__ */ unknownResult(
-  'The server no longer has the result of this call, and does not run it again.',
-)
 
 /** Returns the result of a call that must not run, or undefined for a new call. */
 export function findResult(results: Results, operation: OperationId, nowMs: number): KeptResult | Result | undefined {
+  if (isFollowUp(operation)) return findReceived(results.received, operation)
   const { replica: name, number } = operationIdParts(operation)
   const caller = champGet(results.callers, name)
   const kept = caller && champGet(caller.results, number)
   if (kept !== undefined) return kept
   if (caller !== undefined && number <= caller.floor) return dropped
-  // The result of a follow-up (an action scheduled with `later`) stays until it is acknowledged, however old it is.
-  if (isFollowUp(name)) return undefined
   const startMs = startOf(name)
   return startMs + rememberedMs <= nowMs || (!caller && startMs <= results.forgottenMs) ? expired : undefined
 }
@@ -143,15 +134,11 @@ export function includeDeferred(draft: Draft, count: number): void {
   }
 }
 
-function scheduleExpiry(draft: Draft, name: string): void {
-  draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
-}
-
 function callerIn(draft: Draft, name: string): Caller {
   const known = champGet(draft.callers, name)
   if (known !== undefined) return known
   draft.bytes += entryBytes
-  scheduleExpiry(draft, name)
+  draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
   return { floor: 0, results: emptyChamp() }
 }
 
@@ -168,7 +155,8 @@ function add(draft: Draft, operation: OperationId, kept: KeptResult, recordBytes
 
 /** Records the result of a new call. */
 export function keepResult(draft: Draft, operation: OperationId, kept: KeptResult): void {
-  keep(draft, operation, kept, put)
+  if (isFollowUp(operation)) keepReceived(draft, operation, kept.result)
+  else keep(draft, operation, kept, put)
 }
 
 /** Records that a new call was refused as overloaded, without adding to the next write. */
@@ -190,8 +178,6 @@ export function acknowledge(draft: Draft, operation: OperationId): void {
   const caller = champGet(draft.callers, name)
   if (caller === undefined || number <= caller.floor) return
   raiseFloor(draft, name, number)
-  // `forgetExpired` skips unacknowledged follow-ups, so the expiry is scheduled again.
-  if (isFollowUp(name)) scheduleExpiry(draft, name)
 }
 
 function raiseFloor(draft: Draft, name: string, floor: number): void {
@@ -220,14 +206,12 @@ function raiseFloor(draft: Draft, name: string, floor: number): void {
 export function forgetExpired(draft: Draft, nowMs: number): void {
   for (let left = sweepMax; left > 0 && draft.expiries !== undefined && draft.expiries.atMs <= nowMs; left--) {
     const name = draft.expiries.item
-    const caller = champGet(draft.callers, name)
     draft.expiries = withoutFirst(draft.expiries)
-    if (caller === undefined || (isFollowUp(name) && caller.results.size > 0)) continue
     raiseFloor(draft, name, Number.MAX_SAFE_INTEGER)
     draft.callers = champDelete(draft.callers, name)
     draft.bytes -= entryBytes
     put(draft, callerPrefix + name, null)
-    if (isFollowUp(name) || startOf(name) <= draft.forgottenMs) continue
+    if (startOf(name) <= draft.forgottenMs) continue
     draft.forgottenMs = startOf(name)
     put(draft, forgottenKey, encodeRecord(number, draft.forgottenMs))
   }
@@ -240,7 +224,7 @@ export function saveResults(context: StepContext, results: Results): Results {
 }
 
 /** Returns all records, for a backup. */
-export function resultRecords({ callers, forgottenMs }: Results): readonly StoredRecord[] {
+export function resultRecords({ callers, forgottenMs, received }: Results): readonly StoredRecord[] {
   const records = forgottenMs < 0 ? [] : [{ key: forgottenKey, value: encodeRecord(number, forgottenMs) }]
   champEach(callers, ({ floor, results }, name) => {
     records.push({ key: callerPrefix + name, value: encodeRecord(number, floor) })
@@ -248,17 +232,26 @@ export function resultRecords({ callers, forgottenMs }: Results): readonly Store
       records.push({ key: `${resultPrefix}${name}/${at}`, value: encodeRecord(keptFormat, kept) }),
     )
   })
-  return records
+  return [...records, ...receivedRecords(received)]
 }
 
 /** A damaged record never lets a call run again. */
 export function loadResults(context: StepContext, start: NodeStart): Results {
   const draft: Draft = noResults()
-  for (const [name, floor = Number.MAX_SAFE_INTEGER] of readRecords(context, start, callerPrefix, number))
-    if (isCallId(`${name}/1`)) draft.callers = champSet(draft.callers, name, { ...callerIn(draft, name), floor })
+  const followUpCallers: string[] = []
+  const followUpResults = new Map<OperationId, Result>()
+  for (const [name, floor = Number.MAX_SAFE_INTEGER] of readRecords(context, start, callerPrefix, number)) {
+    if (!isCallId(`${name}/1`)) continue
+    if (isFollowUp(name)) followUpCallers.push(name)
+    else draft.callers = champSet(draft.callers, name, { ...callerIn(draft, name), floor })
+  }
   const damaged: KeptResult = { result: dropped, action: '', owner: '', read: undefined }
-  for (const [operation, kept = damaged, bytes] of readRecords(context, start, resultPrefix, keptFormat))
-    if (isCallId(operation)) add(draft, operation, kept, bytes)
+  for (const [operation, kept = damaged, bytes] of readRecords(context, start, resultPrefix, keptFormat)) {
+    if (!isCallId(operation)) continue
+    if (isFollowUp(operation)) followUpResults.set(operation, kept.result)
+    else add(draft, operation, kept, bytes)
+  }
+  loadReceived(context, start, draft, followUpResults, followUpCallers)
   draft.forgottenMs = readRecords(context, start, forgottenKey, number)[0]?.[1] ?? -1
   return draft
 }
