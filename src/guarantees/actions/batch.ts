@@ -5,20 +5,21 @@
  * One batch is in flight at a time. The calls that arrive during its write form the next one.
  */
 
-import { emptyContext } from '../../clocks/causal-context'
+import { emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { DecodeError } from '../../codec/format'
 import { show } from '../../core/base/error'
 import type { OperationId } from '../../core/base/outcome'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
-import { classes } from '../../node/node-message'
+import { classes, type DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import { writeOutbox } from '../../node/outbox/records'
 import type { Mutable, StepContext } from '../../node/part'
 import { keepOwn } from '../../node/replicated/class-data'
 import type { ClassSettings } from '../../node/replicated/class-settings'
 import { gather, nextRecord, recordKey, savedAt, writingOf, written } from '../../node/replicated/disk'
+import { syncWith } from '../../node/replicated/partial-state'
 import { rowsHooks } from '../../node/rows/hooks'
 import { anyRoom, limitsOf } from '../../node/sync/item-size'
 import { merge } from '../../replica/merge'
@@ -281,7 +282,7 @@ function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply:
   const known = findResult(results, operation, context.moment.wallMs)
   if (known !== undefined) {
     includeRefusal(results, operation)
-    if ('result' in known && known.result.kind === 'ok') reply.hasRepeats = true
+    if (!('result' in known) || known.result.kind === 'ok') reply.hasRepeats = true
     return 'result' in known ? shownTo(rights, known) : known
   }
   if (mode === 'look') return unknownResult(isFollowUp(operation) ? unrecorded : notRun)
@@ -348,8 +349,12 @@ export function publish(context: ActionsContext, settings: ActionsSettings, { de
   for (const [peer, { hasEdits }] of replies) if (hasEdits) settings.cork(peer)
   for (const [peer, { answers, hasEdits, hasRepeats }] of replies) {
     // A repeated result would pass its edits, and their dots are no longer known.
-    const awaitsAll = hasRepeats && context.traffic.isBusy(peer, 'data')
-    const dots = awaitsAll ? byClass(of => context[of].sync.replica.seen) : hasEdits ? all : undefined
+    const unseen = (of: DataClass) =>
+      subtractContexts(
+        context[of].sync.replica.seen,
+        syncWith(context, of, peer).peers.get(peer)?.seen ?? emptyContext(),
+      )
+    const dots = hasRepeats ? byClass(unseen) : hasEdits ? all : undefined
     if (dots) for (const of of classes) rowsHooks(context)?.mention(context, peer, of, dots[of])
     for (let from = 0; from < answers.length; from += answersMax)
       sendAnswers(context, peer, answers.slice(from, from + answersMax), dots)
