@@ -18,10 +18,13 @@ import {
   weak,
 } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
-import { open, type StoreObserver } from 'meldkit/store'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { action, actionsOf, callsOf, open, type StoreObserver } from 'meldkit/store'
 import { telemetry } from 'meldkit/telemetry'
+import { testRooms } from 'meldkit/testing'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { z } from 'zod'
 import { instruments } from '../../src/store/telemetry/instruments'
 import { withStores } from '../store/virtual-stores'
 
@@ -34,11 +37,13 @@ function collector() {
   const spans = new InMemorySpanExporter()
   const reader = new Reader()
   const tracerProvider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] })
-  const observer = telemetry({ tracerProvider, meterProvider: new MeterProvider({ readers: [reader] }) })
+  const meterProvider = new MeterProvider({ readers: [reader] })
+  const observer = telemetry({ tracerProvider, meterProvider })
   const metrics = async (): Promise<readonly MetricData[]> =>
     (await reader.collect()).resourceMetrics.scopeMetrics.flatMap(scope => scope.metrics)
   return {
     spans,
+    meterProvider,
     observer,
     metrics,
     /** The series of an instrument, by the values of its attributes. */
@@ -247,7 +252,7 @@ test('handles are not wrapped without an observer, and an empty observer changes
 })
 
 test(
-  'gauges have one callback while any store is open, and none afterwards',
+  'gauges have one callback, however many stores open and close',
   withStores(async ({ open, wait }) => {
     const meterProvider = new MeterProvider()
     const meter = meterProvider.getMeter('meldkit')
@@ -262,7 +267,7 @@ test(
         await wait(Promise.all([store.close(), store.close()]))
         counts.push(added.mock.calls.length - removed.mock.calls.length)
       }
-    expect(counts).toEqual([1, 0, 1, 0])
+    expect(counts).toEqual([1, 1, 1, 1])
   }),
 )
 
@@ -303,4 +308,40 @@ test('room metrics are summed over the servers, which are ready only if all are'
   expect(await series('meldkit.rooms.ready')).toEqual({ '': 0 })
   stop()
   expect(await series('meldkit.rooms.ready')).toEqual({ '': 1 })
+  expect(await series('meldkit.rooms.refusals')).toEqual({ memory: 4 })
+})
+
+test('an observer whose stores have closed does not hide those of another', async () => {
+  const { observer, meterProvider, series } = collector()
+  const status = { peers: { ann: { isConnected: true, behind: 0, ahead: 0 } } } as never
+  const ends = [observer, telemetry({ meterProvider })].map(each => each.opened!(() => status))
+  for (const count of [2, 1, 0]) {
+    expect(await series('meldkit.peer.count')).toEqual({ '': count })
+    ends.pop()?.()
+  }
+})
+
+test('all gauges are 0 after a server has closed with clients and waiting calls', { tags: ['slow'] }, async () => {
+  const { observer, series } = collector()
+  const fields = { stock: schema.stock }
+  const actions = actionsOf(fields)({ sell: action(z.number(), ({ edit }, left) => edit.stock.set(left)) })
+  const storage = (name: string) => {
+    const disk = memoryStorage()
+    if (name === 'jazz') hold = disk.hold
+    return disk
+  }
+  let hold = () => {}
+  await using app = await testRooms(fields, { actions, observer, storage, onError() {} })
+  await app.client('jazz')
+  const room = await app.server.open('jazz')
+  hold()
+  for (let left = 0; left < 3; left++) {
+    void callsOf<typeof actions>(room).sell(left, { otherwise: 'queue' })
+    void room.stock.update(() => left)
+    await app.advance(10)
+  }
+  expect(await series('meldkit.calls.waiting')).toMatchObject({ action: 2 })
+  await Promise.all([app.server.close(), app.advance('2m')])
+  for (const [name, { kind }] of Object.entries(instruments))
+    if (kind === 'gauge') expect(new Set(Object.values(await series(name as never))), name).toEqual(new Set([0]))
 })

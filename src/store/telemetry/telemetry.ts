@@ -17,9 +17,10 @@ import type {
 } from '@opentelemetry/api'
 import * as api from '@opentelemetry/api'
 import type { AdmissionObserver, CallKind } from '../../core/base/admission'
+import { memoByIdentity } from '../../core/base/memo'
 import { checkPeer } from '../../core/base/peer-version'
 import { isError } from '../../core/base/realms'
-import type { ObservedData, RefusalCause, RoomsStatus, StoreObserver } from '../observer'
+import type { ObservedData, RoomsStatus, StoreObserver } from '../observer'
 import type { StoreStatus } from '../status'
 import { counterOf, gaugeOf, histogramOf, totalOf } from './instruments'
 
@@ -76,13 +77,18 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
       const attributes = { 'db.system.name': system, 'db.operation.name': name }
       return measured(tracer, calls, `${name} ${system}`, { kind: api.SpanKind.CLIENT, attributes }, run)
     },
-    ...admissionMetrics(meter),
-    opened: peerMetrics(meter),
-    served: roomMetrics(meter),
+    ...gaugesOf(meter),
   }
 }
 
-/** Sums over all queues that share an observer. */
+/** The observers of one meter share their gauges. Otherwise the last one to report would hide the others. */
+const gaugesOf = /* @__PURE__ */ memoByIdentity((meter: Meter) => ({
+  ...admissionMetrics(meter),
+  opened: peerMetrics(meter),
+  served: roomMetrics(meter),
+}))
+
+/** Sums over all queues. */
 function admissionMetrics(meter: Meter): AdmissionObserver {
   const refused = counterOf(meter, 'meldkit.calls.refused')
   const waiting = new Map<CallKind, number>()
@@ -95,7 +101,10 @@ function admissionMetrics(meter: Meter): AdmissionObserver {
   }
 }
 
-/** Returns a function that registers a source of statuses. While there are any, `observe` runs at each collection. */
+/**
+ * Returns a function that registers a source of statuses. From the first one on, `observe` runs at each collection. It
+ * also runs after the last one has ended, because the SDK repeats the last value of a gauge that nothing reports.
+ */
 function collector<Status>(
   meter: Meter,
   observables: Observable[],
@@ -107,13 +116,12 @@ function collector<Status>(
       result,
       [...sources].map(status => status()),
     )
+  let isStarted = false
   return status => {
-    if (sources.size === 0) meter.addBatchObservableCallback(collect, observables)
+    if (!isStarted) meter.addBatchObservableCallback(collect, observables)
+    isStarted = true
     sources.add(status)
-    return () => {
-      sources.delete(status)
-      if (sources.size === 0) meter.removeBatchObservableCallback(collect, observables)
-    }
+    return () => void sources.delete(status)
   }
 }
 
@@ -134,7 +142,7 @@ function peerMetrics(meter: Meter) {
   })
 }
 
-/** Sums over all room servers that share an observer. */
+/** Sums over all room servers. Counters include the closed ones, so that they never fall. */
 function roomMetrics(meter: Meter) {
   const ready = gaugeOf(meter, 'meldkit.rooms.ready')
   const refusals = totalOf(meter, 'meldkit.rooms.refusals')
@@ -145,16 +153,37 @@ function roomMetrics(meter: Meter) {
     feedsBehind: gaugeOf(meter, 'meldkit.rooms.feeds.behind'),
     memoryBytes: gaugeOf(meter, 'meldkit.rooms.memory.usage'),
     memoryBytesMax: gaugeOf(meter, 'meldkit.rooms.memory.limit'),
-    takeovers: totalOf(meter, 'meldkit.rooms.takeovers'),
-    throttled: totalOf(meter, 'meldkit.rooms.throttled'),
   }
-  return collector<RoomsStatus>(meter, [ready, refusals, ...Object.values(sums)], (result, servers) => {
-    result.observe(ready, Number(servers.every(server => server.isReady)))
+  const takeovers = totalOf(meter, 'meldkit.rooms.takeovers')
+  const throttled = totalOf(meter, 'meldkit.rooms.throttled')
+  const observables = [ready, refusals, takeovers, throttled, ...Object.values(sums)]
+  let closed: Totals = { takeovers: 0, throttled: 0, refusals: {} }
+  const register = collector<RoomsStatus>(meter, observables, (result, servers) => {
+    result.observe(ready, Number(servers.length > 0 && servers.every(server => server.isReady)))
     for (const key of Object.keys(sums) as (keyof typeof sums)[]) result.observe(sums[key], sumOf(servers, key))
-    const byCause = servers.map(server => server.refusals)
-    for (const cause of Object.keys(byCause[0] ?? {}) as RefusalCause[])
-      result.observe(refusals, sumOf(byCause, cause), { 'meldkit.refusal.cause': cause })
+    const totals = servers.reduce(addTotals, closed)
+    result.observe(takeovers, totals.takeovers)
+    result.observe(throttled, totals.throttled)
+    for (const [cause, count] of Object.entries(totals.refusals))
+      result.observe(refusals, count, { 'meldkit.refusal.cause': cause })
   })
+  return (status: () => RoomsStatus) => {
+    const unregister = register(status)
+    return () => {
+      unregister()
+      closed = addTotals(closed, status())
+    }
+  }
+}
+
+interface Totals extends Pick<RoomsStatus, 'takeovers' | 'throttled'> {
+  readonly refusals: Readonly<Record<string, number>>
+}
+
+function addTotals(totals: Totals, server: RoomsStatus): Totals {
+  const refusals = { ...totals.refusals }
+  for (const [cause, count] of Object.entries(server.refusals)) refusals[cause] = (refusals[cause] ?? 0) + count
+  return { takeovers: totals.takeovers + server.takeovers, throttled: totals.throttled + server.throttled, refusals }
 }
 
 const attributesOf = ({ data, guarantee }: ObservedData): Attributes => ({
