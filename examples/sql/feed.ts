@@ -23,8 +23,10 @@ async function write(db: PoolClient, { room, from, to, isWhole, rows }: FeedBatc
     : db.query('UPDATE feed_positions SET position = $2 WHERE room = $1 AND position = $3', [room, to, from]))
   if (moved.rowCount !== 1) throw new Error('The position has moved')
 
+  // PostgreSQL cannot store U+0000, and rejects it even in the key of a deleted row.
+  const ids = rows.map(row => String(row.key)).filter(id => !id.includes('\0'))
   if (isWhole) await db.query('DELETE FROM cards WHERE room = $1', [room])
-  else await db.query('DELETE FROM cards WHERE room = $1 AND id = ANY($2)', [room, rows.map(row => row.key)])
+  else await db.query('DELETE FROM cards WHERE room = $1 AND id = ANY($2)', [room, ids])
   const kept = rows.flatMap(({ key, value }) => (value === undefined ? [] : [{ ...value, room, id: key }]))
   await db.query('INSERT INTO cards SELECT * FROM json_populate_recordset(NULL::cards, $1)', [JSON.stringify(kept)])
 }

@@ -1,6 +1,7 @@
 // The feed of docs/feeds.md, into a real PostgreSQL.
 
 import { fork } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { postgresRelay } from 'meldkit/engine/postgres'
 import { type Feed, readRoom, rooms } from 'meldkit/rooms'
@@ -86,6 +87,31 @@ test.skipIf(!haveServers('postgres'))(
     )
   },
 )
+
+test.skipIf(!haveServers('postgres'))('a rejected row stops blocking the feed when it is deleted', async () => {
+  const { pool, copy } = await database()
+  const errors: unknown[] = []
+  const feeds = { sql: sqlFeed(pool) }
+  const server = await rooms(schema, { port: 0, host: '127.0.0.1', feeds, onError: error => errors.push(error) })
+  onTestFinished(server.close)
+  const { cards } = await server.open('a')
+  const card = { owner: 'ann', points: 1 }
+  const rejected = new Map([
+    ['odd\0', card],
+    [randomBytes(9000).toString('hex'), card],
+    ['text', { ...card, owner: '\0' }],
+    ['number', { ...card, points: 'many' as never }],
+  ])
+  cards.change(all => all.set('odd', card))
+  await expect.poll(copy, slowly).toEqual(new Map(cards.value))
+  // PostgreSQL would reject an unpaired surrogate too, but no room can hold one.
+  expect(() => cards.change(all => all.set('\ud800', card))).toThrow()
+  for (const [key, value] of rejected) cards.change(all => all.set(key, value))
+  await expect.poll(() => errors.length, slowly).toBeGreaterThan(0)
+  for (const key of rejected.keys()) cards.change(all => all.delete(key))
+  cards.change(all => all.set('later', card))
+  await expect.poll(copy, slowly).toEqual(new Map(cards.value))
+})
 
 test.skipIf(!haveServers('postgres'))('with 100,000 rows, a change costs only its own rows', async () => {
   const { pool, copy } = await database()
