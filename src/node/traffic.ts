@@ -22,6 +22,15 @@ export interface Traffic {
   readonly isBusy: (peer: string, lane: Lane) => boolean
   /** Returns true if a message to a peer would wait behind another one of its lane. */
   readonly isFull: (peer: string, lane: Lane) => boolean
+  /** Describes this end of the connections, for other tabs. A simulated node has none. */
+  readonly local?: () => LocalEnd
+}
+
+export interface LocalEnd {
+  /** The label of the store's storage, even while another store holds it. */
+  readonly storage: string | undefined
+  /** The id of its user: empty if a server has admitted it without one, and undefined while that is unknown. */
+  readonly user: string | undefined
 }
 
 export const noTraffic: Traffic = { isBusy: () => false, isFull: () => false }

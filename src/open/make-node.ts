@@ -112,6 +112,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   const made = new Map<string, Part>([[schema.name, schema]])
   function makePart(name: string): Part | undefined {
     if (name === 'recovery') return features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
+    if (name === 'tabs') return features.serving.get().serving.tabsPart(options)
     if (name === 'rows') return features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
     if (name === 'calls' || name === 'actions') return features.calls.get().partOf(name, options)
     const owner = name === 'strong rows' ? 'strong' : name

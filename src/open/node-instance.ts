@@ -3,11 +3,18 @@
  * it.
  */
 
-import { type CausalContext, contextLeq, countDots, joinContexts, subtractContexts } from '../clocks/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  countDots,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../clocks/causal-context'
 import { explained, invariant, show } from '../core/base/error'
 import type { OwnPart } from '../node/node'
 import { classes } from '../node/node-message'
-import { savedOf, shownOf } from '../node/outbox/context'
+import { byClass, savedOf, shownOf } from '../node/outbox/context'
 import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
 import type { Slicer } from '../node/replicated/slicer'
 import { namesHeld } from '../node/sync/leaf-fields'
@@ -28,6 +35,7 @@ import type { CredentialsSource } from '../store/options'
 import { Disk, type DiskHost, recordsOf } from '../store/persistence/disk'
 import type { OwnRoom } from '../store/persistence/identity'
 import { membersFor } from '../store/persistence/identity'
+import { onDisk } from '../store/persistence/on-disk'
 import { labelOf, type Plan } from '../store/plan'
 import { afterTurn, logWarning } from '../store/platform'
 import { Shell } from '../store/shell'
@@ -41,13 +49,17 @@ import { versionsOf } from './versions'
  * Returns the error that a closing store reports for unsaved changes, or undefined if there are none.
  *
  * @param elsewhere the dots of each class that other stores had before the connections closed.
+ * @param isOverdue true if the tab that holds the storage has not written the changes in time.
  */
 export function unsavedError(
   plan: Plan,
-  { name, shell: { state }, disk }: NodeInstance,
+  instance: NodeInstance,
   storage: StorageStatus,
   elsewhere: readonly CausalContext[],
+  isOverdue: boolean,
 ): Error | undefined {
+  const { name, shell, disk } = instance
+  const { state } = shell
   if (storage.kind === 'memory' && !awaitsServer(state)) return undefined
   let writes = 0
   const names: string[] = []
@@ -55,11 +67,11 @@ export function unsavedError(
   for (const [i, of] of classes.entries()) {
     const replica = shownOf(state, of)
     const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[i] as CausalContext)
-    // Without a storage the node treats everything as saved, but only changes that other stores have are safe.
-    const missing = subtractContexts(
-      replica.seen,
-      disk.found === undefined || storage.kind === 'waiting' ? known : savedOf(state, of),
-    )
+    // The final write of a page that was left is not reported as failed.
+    const written = storage.kind === 'memory' ? known : disk.found ? savedOf(state, of) : onDisk(instance, of)
+    // A waiting store may leave its changes to others, unless it has seen that they do not get saved.
+    const safe = storage.kind === 'waiting' && !isOverdue ? joinContexts(written, known) : written
+    const missing = subtractContexts(replica.seen, safe)
     const count = countDots(missing)
     if (count === 0) continue
     writes += count
@@ -126,7 +138,9 @@ export function startInstance(
   const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
   shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, slicer, ...recordsOf(session) })
   peers.access?.start(disk, earlier?.privateMaps)
-  return { name, shell, peers, disk }
+  const lastSaved =
+    options.storage && !session ? byClass(of => (replaced ? onDisk(replaced, of) : emptyContext())) : undefined
+  return { name, shell, peers, disk, lastSaved }
 }
 
 /**

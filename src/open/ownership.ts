@@ -2,7 +2,8 @@
  * Keeps a client's pending work with its user.
  *
  * All work of a store has one owner (`store/access/owner.ts`). Work can reach another user only through a connection or
- * the storage, so both are checked here before the node sees them. The node itself knows nothing about owners.
+ * the storage, so both are checked here before the node sees them. The node knows only the id, to compare it with
+ * that of other tabs.
  */
 
 import { explained, invariant, show } from '../core/base/error'
@@ -75,6 +76,10 @@ export class Ownership implements OwnerGuard {
     this.owner = this.#named
   }
 
+  userId(): string | undefined {
+    return this.owner.id ?? (this.#admitted && '')
+  }
+
   meetServer(grant: Grant, isFromPermit: boolean): boolean {
     const { owner } = this
     const next = this.#ownerOf(idOf(grant.user))
@@ -128,7 +133,7 @@ export class Ownership implements OwnerGuard {
       if (this.#client !== undefined || this.#holdsWork(state, stored))
         throw new OtherUserError(storage?.label as string, stored.id as string)
       const isPersonal = user !== undefined || state.partial.lacks.length > 0
-      if (isPersonal && isCopy(state)) session = emptied(found)
+      if (isPersonal && isCopy(state)) session = without(found, '')
     } else if (!isConfirmed(owner) && (stored.source !== 'guest' || owner === guest)) {
       // Only the server knows who has opened the storage. Until then, its work keeps its owner.
       const isSignedOut = !this.#isAsNamed(stored)
@@ -136,14 +141,18 @@ export class Ownership implements OwnerGuard {
       const state = isAsBefore ? undefined : this.#stateIn(found)
       // A store without peers, such as one that only exports, signs nobody in.
       if (state === undefined || !this.#store.isWaitedFor || this.#holdsWork(state, stored)) owner = stored
-      else if (isSignedOut && state.partial.lacks.length > 0) session = emptied(found)
+      else if (isSignedOut && state.partial.lacks.length > 0) session = without(found, '')
     }
+    // Nothing shows which saved strong and quorum values only the previous user may read.
+    if (stored.id !== undefined && stored.id !== owner.id && (this.#admitted || isOtherUser(stored, owner)))
+      session = without(session, 'live/')
     return {
       session,
       commit: name => {
         this.owner = owner
         this.#admitted = undefined
-        const changes = new Map((session === found ? [] : deletionsOf(found)).map(change => [change.key, change]))
+        const deletions = session === found ? [] : deletionsOf(found).filter(({ key }) => !session.records.has(key))
+        const changes = new Map(deletions.map(change => [change.key, change]))
         const record = ownerRecord(owner)
         if (ownerText(storedOwner(session, name)) !== ownerText(owner)) changes.set(record.key, record)
         // After a failure, all later writes fail too, and are reported.
@@ -260,9 +269,10 @@ const isCopy = (state: NodeState): boolean =>
   state.outbox.role !== 'authority' &&
   (state.outbox.role === 'follower' || classes.every(of => !hasDots(shownOf(state, of).seen)))
 
-const emptied = (session: StorageSession): StorageSession => ({
-  records: new Map(),
-  damaged: [],
+/** Hides the records whose keys start with a prefix. */
+const without = (session: StorageSession, prefix: string): StorageSession => ({
+  records: new Map([...session.records].filter(([key]) => !key.startsWith(prefix))),
+  damaged: session.damaged.filter(key => !key.startsWith(prefix)),
   write: changes => session.write(changes),
   hurry: () => session.hurry?.(),
   close: () => session.close(),

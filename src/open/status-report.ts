@@ -14,7 +14,7 @@ import { invariant, show } from '../core/base/error'
 import { type OperationId, operationId } from '../core/base/outcome'
 import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
-import { baseOf, confirmedOf, savedOf, shownOf } from '../node/outbox/context'
+import { baseOf, confirmedOf, shownOf } from '../node/outbox/context'
 import { dotsOf } from '../node/outbox/entry'
 import { hasDots } from '../node/outbox/ledger'
 import { allEntries } from '../node/outbox/pages'
@@ -27,6 +27,7 @@ import { namesHeld } from '../node/sync/leaf-fields'
 import { byClass } from '../schema/schema'
 import { loadedTransfers } from '../store/connections/framing'
 import { contextBehind, type StoreContext } from '../store/context'
+import { onDisk } from '../store/persistence/on-disk'
 import { labelOf, shownFields } from '../store/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../store/status'
 import type { StructState } from '../types/struct'
@@ -216,7 +217,7 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   const { peers } = node[of].sync
   const replica = shownOf(node, of)
   const state = replica.state as StructState
-  if (marks.saved !== state && contextLeq(replica.seen, savedOf(node, of))) marks.saved = state
+  if (marks.saved !== state && contextLeq(replica.seen, onDisk(source.currentNode(), of))) marks.saved = state
   if (marks.synced === state) return
   const { follower } = node.outbox[of]
   if (follower !== undefined && awaitsServer(node)) {

@@ -8,10 +8,13 @@
 
 import { type CausalContext, emptyContext } from '../clocks/causal-context'
 import { InvariantError, invariant, messageOf } from '../core/base/error'
+import { ok } from '../core/base/outcome'
 import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
+import { byClass } from '../node/outbox/context'
 import { heldElsewhere } from '../node/outbox/queries'
 import type { Slicer } from '../node/replicated/slicer'
+import type { WithTabs } from '../node/tabs/state'
 import { StorageError, type StorageSession, type WaitingForLock } from '../store/adapter'
 import type { NodeInstance } from '../store/context'
 import type { StoreHost } from '../store/host'
@@ -30,6 +33,7 @@ import {
   storedName,
   storedRoom,
 } from '../store/persistence/identity'
+import { onDisk } from '../store/persistence/on-disk'
 import type { PageEvent } from '../store/platform'
 import { afterTurn, quietly, soon } from '../store/platform'
 import type { StorageStatus } from '../store/status'
@@ -45,6 +49,10 @@ const diskMsMax = 10_000
 /** The initial and the maximum backoff for reopening a storage or restarting transports. */
 const retryMsMin = 100
 const retryMsMax = 30_000
+/** A storage that fails again within this time has not recovered. A nearly full disk passes the trial write. */
+const steadyMs = 5000
+/** How long closing waits for the tab that holds the storage. */
+const holderMs = 3000
 
 export class Supervisor implements OwnRoom {
   /** The instance that runs now. It is set once `begin` has resolved. */
@@ -60,6 +68,13 @@ export class Supervisor implements OwnRoom {
   /** Serializes the starts and replacements of instances. */
   #changing = Promise.resolve()
   #retryMs = retryMsMin
+  /** The first backoff after the latest failed write. */
+  #firstRetryMs = retryMsMin
+  #replacedMs = -Infinity
+  /** Why the storage has failed, until an instance has it again. */
+  #failure: string | undefined
+  /** The session of a trial write that is running or has failed. */
+  #trial: StorageSession | undefined
   #cancelRetry = nothing
   #cancelConnect = nothing
   #isEnding = false
@@ -101,7 +116,7 @@ export class Supervisor implements OwnRoom {
 
   /** Saves as much as possible, and closes the connections and the storage. */
   async end(): Promise<void> {
-    const { plan, onError } = this.#host
+    const { plan, onError, waiters } = this.#host
     this.#isEnding = true
     this.#unsubscribe()
     this.#cancelRetry()
@@ -115,6 +130,11 @@ export class Supervisor implements OwnRoom {
     if (shell.suspended !== undefined) await this.#atMost(shell.suspended.settled())
     // Yields first, because some transports drop unsent frames when they close.
     await new Promise<void>(afterTurn)
+    const isUnwritten = (): boolean => Boolean((shell.state as Partial<WithTabs>).tabs?.awaited)
+    const done = ok(undefined)
+    const check = () => (isUnwritten() ? undefined : done)
+    if (isUnwritten()) await waiters.wait({ check, over: () => done, deadline: holderMs })
+    const isOverdue = isUnwritten()
     // No exception may keep the rest from being saved and released.
     const elsewhere: CausalContext[] = [emptyContext(), emptyContext()]
     quietly(() => {
@@ -130,10 +150,10 @@ export class Supervisor implements OwnRoom {
     const last = this.instance
     last.shell.stop()
     quietly(() => {
-      const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
+      const unsaved = unsavedError(plan, last, this.storage(), elsewhere, isOverdue)
       if (unsaved !== undefined) onError(unsaved)
     }, onError)()
-    await this.#atMost(closeQuietly(last.disk))
+    await this.#atMost(this.#unlock())
   }
 
   storage(): StorageStatus {
@@ -141,13 +161,21 @@ export class Supervisor implements OwnRoom {
     if (storage === undefined) return { kind: 'memory' }
     const { label } = storage
     if (this.#waiting !== undefined) return { kind: 'waiting', label }
-    const reason = this.#refused ?? this.instance?.disk.failure
+    const reason = this.#refused ?? this.instance?.disk.failure ?? this.#failure
     return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
   }
 
   /** Called when a write has failed. The instance continues in memory until the storage works again. */
   failed(exception?: unknown): void {
     if (exception !== undefined) this.#host.fault(exception)
+    this.#failure = this.instance?.disk.failure
+    // Each new instance reconnects, so this backoff grows faster than that of trial writes.
+    const isRelapse = this.#host.clock.monotonicMs() - this.#replacedMs < steadyMs
+    this.#retryMs = this.#firstRetryMs = isRelapse ? Math.min(this.#firstRetryMs * 4, retryMsMax) : retryMsMin
+    this.#retryLater()
+  }
+
+  #retryLater(): void {
     this.#host.settled()
     if (this.#isResting()) return
     this.#cancelRetry()
@@ -193,6 +221,8 @@ export class Supervisor implements OwnRoom {
     if (isLeaving || (event === 'freeze' && this.#isAway)) {
       // This may be the last code to run. Unwritten data would be lost, and the frozen page would keep the lock.
       this.#stopWaiting()
+      this.#trial?.closeNow?.([])
+      if (disk?.found?.closeNow) this.instance.lastSaved = byClass(of => onDisk(this.instance, of))
       disk?.closeNow(() => shell?.write())
     } else if (event === 'show' && this.#isAway) {
       this.#isAway = false
@@ -208,7 +238,13 @@ export class Supervisor implements OwnRoom {
     this.#stopWaiting()
     await instance.peers.pause()
     await saved(instance)
-    if (this.#isAway) await instance.disk.close()
+    if (this.#isAway) await this.#unlock()
+  }
+
+  async #unlock(): Promise<void> {
+    const trial = this.#trial
+    this.#trial = undefined
+    await closeQuietly(trial ?? this.instance.disk)
   }
 
   /** Reopens the storage of a restored page, and reconnects. */
@@ -263,6 +299,7 @@ export class Supervisor implements OwnRoom {
     claim?.commit(name)
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined
+    if (session !== undefined) this.#failure = undefined
     this.room ??= stored
     this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
     const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
@@ -316,6 +353,7 @@ export class Supervisor implements OwnRoom {
 
   async #replace(session: StorageSession | undefined): Promise<void> {
     const before = this.instance
+    this.#replacedMs = this.#host.clock.monotonicMs()
     await this.#startOrClose(session)
     await before.peers.stop('restarting')
     await this.#connect(this.instance, retryMsMin)
@@ -345,6 +383,8 @@ export class Supervisor implements OwnRoom {
   async #freed(session: StorageSession): Promise<void> {
     if (this.#isResting()) return session.close()
     this.#waiting = undefined
+    // Without a trial write, tabs would pass a full disk around, and reconnect each time.
+    if (this.#failure !== undefined) return this.#regain(false, session)
     try {
       await this.#replace(session)
     } catch (error) {
@@ -361,20 +401,32 @@ export class Supervisor implements OwnRoom {
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
-  async #regain(isRestored = false): Promise<void> {
+  async #regain(isRestored = false, freed?: StorageSession): Promise<void> {
     if (this.#isResting()) return
     this.#cancelRetry()
-    await closeQuietly(this.instance.disk)
+    if (freed === undefined) await this.#unlock()
     try {
-      const session = await this.#take()
-      if (session !== undefined) await tryOut(session)
-      this.#retryMs = retryMsMin
-      if (this.#isEnding) await session?.close()
-      else await this.#replace(session)
+      const session = freed ?? (await this.#take())
+      if (session !== undefined) await this.#tryOut(session)
+      if (this.#isResting()) await session?.close()
+      // An instance with a temporary name can wait for the lock as it is.
+      else if (session || isRestored || this.instance.disk.found) await this.#replace(session)
+      else this.#host.settled()
     } catch (error) {
-      if (isRestored || this.#refused !== undefined) this.#refuse(error)
-      this.failed()
+      const isUnusable = freed !== undefined && this.#trial === undefined
+      if (isRestored || isUnusable || this.#refused !== undefined) this.#refuse(error)
+      // A client keeps the lock while it uses the storage's name. Otherwise a new tab would take that name too.
+      if (!(this.#host.ownership && this.instance.disk.found)) await this.#unlock()
+      this.#retryLater()
     }
+  }
+
+  /** Makes a trial write. If that throws, the session stays open until `#unlock`. */
+  async #tryOut(session: StorageSession): Promise<void> {
+    this.#trial = session
+    await session.write([{ key: trialKey, value: new Uint8Array(1) }])
+    await session.write([{ key: trialKey, value: undefined }])
+    this.#trial = undefined
   }
 
   /**
@@ -382,14 +434,14 @@ export class Supervisor implements OwnRoom {
    * late.
    */
   async #lastTry(): Promise<void> {
-    await this.instance.disk.close()
+    await this.#unlock()
     const session = await this.#host.options.storage?.open()
     if (session === undefined || !('records' in session)) return
     if (this.#isOver) {
       await session.close()
       return
     }
-    await tryOut(session)
+    await this.#tryOut(session)
     this.#waiting = undefined
     await this.#startOrClose(session)
   }
@@ -402,14 +454,3 @@ const closeQuietly = (open: Pick<StorageSession, 'close'> | undefined) => open?.
 /** Recovers a member's name from a storage with votes. Other storages can take a new name without losing data. */
 const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
   [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
-
-/** Makes a trial write. If it fails, this closes the session and throws. */
-async function tryOut(session: StorageSession): Promise<void> {
-  try {
-    await session.write([{ key: trialKey, value: new Uint8Array(1) }])
-    await session.write([{ key: trialKey, value: undefined }])
-  } catch (error) {
-    await closeQuietly(session)
-    throw error
-  }
-}

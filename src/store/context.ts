@@ -16,6 +16,7 @@ import type { DataClass } from '../node/node-message'
 import type { NodeOptions, NodeState } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { Groups } from '../node/replicated/partial-state'
+import type { Dots } from '../node/tabs/state'
 import type { Guaranteed } from '../schema/catalog'
 import type { Preview } from './access/rule-check'
 import type { Attempt, Started } from './calls/round'
@@ -39,6 +40,11 @@ export interface NodeInstance {
   readonly shell: Shell
   readonly peers: Peers
   readonly disk: Disk
+  /**
+   * The changes that were on disk when the store last knew. It is set while the node takes writes for granted: without
+   * the lock of its storage, and from the final write of a page that was left.
+   */
+  lastSaved?: Dots | undefined
 }
 
 /** The stream of a relay engine, as receipts, bounded reads and the status use it. */

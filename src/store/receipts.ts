@@ -14,11 +14,11 @@ import {
   unknown,
 } from '../core/base/outcome'
 import { votersOf } from '../node/members'
-import { savedOf } from '../node/outbox/context'
 import { awaitsServer, type Fate, fateIn } from '../node/outbox/queries'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../node/replicated/receipt-level'
 import { classOfOperation, receiptIn } from '../node/status'
 import type { StoreContext } from './context'
+import { onDisk } from './persistence/on-disk'
 import { soon } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline, faultReason, notStarted } from './waiters'
@@ -129,9 +129,9 @@ export function receiptState(context: StoreContext, operation: OperationId | und
     const by = votersOf(state.members)
     return { isSaved: true, by, membersCount: by.length, ...(relay && { isInEngine: true }) }
   }
-  const receipt = receiptIn(state, operation)
   const { id, counter } = dotOf(operation)
   const of = classOfOperation(operation)
+  const receipt = { ...receiptIn(state, operation), isSaved: hasSeen(onDisk(context.currentNode(), of), id, counter) }
   const { follower } = state.outbox[of]
   const fate = fateOf(context, operation)?.kind
   // A server also saves the ids of rejected and dropped changes, which must not count as saved.
@@ -145,7 +145,7 @@ export function receiptState(context: StoreContext, operation: OperationId | und
         ? isDurable
         : follower.savedBy.some(row => row.name === name && has(row.dots)) || receipt.by.includes(name)
     const by = fate === 'accepted' ? voters.filter(hasSaved) : []
-    return { ...receipt, isSaved: has(savedOf(state, of)), by }
+    return { ...receipt, by }
   }
   if (relay === undefined) return receipt
   return { ...receipt, isInEngine: relay.hasDot(of, id, counter) }

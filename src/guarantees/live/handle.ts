@@ -14,7 +14,7 @@ import type { Subscribe } from '../../store/watchers'
 import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine'
 import type { RegisterValue } from '../strong/register-value'
-import { type KeepRequest, lastValueOf, type WithLastValues } from './last-values'
+import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import { isWatching, type LiveRequest, type WithLive } from './part'
 
 /** A field's value as entries that can be saved. */
@@ -24,21 +24,14 @@ export interface Saveable<V> {
   readonly show: (data: RegisterValue) => V
 }
 
-/** Returns true if the last value of a field is saved. A sole member can always read its own data. */
+/** Returns true if the last value of a field is saved, here or by another tab. A sole member can always read its own data. */
 export function isSaved(context: StoreContext, field: Field): boolean {
   const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
-  return (
-    !context.isClosed && context.currentNode().disk.found !== undefined && (isInEngine || !isAlone(context.state()))
-  )
+  return !context.isClosed && context.options.storage !== undefined && (isInEngine || !isAlone(context.state()))
 }
 
-/** Returns the value that was saved before a reload; undefined if there is none that this schema can read. */
-function savedValue<V>(
-  context: StoreContext,
-  field: Field,
-  { show }: Saveable<V>,
-): { readonly kind: 'stale'; readonly value: V } | undefined {
-  const data = lastValueOf(context.state<WithLastValues>(), field.name)
+/** Returns a saved value; undefined if there is none that this schema can read. */
+function savedValue<V>(data: RegisterValue | undefined, { show }: Saveable<V>): LiveValue<V> | undefined {
   try {
     return data && { kind: 'stale', value: show(data) }
   } catch (error) {
@@ -199,30 +192,38 @@ export function withLive<V>(
   methods: object,
   saveable: Saveable<V>,
 ): LiveHandle<V> {
+  const savedStamp = (): number => stampOf(context.state<WithLastValues>(), field.name)
+  /** The stamp of this store's last read. */
+  let readStamp = 0
   // Saves each value that is read for subscribers, so that it can be shown after a reload.
-  const read: Read<V> = async options =>
-    mapOutcome(await saveable.read(options), data => {
+  const read: Read<V> = async options => {
+    const stamp = Math.max(Math.floor(context.clock.wallMs()), savedStamp() + 1)
+    return mapOutcome(await saveable.read(options), data => {
       const value = saveable.show(data)
-      if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
+      if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data, stamp })
+      readStamp = stamp
       return value
     })
+  }
   let follower: Follower<V> | undefined
+  /** The value that this store has read itself. */
+  let own: LiveValue<V> = pending
   let shown: LiveValue<V> = pending
   let count = 0
-  let saved: { readonly node: object; readonly value: LiveValue<V> } | undefined
-  /** A tab finds the saved value when it takes over the storage. */
-  const earlier = (): LiveValue<V> => {
-    const node = context.currentNode()
-    if (saved?.node !== node) saved = { node, value: savedValue(context, field, saveable) ?? pending }
-    return saved.value
-  }
+  let saved: { readonly data: RegisterValue | undefined; readonly value: LiveValue<V> | undefined } | undefined
+  /** The saved value stands in until the first read, and while only another tab can read the field. */
   const orSaved = (live: LiveValue<V>): LiveValue<V> => {
-    if (live.kind !== 'pending' || earlier().kind === 'pending') return live
+    const isBehind = live.kind === 'stale' && savedStamp() > readStamp
+    if (live.kind !== 'pending' && !isBehind) return live
+    const data = lastValueOf(context.state<WithLastValues>(), field.name)
+    if (saved?.data !== data) saved = { data, value: savedValue(data, saveable) }
+    if (saved?.value === undefined) return live
     const reason = follower === undefined ? noSubscribers : live.reason
-    return reason === undefined ? earlier() : staleCopy(earlier(), reason)
+    return reason === undefined ? saved.value : staleCopy(saved.value, reason)
   }
   const value = (): LiveValue<V> => {
-    const next = orSaved(follower?.value() ?? staleCopy(shown, noSubscribers))
+    own = follower?.value() ?? staleCopy(own, noSubscribers)
+    const next = orSaved(own)
     if (next.kind !== shown.kind || next.reason !== shown.reason || next.value !== shown.value)
       shown = Object.freeze(next)
     return shown
@@ -234,7 +235,7 @@ export function withLive<V>(
       return value()
     },
     subscribe(listener, options) {
-      if (count === 0 && !context.isClosed) follower = follow(context, field, read, shown)
+      if (count === 0 && !context.isClosed) follower = follow(context, field, read, own)
       count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {

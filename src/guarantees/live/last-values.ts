@@ -24,23 +24,47 @@ export interface KeepRequest {
   readonly kind: 'keep'
   readonly field: string
   readonly data: RegisterValue
+  /** Orders the values of different tabs: the time at which the read began. Default: after the saved value. */
+  readonly stamp?: number
 }
 
-/** The saved values by field. The record format has Paxos ballots, which serve only as sequence numbers here. */
+/** The saved values by field. The record format has Paxos ballots, whose counters hold the stamps here. */
 export interface WithLastValues {
   lastValues: OrderedMap<readonly [StrongAcceptor, SavedRegister]>
+  /** The stamps of the latest deletions, so that other tabs do not return those values. They are not saved. */
+  deletedValues: ReadonlyMap<string, number>
 }
 
 type Context = StepContext & WithLastValues
 
 const prefix = 'live/'
+const deletionsMax = 256
 
 /** Returns the entries that were saved for a field. */
 export function lastValueOf({ lastValues }: Partial<WithLastValues>, field: string): RegisterValue | undefined {
   return lastValues?.get(field)?.[0].value?.value
 }
 
-export function erase(context: Context, field: string, saved: SavedRegister): void {
+/** Returns the stamp of a field's value or deletion, or 0. */
+export function stampOf({ lastValues, deletedValues }: Partial<WithLastValues>, field: string): number {
+  return lastValues?.get(field)?.[0].accepted.counter ?? deletedValues?.get(field) ?? 0
+}
+
+/** Deletes a value in all tabs. */
+export function dropLastValue(context: Context, field: string, stamp: number = context.moment.wallMs): void {
+  if (!context.lastValues.has(field)) return
+  const deletion = [field, Math.max(Math.floor(stamp), stampOf(context, field))] as const
+  context.deletedValues = new Map([...context.deletedValues, deletion].slice(-deletionsMax))
+  erase(context, field)
+}
+
+/** Deletes the records of a value. */
+export function erase(
+  context: Context,
+  field: string,
+  saved: SavedRegister | undefined = context.lastValues.get(field)?.[1],
+): void {
+  if (saved === undefined) return
   for (const { key } of [{ key: prefix + field }, ...withoutDiffs(prefix, field, saved)])
     persist(context, key, undefined)
   context.lastValues = context.lastValues.without(field)
@@ -58,11 +82,16 @@ export function loadLastValues(context: Context, { records }: NodeStart): void {
   }
 }
 
-export function keepLastValue(context: Context, { field, data }: KeepRequest): void {
+export function keepLastValue(context: Context, { field, data, stamp = stampOf(context, field) }: KeepRequest): void {
   const [before, saved = nothingSaved] = context.lastValues.get(field) ?? []
   const isKnown = before !== undefined && changedData(before.value?.value, data).length === 0
   if (isKnown || isHidden(context.partial.denied, mapOf(field))) return
-  const ballot = ballotOf((before?.accepted.counter ?? 0) + 1, '')
+  const last = before?.accepted.counter ?? 0
+  // Another tab has read the field while this read was running.
+  if (stamp < last) return
+  if (context.deletedValues.has(field))
+    context.deletedValues = new Map([...context.deletedValues].filter(([name]) => name !== field))
+  const ballot = ballotOf(Math.max(stamp, last + 1), '')
   const after: StrongAcceptor = { promised: ballot, accepted: ballot, value: { ...emptyCasState(), value: data } }
   const [changes, next] = writeRegister(prefix, field, saved, before?.value, after)
   for (const { key, value } of changes) persist(context, key, value)
@@ -71,6 +100,6 @@ export function keepLastValue(context: Context, { field, data }: KeepRequest): v
 
 /** Deletes the values of the fields that this store may no longer read. */
 export function dropHiddenValues(context: Context): void {
-  for (const [field, [, saved]] of context.lastValues)
-    if (isHidden(context.partial.denied, mapOf(field))) erase(context, field, saved)
+  for (const field of context.lastValues.keys())
+    if (isHidden(context.partial.denied, mapOf(field))) dropLastValue(context, field)
 }

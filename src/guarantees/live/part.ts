@@ -15,16 +15,25 @@ import type { NodeState } from '../../node/node-state'
 import type { MessageCodec, Part, StepContext } from '../../node/part'
 import { keysChangedIn } from '../../node/part'
 import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
-import { readText, writeText } from '../../node/wire/blobs'
+import { recordOf, text } from '../../node/wire/formats'
 import { selectionsPart } from '../strong/register-value'
-import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues, type WithLastValues } from './last-values'
-
-const kinds = ['watch', 'unwatch', 'changed'] as const
+import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues } from './last-values'
+import { type TabMessage, tabFormats } from './tab-messages'
+import {
+  followUser,
+  forgetTab,
+  type InheritRequest,
+  inheritValues,
+  receiveFromTab,
+  sendUnsaved,
+  shareValues,
+  type WithTabValues,
+} from './tab-values'
 
 /** `changed` also answers `watch`. */
 export interface LiveMessage {
   readonly to: 'live'
-  readonly kind: (typeof kinds)[number]
+  readonly kind: 'watch' | 'unwatch' | 'changed'
   readonly key: string
 }
 
@@ -47,7 +56,7 @@ export interface Watch {
   readonly notices: number
 }
 
-export interface WithLive extends WithLastValues {
+export interface WithLive extends WithTabValues {
   live: ReadonlyMap<string, Watch>
 }
 
@@ -59,38 +68,58 @@ type Context = StepContext & WithLive
 const keysMax = 2048
 const unwatched: Watch = { fields: [], peers: [], sources: [], notices: 0 }
 
-const codec: MessageCodec<LiveMessage> = {
-  write(to, { kind, key }) {
-    to.head.uint(kinds.indexOf(kind))
-    writeText(to, key)
-  },
-  read(from) {
-    const number = from.head.uint()
-    const kind = kinds[number] ?? from.head.refuse('a kind of message', number, 'upgrade')
-    return { to: 'live', kind, key: readText(from) }
-  },
+function liveCodec(): MessageCodec<LiveMessage | TabMessage> {
+  const ofKey = recordOf({ key: text })
+  const formats = { watch: ofKey, unwatch: ofKey, changed: ofKey, ...tabFormats() }
+  const kinds = Object.keys(formats) as (keyof typeof formats)[]
+  return {
+    write(to, message) {
+      to.head.uint(kinds.indexOf(message.kind))
+      formats[message.kind].write(to, message as never)
+    },
+    read(from) {
+      const number = from.head.uint()
+      const kind = kinds[number] ?? from.head.refuse('a kind of message', number, 'upgrade')
+      return { to: 'live', kind, ...formats[kind].read(from) } as LiveMessage | TabMessage
+    },
+  }
 }
 
 /** Makes the part for the keys of strong and quorum fields. */
 export function livePart(
   keys: readonly string[],
   groups: Groups,
-): Part<WithLive, LiveMessage, LiveRequest | KeepRequest> {
+): Part<WithLive, LiveMessage | TabMessage, LiveRequest | KeepRequest | InheritRequest | { readonly kind: 'quit' }> {
   const mayWatch = (context: Context, from: string, key: string): boolean =>
     !hidesAll(groups, key, hiddenFor(context, from)) &&
     (keys.includes(key) || (isMember(context, from) && context.live.size < keysMax))
   return {
     name: 'live',
-    requests: ['watch', 'unwatch', 'keep'],
-    initial: { live: new Map(), lastValues: orderedMap() },
-    codec,
+    requests: ['watch', 'unwatch', 'keep', 'inherit', 'quit'],
+    initial: {
+      live: new Map(),
+      lastValues: orderedMap(),
+      deletedValues: new Map(),
+      exchanges: new Map(),
+      valuesUser: undefined,
+      hasBorrowed: false,
+    },
+    codec: liveCodec(),
     start: loadLastValues,
     request(context, { operation, request }) {
-      if (request.kind === 'keep') keepLastValue(context, request)
+      followUser(context)
+      if (request.kind === 'quit') return sendUnsaved(context)
+      if (request.kind === 'inherit') inheritValues(context, request)
+      else if (request.kind === 'keep') keepLastValue(context, request)
       else watchField(context, request.key, request.field, request.kind === 'watch')
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
-    message(context, from, { kind, key }) {
+    message(context, from, message) {
+      if (!('key' in message)) {
+        followUser(context)
+        return receiveFromTab(context, from, message)
+      }
+      const { kind, key } = message
       if (kind === 'unwatch') setListed(context, key, 'peers', from, false)
       else if (kind === 'watch' && mayWatch(context, from, key)) {
         setListed(context, key, 'peers', from, true)
@@ -101,6 +130,8 @@ export function livePart(
       }
     },
     connected(context, { peer }) {
+      forgetTab(context, peer)
+      followUser(context)
       dropHiddenValues(context)
       for (const [key, watch] of context.live) {
         if (isMember(context, peer) && hasReaders(context, watch)) sendTo(context, [peer], 'watch', key)
@@ -108,6 +139,7 @@ export function livePart(
       }
     },
     disconnected(context, peer, isRenewed) {
+      forgetTab(context, peer)
       for (const [key, watch] of context.live) {
         // The subscription stays if only the peer's permissions have changed, because the peer does not resubscribe
         // then.
@@ -125,10 +157,12 @@ export function livePart(
       }
     },
     afterEvent(context, before) {
+      shareValues(context, before)
       if (context.live.size === 0) return
       const changed = keysChangedIn(context.parts, before, context)
       for (const [key, watch] of context.live) if (changed.includes(key)) notify(context, key, watch, watch.peers)
     },
+    handOver: from => [{ kind: 'inherit', from }],
     resume: ({ live }) =>
       [...live].flatMap(([key, { fields }]) => fields.map(field => ({ kind: 'watch', key, field }) as const)),
   }

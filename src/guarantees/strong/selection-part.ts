@@ -12,8 +12,17 @@ import { votersOf } from '../../node/members'
 import type { NodeMessage } from '../../node/node-message'
 import type { MessageCodec, Part } from '../../node/part'
 import { parseFilter } from '../../node/rows/filter'
-import { erase, type KeepRequest, keepLastValue, lastValueOf, type WithLastValues } from '../live/last-values'
+import {
+  dropLastValue,
+  erase,
+  type KeepRequest,
+  keepLastValue,
+  lastValueOf,
+  stampOf,
+  type WithLastValues,
+} from '../live/last-values'
 import type { LiveMessage, LiveRequest } from '../live/part'
+import { watchedInTabs } from '../live/tab-values'
 import { connectionOf, deny, isVoter, readChoice } from '../membership/operations'
 import { sweepPins } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
@@ -59,18 +68,13 @@ export const idleMs = 30_000
 
 const isRuled = ({ ruledMaps }: SelectionContext, name: string): boolean => ruledMaps.includes(mapOf(name))
 
-/** Returns the selections that this store holds without a subscriber. */
+/** Returns the selections that this store holds without a subscriber in any tab. */
 function idleNames(context: SelectionContext): readonly string[] {
-  const watched = new Set([...context.live.values()].flatMap(({ fields }) => fields))
+  const watched = watchedInTabs(context)
   const copied = [...context.strong.rows.copies.values()].flatMap(({ whole }) => fieldsOfEntries(Object.keys(whole)))
   return [...context.lastValues.keys(), ...copied].filter(
     name => !watched.has(name) && (name !== mapOf(name) || isRuled(context, name)),
   )
-}
-
-function dropLastValue(context: SelectionContext, name: string): void {
-  const saved = context.lastValues.get(name)?.[1]
-  if (saved !== undefined) erase(context, name, saved)
 }
 
 function changeCopies(context: SelectionContext, change: (whole: RegisterValue) => RegisterValue): void {
@@ -78,7 +82,8 @@ function changeCopies(context: SelectionContext, change: (whole: RegisterValue) 
 }
 
 function dropSelections(context: SelectionContext, names: readonly string[]): void {
-  for (const name of names) dropLastValue(context, name)
+  const watched = watchedInTabs(context)
+  for (const name of names) if (!watched.has(name)) dropLastValue(context, name)
   changeCopies(context, whole => entriesOf(whole, name => !names.includes(name)))
 }
 
@@ -112,8 +117,9 @@ function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields
     if (tail?.patches.every(patch => decodePatch(rowType, patch).deleted.length === 0)) return
     const isOwn = now instanceof RowLog && hasOwnLayout(field, data)
     const short = isOwn ? { ...data, [name]: compacted(rowType, log) } : withoutLogs([field], data, versions)
-    dropLastValue(context, name)
-    keepLastValue(context, { kind: 'keep', field: name, data: short })
+    const stamp = stampOf(context, name)
+    erase(context, name)
+    keepLastValue(context, { kind: 'keep', field: name, data: short, stamp })
     // Compacts the cached copy too, because the next saved value is built from it.
     if (isOwn) changeCopies(context, whole => (isSameEntry(entryIn(whole, name), now) ? { ...whole, ...short } : whole))
   })
@@ -195,6 +201,7 @@ export function selectionPart(fields: Fields): Part {
     followUp: context => followAcceptors(context, fields),
     afterEvent(context, before) {
       eraseLeftRows(context, fields, before as unknown as SelectionContext)
+      if (context.exchanges !== (before as unknown as SelectionContext).exchanges) sweepLater(context)
       withholdStates(context)
     },
   }

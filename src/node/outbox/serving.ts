@@ -11,6 +11,7 @@ import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { receiveSyncMessage } from '../replicated/part'
 import { rowsHooks } from '../rows/hooks'
+import { meetTab, tabsPart } from '../tabs/part'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import {
   confirmedOf,
@@ -152,9 +153,13 @@ function advances(context: StepContext, settings: OutboxSettings, of: DataClass)
   return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
 }
 
-export const serving: Serving = {
+export const serving: Serving & { readonly tabsPart: typeof tabsPart } = {
   uploading,
-  meet,
+  meet(context, settings, peer, isAsking) {
+    meet(context, settings, peer, isAsking)
+    meetTab(context, peer, !settings.eventual.isVolatile)
+  },
+  tabsPart,
   arrangeAll,
   termsOf,
   route,

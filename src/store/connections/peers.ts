@@ -10,7 +10,7 @@ import type { NodeEffect } from '../../node/node-event'
 import type { NodeMessage, QueuedAtStorage } from '../../node/node-message'
 import { heldLimits } from '../../node/node-state'
 import { limitsOf, type Room } from '../../node/sync/item-size'
-import type { Lane } from '../../node/traffic'
+import type { Lane, LocalEnd } from '../../node/traffic'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
 import type { Connection, Intake, TransportHost } from '../adapter'
@@ -149,6 +149,11 @@ export class Peers implements LinkEvents, ShellPeers {
   isFull(peer: string, lane: Lane): boolean {
     const link = this.links.to(peer)
     return link?.framing.transfers?.lanes.isFull(lane) ?? link?.outbound.isSlow === true
+  }
+
+  local(): LocalEnd {
+    const { options, ownership } = this.#host
+    return { storage: options.storage?.label, user: ownership?.userId() }
   }
 
   // The effects of the node

@@ -1,0 +1,29 @@
+/**
+ * The state of stores that share a storage, such as tabs. The *holder* has its lock, and the others work in memory.
+ * Connected stores of one storage are *siblings*.
+ */
+
+import type { CausalContext } from '../../clocks/causal-context'
+import type { DataClass } from '../node-message'
+
+export type Dots = { readonly [Of in DataClass]: CausalContext }
+
+/** Each handshake with a sibling makes a new object. */
+export interface Sibling {
+  readonly isHolder: boolean
+}
+
+export interface Tabs {
+  readonly siblings: ReadonlyMap<string, Sibling>
+  /** In the holder: the changes that it has reported to each sibling. */
+  readonly reported: ReadonlyMap<string, Dots>
+  /** In the others: the changes on disk, by the reports of the latest holder. */
+  readonly saved?: Dots
+  readonly isAskTimed?: boolean
+  /** In a closing store: the changes that no server has, and that the connected holder has yet to write. */
+  readonly awaited?: Dots | undefined
+}
+
+export interface WithTabs {
+  tabs: Tabs
+}
