@@ -29,7 +29,7 @@ export interface Traffic {
 export interface LocalEnd {
   /** The label of the store's storage, even while another store holds it. */
   readonly storage: string | undefined
-  /** The id of its user: empty if a server has admitted it without one, and undefined while that is unknown. */
+  /** The id of its user: empty if it has none, and undefined while that is unknown. */
   readonly user: string | undefined
 }
 

@@ -77,7 +77,10 @@ export class Ownership implements OwnerGuard {
   }
 
   userId(): string | undefined {
-    return this.owner.id ?? (this.#admitted && '')
+    const { owner } = this
+    if (this.#admitted) return owner.id ?? ''
+    // A signed-out tab adopts the owner of its neighbor's work, but does not become that user.
+    return !this.#isOpenedByOwner() && isOtherUser(owner, this.#named) ? '' : owner.id
   }
 
   meetServer(grant: Grant, isFromPermit: boolean): boolean {
@@ -115,8 +118,7 @@ export class Ownership implements OwnerGuard {
 
   assertOwn(): void {
     const { mismatch, owner } = this
-    const isOwn =
-      mismatch?.signedIn === undefined || (owner.replica === this.#store.options.replica && this.#isAsNamed())
+    const isOwn = mismatch?.signedIn === undefined || this.#isOpenedByOwner()
     invariant(isOwn, 'permission', () => {
       return `This store has pending work of the user ${show(owner.id)}. Call handOverWork or discardWork first.`
     })
@@ -185,6 +187,10 @@ export class Ownership implements OwnerGuard {
   /** Returns false if the owner was named with `user`, and this store was opened without it. */
   #isAsNamed({ source }: Owner = this.owner): boolean {
     return source !== 'option' || this.#isPinned()
+  }
+
+  #isOpenedByOwner(): boolean {
+    return this.owner.replica === this.#store.options.replica && this.#isAsNamed()
   }
 
   /** Returns the owner for a connection on which the server has returned this id. */

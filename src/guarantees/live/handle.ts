@@ -26,8 +26,10 @@ export interface Saveable<V> {
 
 /** Returns true if the last value of a field is saved, here or by another tab. A sole member can always read its own data. */
 export function isSaved(context: StoreContext, field: Field): boolean {
+  const { disk, lastSaved } = context.currentNode()
+  const hasStorage = (disk.found ?? lastSaved) !== undefined
   const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
-  return !context.isClosed && context.options.storage !== undefined && (isInEngine || !isAlone(context.state()))
+  return !context.isClosed && hasStorage && (isInEngine || !isAlone(context.state()))
 }
 
 /** Returns a saved value; undefined if there is none that this schema can read. */

@@ -10,9 +10,9 @@ import { send } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { StepContext } from '../../node/part'
 import type { Sibling, WithTabs } from '../../node/tabs/state'
-import { isOvergrown, LogTail, RowLog } from '../rows/row-log'
-import { entryIn, mapOf, type RegisterEntry, type RegisterValue } from '../strong/register-value'
-import { changedData, completed, type Entries, entriesFrom, idsIn, shortened } from '../strong/state-diff'
+import { isOvergrown, LogTail, logOf, type RowLog, recentIds } from '../rows/row-log'
+import { entryIn, isBytesOrLog, mapOf, type RegisterEntry, type RegisterValue } from '../strong/register-value'
+import { changedData, completed, type Entries, entriesFrom, shortened } from '../strong/state-diff'
 import { dropLastValue, erase, keepLastValue, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import type { Listed, TabMessage } from './tab-messages'
 
@@ -226,7 +226,10 @@ function askForNews(context: Context, name: string): void {
     const own = lastValueOf(context, field)
     if (isDeleted || (own && followed.has(field)) || !isNews(context, field, stamp, isWatched)) continue
     if (stamp <= (exchangeWith(context, name).asked.get(field) ?? 0)) continue
-    const isLong = Object.values(own ?? {}).some(entry => entry instanceof RowLog && isOvergrown(entry, 2))
-    askFor(context, name, field, isLong ? [] : idsIn(own))
+    const logs = Object.values(own ?? {})
+      .filter(isBytesOrLog)
+      .map(logOf)
+    // Nothing compacts a log here, so one that has grown long is replaced.
+    askFor(context, name, field, logs.filter(log => !isOvergrown(log, 2)).flatMap(recentIds))
   }
 }

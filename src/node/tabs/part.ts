@@ -3,8 +3,6 @@
  * themselves reach the holder by the outbox protocol.
  */
 
-import { checksum } from '../../codec/checksum'
-import { encodeUtf8 } from '../../codec/utf8'
 import {
   type CausalContext,
   contextLeq,
@@ -12,7 +10,9 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
+import { checksum } from '../../codec/checksum'
 import { readContext, writeContext } from '../../codec/replica-map'
+import { encodeUtf8 } from '../../codec/utf8'
 import { invariant } from '../../core/base/error'
 import { partFor, send, setTimer } from '../effects'
 import { covers } from '../field-set'

@@ -28,7 +28,7 @@ export interface Owner {
 /** Keeps a client's pending work with its user. `open/ownership.ts` implements it. */
 export interface OwnerGuard {
   readonly owner: Owner
-  /** Returns the owner's id, or an empty string if a server has admitted the store without one. */
+  /** Returns the id of the store's user: empty if it has none, and undefined while that is unknown. */
   readonly userId: () => string | undefined
   /** Each of these two may change the owner. It returns false if the connection must be refused. */
   readonly meetServer: (grant: Grant, isFromPermit: boolean) => boolean
