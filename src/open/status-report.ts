@@ -249,6 +249,7 @@ function statusOf(
   const { members, isMember, isRemoved, peers, damaged, kept } = nodeStatus(state)
   const needsUpgrade = (of: DataClass) =>
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
+  const callsPaused = source.state<{ readonly calls?: { readonly pause?: string } }>().calls?.pause
   const upgrades = byClass(needsUpgrade)
   const data = shownFields(plan.local).map(({ label, of, at, type }): [string, FieldStatus] => {
     const now = (shownOf(state, of).state as StructState)[at]
@@ -263,7 +264,11 @@ function statusOf(
     replica: source.self(),
     storage: source.supervisor.storage(),
     firstSync: source.firstSync(),
-    server: { isConnected: reachesServer(state), pending: countPending(state, plan) },
+    server: {
+      isConnected: reachesServer(state),
+      pending: countPending(state, plan),
+      ...(callsPaused && { callsPaused }),
+    },
     ...loadedTransfers()?.progressOf(source.currentNode().peers.links.setup),
     members,
     isMember,
