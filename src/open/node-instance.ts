@@ -49,7 +49,7 @@ import { versionsOf } from './versions'
  * Returns the error that a closing store reports for unsaved changes, or undefined if there are none.
  *
  * @param elsewhere the dots of each class that other stores had before the connections closed.
- * @param isOverdue true if the tab that holds the storage has not written the changes in time.
+ * @param isOverdue true if the storage fails, or the tab that holds it has not written the changes in time.
  */
 export function unsavedError(
   plan: Plan,
@@ -69,8 +69,8 @@ export function unsavedError(
     const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[i] as CausalContext)
     // The final write of a page that was left is not reported as failed.
     const written = storage.kind === 'memory' ? known : disk.found ? savedOf(state, of) : onDisk(instance, of)
-    // A waiting store may leave its changes to others, unless it has seen that they do not get saved.
-    const safe = storage.kind === 'waiting' && !isOverdue ? joinContexts(written, known) : written
+    // A store without the lock may leave its changes to others, unless it has seen that they do not get saved.
+    const safe = disk.found || isOverdue ? written : joinContexts(written, known)
     const missing = subtractContexts(replica.seen, safe)
     const count = countDots(missing)
     if (count === 0) continue

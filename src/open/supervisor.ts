@@ -68,9 +68,9 @@ export class Supervisor implements OwnRoom {
   /** Serializes the starts and replacements of instances. */
   #changing = Promise.resolve()
   #retryMs = retryMsMin
-  /** The first backoff after the latest failed write. */
+  /** The first backoff of the next instance, if that fails at once. */
   #firstRetryMs = retryMsMin
-  #replacedMs = -Infinity
+  #replacedMs = Infinity
   /** Why the storage has failed, until an instance has it again. */
   #failure: string | undefined
   /** The session of a trial write that is running or has failed. */
@@ -134,7 +134,7 @@ export class Supervisor implements OwnRoom {
     const done = ok(undefined)
     const check = () => (isUnwritten() ? undefined : done)
     if (isUnwritten()) await waiters.wait({ check, over: () => done, deadline: holderMs })
-    const isOverdue = isUnwritten()
+    const isOverdue = isUnwritten() || (this.#failure !== undefined && this.#waiting === undefined)
     // No exception may keep the rest from being saved and released.
     const elsewhere: CausalContext[] = [emptyContext(), emptyContext()]
     quietly(() => {
@@ -169,9 +169,7 @@ export class Supervisor implements OwnRoom {
   failed(exception?: unknown): void {
     if (exception !== undefined) this.#host.fault(exception)
     this.#failure = this.instance?.disk.failure
-    // Each new instance reconnects, so this backoff grows faster than that of trial writes.
-    const isRelapse = this.#host.clock.monotonicMs() - this.#replacedMs < steadyMs
-    this.#retryMs = this.#firstRetryMs = isRelapse ? Math.min(this.#firstRetryMs * 4, retryMsMax) : retryMsMin
+    if (this.#host.clock.monotonicMs() - this.#replacedMs > steadyMs) this.#retryMs = this.#firstRetryMs = retryMsMin
     this.#retryLater()
   }
 
@@ -354,6 +352,9 @@ export class Supervisor implements OwnRoom {
   async #replace(session: StorageSession | undefined): Promise<void> {
     const before = this.instance
     this.#replacedMs = this.#host.clock.monotonicMs()
+    this.#retryMs = this.#firstRetryMs
+    // Each new instance reconnects, so this backoff grows faster than that of trial writes.
+    if (session && this.#failure !== undefined) this.#firstRetryMs = Math.min(this.#retryMs * 16, retryMsMax)
     await this.#startOrClose(session)
     await before.peers.stop('restarting')
     await this.#connect(this.instance, retryMsMin)
@@ -416,7 +417,8 @@ export class Supervisor implements OwnRoom {
       const isUnusable = freed !== undefined && this.#trial === undefined
       if (isRestored || isUnusable || this.#refused !== undefined) this.#refuse(error)
       // A client keeps the lock while it uses the storage's name. Otherwise a new tab would take that name too.
-      if (!(this.#host.ownership && this.instance.disk.found)) await this.#unlock()
+      const { ownership, options } = this.#host
+      if (!(ownership && options.peers && this.instance.disk.found)) await this.#unlock()
       this.#retryLater()
     }
   }
