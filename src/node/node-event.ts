@@ -15,6 +15,7 @@ import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
 import type { Exported } from './outbox/entry'
 import type { Notice } from './outbox/messages'
+import type { Fence } from './outbox/state'
 import type { PeerEvent } from './peer-event'
 import type { Slicer } from './replicated/slicer'
 import type { Broadcast } from './sync/sync'
@@ -137,6 +138,8 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
   | { readonly kind: 'relayed'; readonly notice: Notice }
   /** Asks the server which members have saved some changes. Not answered. */
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
+  /** Holds later changes back while the code for a call loads. Not answered. */
+  | { readonly kind: 'fence'; readonly fence: Fence | undefined }
   /** Hands this node's writer ids over to its next start, if the storage allows that. Not answered. */
   | { readonly kind: 'leave' }
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */

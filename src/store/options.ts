@@ -121,6 +121,7 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   readonly onRefused?: (peer: string, reason: string) => void
   /**
    * Called when a server rejects a local change, which is then undone. Default: logs each reason to the console once.
+   * It also receives the queued calls that fail.
    *
    * @see docs/security.md#rejected-changes
    */

@@ -44,6 +44,12 @@ export interface ShellPeers extends Traffic {
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
 }
 
+/** A part that also has work outside the node. */
+interface ShellPart extends Part {
+  /** Called after a batch of events, before promises and subscribers learn of it. */
+  readonly settled?: (host: StoreHost) => void
+}
+
 export interface ShellStart {
   readonly slicer?: Slicer | undefined
   readonly members: readonly string[]
@@ -316,6 +322,7 @@ export class Shell {
     this.#isSettling = false
     if (this.#isStopped) return
     this.#drain()
+    for (const part of this.parts() as readonly ShellPart[]) part.settled?.(this.#host)
     this.#host.settled()
   }
 

@@ -97,6 +97,8 @@ export interface ServerStatus {
   readonly isConnected: boolean
   /** The number of changes that the server lacks. It is also right after an offline reload. */
   readonly pending: number
+  /** The reason why the server cannot run this store's queued calls for now. Later changes then overtake them. */
+  readonly callsPaused?: string
 }
 
 /** The state of a store's engines. Engines that are not configured are absent. */

@@ -12,6 +12,7 @@ import {
   type CallsMessage,
   callsCodec,
   decodedRequest,
+  type Notice,
   weightOf,
 } from '../../src/guarantees/actions/messages'
 import { type Schedule, withItem, withoutFirst } from '../../src/guarantees/actions/schedule'
@@ -23,11 +24,18 @@ const codecs: Codecs = name => ({ actions: actionsCodec, calls: callsCodec })[na
 const operation = parseOperationId('AbC-_9.mk3x0a1c/12')
 const ask = { operation, mode: 'run', action: 'buy', args: A1, user: undefined, isQueued: true } as const
 const dots = { eventual: emptyContext(), causal: emptyContext() }
+const notices: readonly Notice[] = [
+  { kind: 'paused', operation, reason: 'Stopped' },
+  { kind: 'place', ask, timeMs: 1, isOrdered: true, heldBy: 'tab', after: dots },
+  { kind: 'ready', operation },
+  { kind: 'result', answer: { operation, kind: 'ok', value: 1 }, dots },
+]
 const messages: readonly (ActionsMessage | CallsMessage)[] = [
   { to: 'actions', ask, acks: [operation] },
   { to: 'actions', ask: undefined, acks: [] },
   { to: 'calls', answers: [{ operation, kind: 'ok', value: [null] }], dots, handed: undefined },
   { to: 'calls', answers: [], dots: undefined, handed: { ...ask, mode: 'look', args: undefined, user: 'ann' } },
+  ...notices.map(notice => ({ to: 'calls', answers: [], dots: undefined, handed: undefined, notice }) as const),
 ]
 
 test.each(messages)('a message to $to is read as it was written', message => {

@@ -8,7 +8,8 @@ import { noTraffic } from '../../src/node/traffic'
 /** Returns the context of the node `a`, with the state that the tested part needs. */
 export function stepContext<Added>(state: Added, more: object = {}): StepContext & NodeState & Added {
   const moment = { wallMs: 1_800_000_000_000, monotonicMs: 0, random: 0 }
-  const usual = { self: 'a', life: 1, token: 0, saved: 0, effects: [], local: [], damaged: [], outbox: {}, moment }
+  const outbox = { contacts: new Map() }
+  const usual = { self: 'a', life: 1, token: 0, saved: 0, effects: [], local: [], damaged: [], outbox, moment }
   return { ...usual, traffic: noTraffic, ...state, ...more } as never
 }
 

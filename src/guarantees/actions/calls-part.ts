@@ -2,23 +2,36 @@
  * The client side of actions. It saves queued calls, sends each call after the changes made before it, and resends it
  * until it has a result. The server deduplicates calls by id.
  *
- * A tab without the storage lock passes its queued calls to the other tabs, so that they survive its reload.
+ * `call-order.ts` makes later changes wait, and `call-tabs.ts` shares calls with other tabs.
  */
 
-import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
+import { contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
 import { admit, allowedMs, type Timing } from '../../core/base/admission'
 import type { OperationId } from '../../core/base/outcome'
-import { champEntries, champGet, emptyChamp } from '../../core/collections/champ'
+import { champDelete, champEntries, champGet, emptyChamp, sortedEntries } from '../../core/collections/champ'
 import { cancelTimer, send, setTimer } from '../../node/effects'
 import { classes } from '../../node/node-message'
 import type { NodeOptions } from '../../node/node-state'
 import { savedOf, shownOf } from '../../node/outbox/context'
-import { knownBy, unsentDots } from '../../node/outbox/queries'
 import type { Part, StepContext } from '../../node/part'
+import { isBehindChanges, moveFence } from './call-order'
+import { addCall, adoptCalls, finish, hasEdits, isNews, isSyncing, tabsOf, takesNotices } from './call-results'
+import {
+  awaitAbsent,
+  checkRelayed,
+  forgetTab,
+  receiveHanded,
+  receiveNotice,
+  relayedResult,
+  release,
+  releaseAbsent,
+  sendPause,
+  sendToTabs,
+  takeFromTabs,
+} from './call-tabs'
 import {
   acknowledgeSaved,
   addAck,
-  addEntry,
   type Call,
   type CallsContext,
   dropOldResults,
@@ -27,9 +40,8 @@ import {
   entryOf,
   isDurable,
   loadCalls,
+  markReported,
   noCalls,
-  releaseWeight,
-  removeEntry,
   routeOf,
   setEntry,
   storeEntry,
@@ -37,7 +49,6 @@ import {
 } from './calls'
 import {
   type ActionsMessage,
-  type Answer,
   actionsCodec,
   type CallRequest,
   type CallsMessage,
@@ -45,8 +56,8 @@ import {
   failure,
   isFollowUp,
   isUnsavedRefusal,
-  type Result,
   sendAnswers,
+  sendNotice,
   unknownResult,
   windowWeight,
 } from './messages'
@@ -64,9 +75,14 @@ export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
       context.hadActions = true
     },
     message(context, from, { ask }) {
-      // If the storage has action records, the call may have run before. A queued call gets no answer, so it waits
+      // If the storage has action records, the call may have run before. A queued call gets no result, so it waits
       // until the server has actions again.
-      if (ask === undefined || isFollowUp(ask.operation) || (context.hadActions && ask.isQueued)) return
+      if (ask === undefined || isFollowUp(ask.operation)) return
+      if (context.hadActions && ask.isQueued) {
+        if (takesNotices(context, from))
+          sendNotice(context, from, { kind: 'paused', operation: ask.operation, reason: noActions })
+        return
+      }
       const answers = [{ operation: ask.operation, ...(context.hadActions ? unknownResult : failure)(noActions) }]
       sendAnswers(context, from, answers)
     },
@@ -82,10 +98,12 @@ export type CallsRequest = { readonly to?: 'calls' } & (
   | { readonly kind: 'withdraw'; readonly operation: OperationId; readonly reason: string }
   /** Acknowledges the result of a follow-up (an action that another action scheduled with `later`). */
   | { readonly kind: 'acknowledge'; readonly operation: OperationId }
+  /** The application has learned that a queued call did not succeed. */
+  | { readonly kind: 'reported'; readonly operation: OperationId }
   | { readonly kind: 'flush' }
 )
 
-type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early']
+type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early' | 'absent' | 'relayed']
 
 /** Calls are sent again if the oldest has no result after this time, which doubles up to three times. */
 const resendMs = 4000
@@ -95,6 +113,8 @@ const ackMs = 1000
 const earlyMs = 2000
 /** After a download or a reconnect it waits so many times more, since more data may follow. */
 const earlyTurnsMax = 4
+/** A store that can apply all edits waits 30 s, because only a server that has lost them never sends them. */
+const patientTurns = 14
 /** A longer deadline is not sent to the server. */
 const leftMsMax = 24 * 60 * 60 * 1000
 
@@ -107,7 +127,7 @@ function draft(context: StepContext & WithCalls): CallsContext {
 export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, CallsRequest, CallsTimer> {
   return {
     name: 'calls',
-    requests: ['call', 'adopt', 'withdraw', 'acknowledge', 'flush'],
+    requests: ['call', 'adopt', 'withdraw', 'acknowledge', 'reported', 'flush'],
     initial: { calls: noCalls() },
     codec: callsCodec,
     start: (context, event) => loadCalls(draft(context), event),
@@ -117,78 +137,50 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
     connected: (context, { peer }) => forget(draft(context), peer),
     disconnected: (context, peer) => forget(draft(context), peer),
     followUp(context) {
-      const { unfinished, end, acks, server } = context.calls
-      if (unfinished === end && (acks.size === 0 || server !== undefined)) return false
+      const { unfinished, end, acks, server, unstored, unstoredResults, arriving, relayed } = context.calls
+      const isIdle =
+        unfinished === end && unstored === end && unstoredResults.size + arriving.size + relayed.length === 0
+      if (isIdle && context.outbox.fence === undefined && (acks.size === 0 || server !== undefined)) return false
       const { length } = context.local
       advance(draft(context), options)
       return context.local.length > length
     },
-    handOver: ({ calls }) => [{ to: 'calls', kind: 'adopt', calls: [...entriesFrom(calls, calls.oldest)] }],
+    handOver: ({ calls }) => [
+      { to: 'calls', kind: 'adopt', calls: sortedEntries(calls.entries).map(([, entry]) => entry) },
+    ],
   }
 }
 
 function request(context: CallsContext, options: NodeOptions, given: CallsRequest): void {
-  if (given.kind === 'adopt')
-    // If this node has lost the storage, another tab now holds it, and has loaded the same calls.
-    for (const call of given.calls)
-      addCall(context, options, {
-        ...call,
-        isShared: call.isShared || (options.isVolatile === true && isDurable(call)),
-      })
+  if (given.kind === 'adopt') {
+    adoptCalls(context, options, given.calls)
+    if (given.calls.some(({ heldBy }) => heldBy !== undefined)) awaitAbsent(context)
+  } else if (given.kind === 'reported') markReported(context, given.operation)
   else if (given.kind === 'call') {
-    addCall(context, options, given.call)
+    addCall(context, given.call)
     dropOldResults(context)
   } else if (given.kind === 'withdraw') {
     const entry = entryOf(context.calls, given.operation)
     if (entry === undefined || entry.result !== undefined || entry.ask.isQueued) return
-    if (!entry.isSent || entry.ask.mode === 'look') finish(context, options, entry, failure(given.reason))
-    else setEntry(context, { ...entry, isGivenUp: true, ask: { ...entry.ask, mode: 'withdraw', args: undefined } })
+    if (!entry.isSent || entry.ask.mode === 'look') finish(context, entry, failure(given.reason))
+    else release(context, { ...entry, isGivenUp: true })
   } else {
     if (given.kind === 'acknowledge') addAck(context.calls, given.operation)
     sendToServer(context, undefined)
   }
 }
 
-/** Adds a call, unless this store has it already. An `unknown` result is asked for again. */
-function addCall(context: CallsContext, options: NodeOptions, call: Call): void {
-  const known = entryOf(context.calls, call.ask.operation)
-  const isOpen = known?.result === undefined
-  const isBetter = isOpen ? known?.ask.mode === 'look' && call.ask.mode !== 'look' : known.result?.kind === 'unknown'
-  if (known === undefined || isBetter) {
-    if (known !== undefined) removeEntry(context, known)
-    addEntry(context, call)
-  } else if (isOpen && call.result !== undefined) finish(context, options, known, call.result)
-  else if (isOpen && call.ask.mode === 'run' && known.ask.mode === 'withdraw')
-    setEntry(context, { ...known, timing: call.timing, ask: { ...call.ask, isQueued: false } })
-}
-
-function tabsOf({ outbox }: StepContext): readonly string[] {
-  const tabs: string[] = []
-  if (outbox.role === 'follower') for (const [name, { event }] of outbox.contacts) if (event.isTab) tabs.push(name)
-  return tabs
-}
-
-function sendToTab(context: CallsContext, tab: string, { ask, result }: Entry): void {
-  const answers = result === undefined ? [] : [{ operation: ask.operation, ...result }]
-  sendAnswers(context, tab, answers, undefined, result ? undefined : ask)
-}
-
-function finish(context: CallsContext, options: NodeOptions, entry: Entry, result: Result): void {
-  releaseWeight(context, entry)
-  const finished = { ...entry, ask: { ...entry.ask, args: undefined }, after: undefined, result }
-  if (isDurable(entry) && !options.isVolatile) storeEntry(context, finished)
-  else setEntry(context, finished)
-  if (entry.isShared && isDurable(entry) && result.kind !== 'unknown')
-    for (const tab of tabsOf(context)) sendToTab(context, tab, finished)
-}
-
-function takeAnswers(context: CallsContext, options: NodeOptions, answers: readonly Answer[]): void {
-  for (const { operation, kind, value } of answers) {
+function takeAnswers(context: CallsContext, { answers, dots }: CallsMessage): void {
+  for (const answer of answers) {
+    const { operation } = answer
     const entry = entryOf(context.calls, operation)
-    const isNews = entry?.result === undefined || (entry.result.kind === 'unknown' && kind !== 'unknown')
-    if (entry === undefined || !isNews) continue
-    if (isUnsavedRefusal({ kind, value })) takeRefusal(context, options, entry)
-    else finish(context, options, entry, { kind, value })
+    // The server forgets a result that another tab has acknowledged.
+    const { kind, value } = (answer.kind === 'unknown' && relayedResult(context, operation)?.answer) || answer
+    const result = { kind, value }
+    if (operation.startsWith(probePrefix)) takeProbe(context, operation)
+    if (entry === undefined || !isNews(entry, result)) continue
+    if (isUnsavedRefusal(result)) takeRefusal(context, entry)
+    else finish(context, entry, result, dots)
   }
 }
 
@@ -196,9 +188,9 @@ function takeAnswers(context: CallsContext, options: NodeOptions, answers: reado
  * A refusal that is not saved binds only the server of this connection, and only until it crashes. If another copy of
  * the call may exist, a retry makes the server save it.
  */
-function takeRefusal(context: CallsContext, options: NodeOptions, entry: Entry): void {
+function takeRefusal(context: CallsContext, entry: Entry): void {
   const { connection, unsent } = context.calls
-  if (entry.firstSend?.connection === connection && !entry.isGivenUp) finish(context, options, entry, overloadedResult)
+  if (entry.firstSend?.connection === connection && !entry.isGivenUp) finish(context, entry, overloadedResult)
   else if (entry.result === undefined && entry.position < unsent) sendToServer(context, entry.ask)
 }
 
@@ -215,19 +207,22 @@ function measure({ calls, moment }: CallsContext, { answers }: CallsMessage): vo
 
 function receive(context: CallsContext, options: NodeOptions, from: string, message: CallsMessage): void {
   const { calls } = context
-  if (from === calls.server) {
+  const { notice } = message
+  if (notice?.kind === 'paused') markPaused(context, from, entryOf(calls, notice.operation), notice.reason)
+  else if (from === calls.server) {
     measure(context, message)
     const mayPass = calls.early.length === 0 || (isSyncing(context) && !repeatsEarly(context, message))
-    if (mayPass && hasEdits(context, message)) takeAnswers(context, options, message.answers)
+    if (mayPass && hasEdits(context, message)) takeAnswers(context, message)
     else if (calls.unfinished < calls.end && calls.early.length < earlyMax) {
       if (calls.early.length === 0) {
-        calls.earlyTurns = 0
+        calls.earlyTurns = appliesAll(context, from) ? patientTurns : 0
         setTimer(context, ['calls', 'early'], earlyMs)
       }
       calls.early = [...calls.early, message]
     }
   } else if (context.outbox.contacts.get(from)?.event.isTab) {
-    takeAnswers(context, options, message.answers)
+    takeAnswers(context, message)
+    if (notice !== undefined) receiveNotice(context, from, notice)
     if (message.handed !== undefined) receiveHanded(context, options, from, message.handed)
   }
 }
@@ -235,8 +230,10 @@ function receive(context: CallsContext, options: NodeOptions, from: string, mess
 /** Bounds the buffered result messages. One window of calls in flight never causes this many. */
 const earlyMax = 2048
 
-const isSyncing = ({ outbox: { upstream }, traffic }: StepContext): boolean =>
-  upstream !== undefined && traffic.isBusy(upstream, 'data')
+function appliesAll(context: StepContext, server: string): boolean {
+  const known = classes.flatMap(of => context[of].sync.peers?.get(server) ?? [])
+  return known.length > 0 && !known.some(({ needsUpgrade }) => needsUpgrade)
+}
 
 const isEarly = ({ calls }: CallsContext, operation: OperationId): boolean =>
   calls.early.some(({ answers }) => answers.some(answer => answer.operation === operation))
@@ -245,54 +242,63 @@ const repeatsEarly = (context: CallsContext, { answers }: CallsMessage): boolean
   answers.some(({ operation }) => isEarly(context, operation))
 
 /** Stops waiting for edits once the server sends no more data. Without a server, the next connection decides. */
-function checkEarly(context: CallsContext, options: NodeOptions): void {
+function checkEarly(context: CallsContext): void {
   const { calls } = context
   if (calls.server === undefined) return
-  calls.earlyTurns = isSyncing(context) ? earlyTurnsMax : calls.earlyTurns - 1
+  calls.earlyTurns = isSyncing(context) ? Math.max(calls.earlyTurns, earlyTurnsMax) : calls.earlyTurns - 1
   if (calls.earlyTurns >= 0) setTimer(context, ['calls', 'early'], earlyMs)
-  else takeEarly(context, options, calls.early.length)
+  else takeEarly(context, calls.early.length)
 }
 
-const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
-  dots === undefined || classes.every(of => contextLeq(dots[of], shownOf(context, of).seen))
-
-/**
- * Handles a call from another tab. The tab that holds the storage saves it if it is queued. Any tab that already has
- * the call answers a request for its result.
- */
-function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: CallRequest): void {
-  const known = entryOf(context.calls, ask.operation)
-  const call = { ask, timeMs: context.moment.wallMs, isShared: true, isSent: true, result: undefined }
-  if (known?.result !== undefined && known.result.kind !== 'unknown') sendToTab(context, tab, known)
-  else if (ask.mode !== 'look') {
-    if (ask.isQueued && (!options.isVolatile || known !== undefined)) addCall(context, options, call)
-  } else if (known !== undefined && known.result === undefined && isDurable(known)) {
-    setEntry(context, { ...known, isShared: true })
-    sendToTab(context, tab, known)
-  }
+function forget(context: CallsContext, peer: string): void {
+  if (context.calls.server === peer) context.calls.server = undefined
+  forgetTab(context, peer)
 }
 
-function forget({ calls }: CallsContext, peer: string): void {
-  if (calls.server === peer) calls.server = undefined
-  if (calls.unhanded.has(peer)) calls.unhanded = new Map([...calls.unhanded].filter(([name]) => name !== peer))
+function markPaused(context: CallsContext, from: string, entry: Entry | undefined, reason: string): void {
+  if (entry !== undefined && entry.result === undefined && from === context.outbox.upstream)
+    setEntry(context, { ...entry, pause: { from, connection: context.calls.connection, reason } })
+}
+
+// A server of release b8cbf21 keeps a paused call without a word, but answers all other requests in order. So if it
+// answers a later request for an id that no call has, the call is paused.
+const probePrefix = '-.1/'
+
+function sendProbe(context: CallsContext): void {
+  const { server, entries, firstOrdered, unsent, pause } = context.calls
+  const ask = firstOrdered < unsent && pause === undefined ? champGet(entries, firstOrdered)?.ask : undefined
+  if (!ask?.isQueued || takesNotices(context, server as string)) return
+  const operation = `${probePrefix}${firstOrdered + 1}` as OperationId
+  sendToServer(context, { ...ask, operation, mode: 'look', args: undefined, isQueued: false })
+}
+
+function takeProbe(context: CallsContext, operation: OperationId): void {
+  const { entries, server } = context.calls
+  const entry = champGet(entries, Number(operation.slice(probePrefix.length)) - 1)
+  if (server !== undefined) markPaused(context, server, entry, 'The server does not run queued calls for now.')
 }
 
 function onTimer(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
   const { calls } = context
   if (name === 'ack') sendToServer(context, undefined)
-  else if (name === 'early') checkEarly(context, options)
+  else if (name === 'early') checkEarly(context)
+  else if (name === 'absent') releaseAbsent(context)
+  else if (name === 'relayed') checkRelayed(context)
   else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
   else {
     scheduleResend(context, (calls.resends ?? 0) + 1)
-    if (!context.traffic.isBusy(calls.server, 'calls')) rewind(context)
+    if (context.traffic.isBusy(calls.server, 'calls')) return
+    rewind(context)
+    advance(context, options)
+    sendProbe(context)
   }
 }
 
 /** Applies the first `count` of the results that were waiting for their edits. */
-function takeEarly(context: CallsContext, options: NodeOptions, count: number): void {
+function takeEarly(context: CallsContext, count: number): void {
   const { early } = context.calls
   context.calls.early = early.slice(count)
-  for (const { answers } of early.slice(0, count)) takeAnswers(context, options, answers)
+  for (const message of early.slice(0, count)) takeAnswers(context, message)
 }
 
 function rewind({ calls }: CallsContext): void {
@@ -312,7 +318,7 @@ function sendToServer(context: CallsContext, ask: CallRequest | undefined, leftM
 /** Saves, acknowledges and sends every call that is ready for it. */
 function advance(context: CallsContext, options: NodeOptions): void {
   const { calls } = context
-  const { acks, unfinished } = calls
+  const { acks, unfinished, pause } = calls
   const { server } = routeOf(context)
   const isNewServer = server !== calls.server
   if (isNewServer) {
@@ -325,53 +331,46 @@ function advance(context: CallsContext, options: NodeOptions): void {
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
   if (waits !== 0 && calls.early.length > 0) {
-    takeEarly(context, options, waits < 0 ? calls.early.length : waits)
+    takeEarly(context, waits < 0 ? calls.early.length : waits)
     if (waits < 0) cancelTimer(context, ['calls', 'early'])
   }
-  if (!options.isVolatile) storeCalls(context)
+  takeFromTabs(context)
+  if (options.isVolatile) calls.unstored = calls.end
+  else storeCalls(context)
   acknowledgeSaved(context)
   if (calls.unfinished > unfinished) calls.resends = undefined
-  for (const tab of tabsOf(context)) handCalls(context, options, tab)
+  sendToTabs(context, options)
   if (server !== undefined) sendCalls(context, options)
+  moveFence(context, options)
+  if (calls.pause !== pause) for (const tab of tabsOf(context)) sendPause(context, tab)
   if (calls.acks.size > 0 && (acks.size === 0 || isNewServer)) setTimer(context, ['calls', 'ack'], ackMs)
 }
 
-/** A call is saved after the changes before it, so no crash leaves it without them. */
+/** A call is saved after the changes before it, and a result after its edits. So no crash separates them. */
 function storeCalls(context: CallsContext): void {
   const { calls } = context
   for (; calls.unstored < calls.end; calls.unstored++) {
     const entry = champGet(calls.entries, calls.unstored)
     if (entry === undefined || !isDurable(entry) || entry.token !== undefined) continue
-    const { after } = entry
-    const isSaved = (of: 'eventual' | 'causal'): boolean =>
-      !after || contextsDisjoint(after[of], subtractContexts(shownOf(context, of).seen, savedOf(context, of)))
-    if (!classes.every(isSaved)) return
+    if (!hasSavedCauses(context, entry)) break
     storeEntry(context, entry)
   }
-}
-
-/** Returns true if some change before a call has reached neither the server nor, if one is named, this tab. */
-function isBehindChanges(context: CallsContext, options: NodeOptions, { after }: Entry, tab?: string): boolean {
-  return classes.some(of => {
-    if (after === undefined || !context.outbox[of].follower?.hasPending) return false
-    const dots = tab === undefined ? after[of] : subtractContexts(after[of], knownBy(context as never, of, tab))
-    return !contextsDisjoint(dots, unsentDots(context as never, options, of))
-  })
-}
-
-function handCalls(context: CallsContext, options: NodeOptions, tab: string): void {
-  const { calls } = context
-  let position = Math.max(calls.unhanded.get(tab) ?? 0, calls.unfinished)
-  for (; position < calls.end; position++) {
+  for (const [position] of champEntries(calls.unstoredResults)) {
     const entry = champGet(calls.entries, position)
-    if (entry === undefined || entry.result !== undefined) continue
-    if (entry.ask.mode !== 'look') {
-      if (!(options.isVolatile && entry.isShared && isDurable(entry))) continue
-      if (isBehindChanges(context, options, entry, tab)) break
-    }
-    sendToTab(context, tab, entry)
+    if (entry !== undefined && !hasSavedCauses(context, entry)) continue
+    if (entry !== undefined) storeEntry(context, entry)
+    calls.unstoredResults = champDelete(calls.unstoredResults, position)
   }
-  if (position !== calls.unhanded.get(tab)) calls.unhanded = new Map(calls.unhanded).set(tab, position)
+}
+
+/** Writes finish in order, so one in flight counts. */
+function hasSavedCauses(context: StepContext, { after }: Entry): boolean {
+  return classes.every(of => {
+    let unsaved = subtractContexts(shownOf(context, of).seen, savedOf(context, of))
+    for (const disk of [context[of].disk, context.outbox[of].disk])
+      if (disk?.writing) unsaved = subtractContexts(unsaved, disk.writing.seen)
+    return after === undefined || contextsDisjoint(after[of], unsaved)
+  })
 }
 
 /** Returns how many calls may be sent now, starting with this one. A server paces its own calls in its queue. */
@@ -394,13 +393,12 @@ function* unsentTimings({ calls, moment }: CallsContext): Generator<Timing & { r
 }
 
 /** Refuses waiting calls that are short of time. The rest of a burst is still sent while the server takes calls. */
-function refuseLate(context: CallsContext, options: NodeOptions): void {
+function refuseLate(context: CallsContext): void {
   const { calls, moment } = context
   const [first] = unsentTimings(context)
   const free = first === undefined ? 0 : freeFor(context, first.entry)
   const { started, refused } = admit(calls.rounds.pace, unsentTimings(context), free, moment.monotonicMs)
-  if (started.length > 0 || calls.isRefusing)
-    for (const { entry } of refused) finish(context, options, entry, overloadedResult)
+  if (started.length > 0 || calls.isRefusing) for (const { entry } of refused) finish(context, entry, overloadedResult)
 }
 
 /** Returns the time that the server has for a call: the rest of its deadline, without the time on the network. */
@@ -415,11 +413,12 @@ function leftMsOf({ calls, moment, outbox }: CallsContext, { ask, timing = noDea
 
 function sendCalls(context: CallsContext, options: NodeOptions): void {
   const { calls, moment } = context
-  if (calls.isFull) refuseLate(context, options)
+  if (calls.isFull) refuseLate(context)
   calls.isFull = false
   for (; calls.unsent < calls.end; calls.unsent++) {
     const entry = champGet(calls.entries, calls.unsent)
     if (entry === undefined || entry.result !== undefined) continue
+    if (entry.heldBy !== undefined) break
     calls.isFull = freeFor(context, entry) <= 0
     if (calls.isFull || (entry.ask.mode === 'run' && isBehindChanges(context, options, entry))) break
     calls.sentWeight += entry.weight

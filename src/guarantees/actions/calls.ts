@@ -3,7 +3,7 @@
 import { emptyContext } from '../../clocks/causal-context'
 import type { Timing } from '../../core/base/admission'
 import { type OperationId, operationIdParts } from '../../core/base/outcome'
-import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import { type Champ, champDelete, champGet, champSet, emptyChamp, sortedEntries } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
@@ -16,8 +16,10 @@ import {
   type CallRequest,
   type CallsMessage,
   type Dots,
+  dotsFormat,
   encodeRecord,
   isFollowUp,
+  type NoticeOf,
   type Result,
   readRecords,
   resultFormat,
@@ -63,6 +65,20 @@ export interface Call {
   readonly result: Result | undefined
   /** Undefined if it is queued or has no deadline. It is then never refused as overloaded. */
   readonly timing?: Timing | undefined
+  /** The changes that were made before it; by default, the whole outbox. Once it has a result, the edits of that. */
+  readonly after?: Dots | undefined
+  /** True if later changes wait for its result (`call-order.ts`). */
+  readonly isOrdered?: boolean
+  /** The other tab that alone may send it (`call-tabs.ts`). */
+  readonly heldBy?: string | undefined
+  /** True if it was queued and did not succeed, and the application has yet to learn that. */
+  readonly isUnreported?: boolean
+}
+
+/** A call of another tab whose earlier changes have not arrived. The changes in `passing` are not later than it. */
+export interface Arriving {
+  readonly call: NoticeOf<'place'>
+  readonly passing: Dots
 }
 
 /** The first transmission of a call that no other store has sent. */
@@ -75,9 +91,10 @@ interface FirstSend {
 
 export interface Entry extends Call {
   readonly position: number
-  /** The changes that were made before it. */
-  readonly after: Dots | undefined
-  /** The sequence number of the last disk write of its record. Undefined if it has no record. */
+  readonly isOrdered: boolean
+  /** Why the server cannot run it for now, according to a peer on one connection. */
+  readonly pause: { readonly from: string; readonly connection: number; readonly reason: string } | undefined
+  /** The sequence number of the last write of its record. Undefined without a record, infinite if that is outdated. */
   readonly token: number | undefined
   readonly weight: number
   readonly firstSend: FirstSend | undefined
@@ -96,10 +113,28 @@ export interface Calls {
   /** Entries before this position have a saved result. */
   readonly unfinished: number
   readonly unstored: number
+  /** The positions of the stored calls whose results wait until their edits are saved. */
+  readonly unstoredResults: Champ<number, true>
   readonly unsent: number
   /** For each connected tab, the first entry that it has not been offered. */
   readonly unhanded: ReadonlyMap<string, number>
+  /** For each connected tab, the first entry that was not placed there. */
+  readonly unplaced: ReadonlyMap<string, number>
+  /** Other tabs must know the entries before this position. */
+  readonly placedEnd: number
+  /** The first ordered call without a result. */
+  readonly firstOrdered: number
   readonly end: number
+  /** Why the server cannot run that call. Later changes then pass it. */
+  readonly pause: string | undefined
+  /** Caches the start of the outbox that has the changes which that call needs. */
+  readonly prefix: { readonly needed: Dots; readonly dots: Dots } | undefined
+  /** The calls that each tab has placed here, and that are no entries yet. */
+  readonly arriving: ReadonlyMap<string, readonly Arriving[]>
+  /** The results from other tabs that wait for their edits. */
+  readonly relayed: readonly NoticeOf<'result'>[]
+  /** The entries with `isUnreported`, by position. They stay when `oldest` passes them. */
+  readonly unreported: Champ<number, Entry>
   /** The server that the entries before `unsent` were sent to. */
   readonly server: string | undefined
   /** The total weight (size plus a fixed overhead) of the sent calls without a result, for flow control. */
@@ -134,6 +169,7 @@ const cursorsAt = (position: number) => ({
   unfinished: position,
   unstored: position,
   unsent: position,
+  firstOrdered: position,
   end: position,
 })
 
@@ -142,6 +178,14 @@ export const noCalls = (): Calls => ({
   positions: emptyChamp(),
   ...cursorsAt(0),
   unhanded: new Map(),
+  unplaced: new Map(),
+  placedEnd: 0,
+  unstoredResults: emptyChamp(),
+  pause: undefined,
+  prefix: undefined,
+  arriving: new Map(),
+  relayed: [],
+  unreported: emptyChamp(),
   server: undefined,
   sentWeight: 0,
   sentCount: 0,
@@ -155,11 +199,16 @@ export const noCalls = (): Calls => ({
   earlyTurns: 0,
 })
 
-/** A store keeps the results of its latest calls. */
+/** A store keeps the results of its latest calls, and as many unreported failures. */
 const finishedMax = 1000
 const prefix = 'calls/'
+/**
+ * A second record has `after`, and stays until the call has succeeded or its failure is reported. Release b8cbf21
+ * ignores it, but would delete a call in another format.
+ */
+const openPrefix = 'open-calls/'
 
-interface Stored extends Omit<Call, 'isSent' | 'timing'> {
+interface Stored extends Pick<Call, 'ask' | 'timeMs' | 'isShared' | 'result'> {
   readonly position: number
 }
 
@@ -192,20 +241,34 @@ export const isDurable = ({ ask }: Call): boolean => ask.isQueued && !isFollowUp
 
 export function setEntry({ calls }: CallsContext, entry: Entry): void {
   calls.entries = champSet(calls.entries, entry.position, entry)
+  calls.unreported = entry.isUnreported
+    ? champSet(calls.unreported, entry.position, entry)
+    : champDelete(calls.unreported, entry.position)
 }
 
-/** Writes the record of an entry, and keeps the entry. */
+const isOpen = ({ result, isUnreported }: Entry): boolean => result === undefined || isUnreported === true
+
+/** Writes the records of an entry, and keeps the entry. */
 export function storeEntry(context: CallsContext, entry: Entry): void {
+  if (entry.isOrdered) {
+    const bytes = isOpen(entry) ? encodeRecord(dotsFormat, entry.after ?? byClass(emptyContext)) : undefined
+    persist(context, openPrefix + entry.ask.operation, bytes)
+  }
   setEntry(context, { ...entry, token: persist(context, prefix + entry.ask.operation, encodeRecord(format, entry)) })
 }
 
-/** Appends a call. It is sent only after the changes that the store has now. */
-export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): void {
-  const { ask, timeMs, isShared, isSent, result, timing } = call
-  const after =
-    result === undefined ? byClass(of => context.outbox[of].follower?.outbox.dots ?? emptyContext()) : undefined
+export const outboxDots = ({ outbox }: StepContext): Dots =>
+  byClass(of => outbox[of].follower?.outbox.dots ?? emptyContext())
+
+/** Appends a call. */
+export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): Entry {
+  const { ask, timeMs, isShared, isSent, result, timing, heldBy, isUnreported = false } = call
+  const { eventual, upstream } = context.outbox
+  const after = call.after ?? (result === undefined ? outboxDots(context) : undefined)
+  const mustWait = ask.mode === 'run' && !isFollowUp(ask.operation) && (ask.isQueued || upstream === undefined)
+  const isOrdered = call.isOrdered ?? (mustWait && eventual.follower !== undefined)
   // A spread with added properties is several times slower.
-  setEntry(context, {
+  const entry: Entry = {
     ask,
     timeMs,
     isShared,
@@ -218,9 +281,16 @@ export function addEntry(context: CallsContext, call: Call, position = context.c
     weight: weightOf(ask),
     firstSend: undefined,
     isGivenUp: false,
-  })
+    isOrdered,
+    heldBy,
+    isUnreported,
+    pause: undefined,
+  }
+  setEntry(context, entry)
+  if (isOrdered || heldBy !== undefined) context.calls.placedEnd = position + 1
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
+  return entry
 }
 
 /** Stops counting a call against the window of calls in flight. */
@@ -232,22 +302,37 @@ export function releaseWeight({ calls }: CallsContext, entry: Entry): void {
 
 export function removeEntry(context: CallsContext, entry: Entry): void {
   const { calls } = context
-  if (entry.token !== undefined) persist(context, prefix + entry.ask.operation, undefined)
+  if (entry.token !== undefined) {
+    persist(context, prefix + entry.ask.operation, undefined)
+    if (entry.isOrdered) persist(context, openPrefix + entry.ask.operation, undefined)
+  }
+  calls.unreported = champDelete(calls.unreported, entry.position)
   releaseWeight(context, entry)
   calls.entries = champDelete(calls.entries, entry.position)
   calls.positions = champDelete(calls.positions, entry.ask.operation as string)
 }
 
 /**
- * Drops the oldest results beyond `finishedMax`. Call it only when the application makes a new call. By then, the
+ * Drops the oldest results beyond `max`. Call it only for a new call. By then, the
  * promises of earlier calls have read their results.
  */
-export function dropOldResults(context: CallsContext): void {
+export function dropOldResults(context: CallsContext, max = finishedMax): void {
   const { calls } = context
-  for (; calls.unfinished - calls.oldest > finishedMax; calls.oldest++) {
+  for (; calls.unfinished - calls.oldest > max; calls.oldest++) {
     const entry = champGet(calls.entries, calls.oldest)
-    if (entry !== undefined) removeEntry(context, entry)
+    if (entry !== undefined && !entry.isUnreported) removeEntry(context, entry)
   }
+  if (calls.unreported.size > max)
+    for (const [, { ask }] of sortedEntries(calls.unreported).slice(0, -max)) markReported(context, ask.operation)
+}
+
+export function markReported(context: CallsContext, operation: OperationId): void {
+  const entry = entryOf(context.calls, operation)
+  if (!entry?.isUnreported) return
+  const reported = { ...entry, ask: { ...entry.ask, args: undefined }, isUnreported: false }
+  if (entry.position < context.calls.oldest) removeEntry(context, entry)
+  else if (entry.token === undefined) setEntry(context, reported)
+  else storeEntry(context, reported)
 }
 
 /** Acknowledges the results that would survive a crash of this store. */
@@ -256,6 +341,7 @@ export function acknowledgeSaved({ calls, saved }: CallsContext): void {
     const entry = champGet(calls.entries, calls.unfinished)
     if (entry === undefined) continue
     if (entry.result === undefined || (entry.token ?? 0) > saved) return
+    if (isDurable(entry) && entry.position >= calls.unstored) return
     if (!entry.isShared) addAck(calls, entry.ask.operation)
   }
 }
@@ -269,6 +355,16 @@ export function loadCalls(context: CallsContext, start: NodeStart): void {
   for (const [name, stored] of found) if (stored === undefined) persist(context, prefix + name, undefined)
   const all = found.flatMap(([, stored]) => stored ?? []).sort((a, b) => a.position - b.position)
   Object.assign(context.calls, cursorsAt(all[0]?.position ?? 0))
-  for (const stored of all)
-    addEntry(context, { ...stored, isSent: true }, Math.max(stored.position, context.calls.end), 0)
+  const open = new Map(readRecords(context, start, openPrefix, dotsFormat).map(([name, after]) => [name, after]))
+  for (const stored of all) {
+    const { ask, result, position } = stored
+    const after = result === undefined ? open.get(ask.operation) : undefined
+    const isUnreported = result !== undefined && result.kind !== 'ok' && open.has(ask.operation)
+    const call = { ...stored, isSent: true, after, isUnreported }
+    const entry = addEntry(context, call, Math.max(position, context.calls.end), 0)
+    if (isOpen(entry)) open.delete(ask.operation)
+    // Release b8cbf21 did not record the order, so its calls follow all changes that it has stored.
+    if (result === undefined && after === undefined && entry.isOrdered) storeEntry(context, entry)
+  }
+  for (const name of open.keys()) persist(context, openPrefix + name, undefined)
 }

@@ -19,8 +19,18 @@ import { alarm } from '../../store/timers'
 import { checkDeadline, faultReason, notStarted } from '../../store/waiters'
 import { type Calls, type Entry, entriesFrom, entryOf, routeOf, type WithCalls } from './calls'
 import { absentPart, type CallsRequest, callsPart } from './calls-part'
+import { failureReporterOf, sendReported } from './handle-failures'
 import { callWaits } from './handle-waits'
-import { bytesIn, type CallRequest, callerMs, callerOf, isCallId, outcomeOf, valueBytesMax } from './messages'
+import {
+  bytesIn,
+  type CallRequest,
+  callerMs,
+  callerOf,
+  type Dots,
+  isCallId,
+  outcomeOf,
+  valueBytesMax,
+} from './messages'
 import { overloadedReason } from './rounds'
 
 /**
@@ -28,11 +38,19 @@ import { overloadedReason } from './rounds'
  * actions.
  */
 export const partOf = (name: string, options: NodeOptions): Part =>
-  (name === 'calls' ? callsPart(options) : absentPart()) as Part
+  (name === 'calls'
+    ? { ...callsPart(options), settled: (store: StoreContext) => failureReporterOf(store)() }
+    : absentPart()) as Part
 
 /** The calls of one store. Arguments and the user must be checked copies. */
 export interface Caller {
-  readonly call: (action: string, args: Json | undefined, options: CallOptions) => Promise<Outcome<unknown>>
+  /** `after` has the changes before the call, if the store may have made others since. */
+  readonly call: (
+    action: string,
+    args: Json | undefined,
+    options: CallOptions,
+    after?: Dots,
+  ) => Promise<Outcome<unknown>>
   readonly outcome: (operation: OperationId, options: ReachedOptions) => Promise<Outcome<unknown>>
   readonly pending: () => readonly PendingCall[]
   /** Counts the queued calls that have no result yet. */
@@ -81,14 +99,14 @@ function newCaller(context: StoreContext): Caller {
   /**
    * `isRetry` is true if the application passed the operation id. Another store may then have sent the call already.
    */
-  function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
+  function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions, after?: Dots): Promise<Outcome<unknown>> {
     const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
     const isShared = isRetry || (ask.isQueued && isWaitingTab)
     const { deadline } = options
     const sinceMs = clock.monotonicMs()
     const timing =
       deadline === undefined || ask.isQueued ? undefined : { sinceMs, deadlineAtMs: sinceMs + duration(deadline) }
-    const call = { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined, timing }
+    const call = { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined, timing, after }
     try {
       request({ kind: 'call', call })
     } catch (error) {
@@ -148,6 +166,7 @@ function newCaller(context: StoreContext): Caller {
     let awayMs: number | undefined
     function check(): Outcome<unknown> | undefined {
       const entry = entryNow(ask.operation)
+      if (entry?.isUnreported && context.options.onRejected === undefined) sendReported(context, ask.operation)
       if (entry?.result !== undefined) return outcomeOf(ask.operation, entry.result)
       onCheck?.(entry)
       if (ask.isQueued || entry?.ask.isQueued) return undefined
@@ -172,7 +191,7 @@ function newCaller(context: StoreContext): Caller {
   }
 
   return {
-    call(action, args, options) {
+    call(action, args, options, after) {
       const { operation, otherwise = 'fail', deadline, signal, user } = options
       context.assertOpen()
       context.ownership?.assertOwn()
@@ -200,7 +219,7 @@ function newCaller(context: StoreContext): Caller {
         user: user as Json,
         isQueued,
       }
-      return start(ask, operation !== undefined, options)
+      return start(ask, operation !== undefined, options, after)
     },
     outcome(operation, options) {
       context.assertOpen()

@@ -14,6 +14,7 @@ import { withProofs } from '../recovery/proofs'
 import { callsCode } from '../runtimes'
 import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
+import { withPauseNotices } from './pause-notices'
 import type { ActionsHost, CallerRights, Turn, WithActions } from './state'
 
 /** The hooks through which a room server delivers follow-ups (actions scheduled with `later`) to other rooms. */
@@ -146,7 +147,7 @@ function serve(
       })
     },
   }
-  const part: OwnPart = settings => actionsPart(host, settings) as Part
+  const part: OwnPart = settings => withPauseNotices(actionsPart(host, settings)) as Part
   if (disk.found === undefined || plan.agreed.length === 0) return part
   const fresh = Uint8Array.from({ length: 16 }, () => context.random() >>> 24)
   const identity = JSON.stringify([name, options.store ?? 'meldkit', link && context.supervisor.room])

@@ -1,9 +1,12 @@
 /** `callsOf`: the typed calls of a store. It loads `handle-caller.ts`, which does the work. */
 
 import { checkValue } from '../../codec/check-value'
-import { invariant, named, show } from '../../core/base/error'
+import { invariant, messageOf, named, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId, Outcome } from '../../core/base/outcome'
+import type { ReplicatedRequest } from '../../node/node-event'
+import { shownOf } from '../../node/outbox/context'
+import { byClass } from '../../schema/schema'
 import type { Action, Actions, CallOptions, PendingCall } from '../../store/action-types'
 import { contextBehind, type StoreContext } from '../../store/context'
 import type { ReachedOptions } from '../../store/receipt'
@@ -12,6 +15,7 @@ import { notStarted } from '../../store/waiters'
 import type { Subscribe } from '../../store/watchers'
 import { callsCode } from '../runtimes'
 import type { Caller } from './handle-caller'
+import type { Dots } from './messages'
 
 type ArgsOf<A> = A extends Action<never, infer Args, unknown> ? Args : never
 type ResultOf<A> = A extends Action<never, unknown, infer Result> ? Result : never
@@ -75,19 +79,25 @@ function newCalls(context: StoreContext): object {
   const none: readonly PendingCall[] = []
   let loading = 0
 
-  /** Calls keep their order while the code loads. */
-  async function use<T>(work: (caller: Caller) => Promise<Outcome<T>>, id?: OperationId): Promise<Outcome<T>> {
-    if (loading > 0 || !callsCode.isLoaded()) {
-      loading++
-      try {
-        await callsCode.load()
-      } catch (error) {
-        return notStarted(id, (error as Error).message)
-      } finally {
-        loading--
-      }
+  function setFence(dots: Dots | undefined): void {
+    const request: ReplicatedRequest = { kind: 'fence', fence: dots && { dots, isForAll: true } }
+    context.currentNode().shell.insist('fence', request)
+  }
+
+  /** While the code loads, calls keep their order, and later changes stay in this store. */
+  async function use<T>(
+    work: (caller: Caller, after?: Dots) => Promise<Outcome<T>>,
+    id?: OperationId,
+  ): Promise<Outcome<T>> {
+    if (loading === 0 && callsCode.isLoaded()) return work(callsCode.get().callerFor(context))
+    const after = byClass(of => shownOf(context.state(), of).seen)
+    if (loading++ === 0) setFence(after)
+    try {
+      const problem = await callsCode.load().then(() => undefined, messageOf)
+      return problem === undefined ? work(callsCode.get().callerFor(context), after) : notStarted(id, problem)
+    } finally {
+      if (--loading === 0) setFence(undefined)
     }
-    return work(callsCode.get().callerFor(context))
   }
 
   const pending = (): readonly PendingCall[] => {
@@ -110,7 +120,7 @@ function newCalls(context: StoreContext): object {
               () => checkValue(value as null),
             )
       const [args, user] = [copy(given), copy(options.user)]
-      return use(caller => caller.call(action, args, { ...options, user }), options.operation)
+      return use((caller, after) => caller.call(action, args, { ...options, user }, after), options.operation)
     }
   // A page that goes offline later needs the code for its first queued call.
   callsCode.load().catch(() => {})

@@ -13,7 +13,7 @@ import type { NodeStart } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
 import type { MessageCodec, StepContext } from '../../node/part'
 import { type BlobReader, checked, opened, readText, writeText } from '../../node/wire/blobs'
-import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
+import { type Format, flag, listOf, number, oneOf, optional, recordOf } from '../../node/wire/formats'
 
 // A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
 // determines when a server may forget the caller. Each follow-up (an action scheduled with `later`) has its own caller,
@@ -125,6 +125,31 @@ export interface CallsMessage {
   readonly answers: readonly Answer[]
   readonly dots: Dots | undefined
   readonly handed: CallRequest | undefined
+  readonly notice?: Notice
+}
+
+/** A message about the order of calls, from handshake level 6. It travels in order with changes. */
+export type Notice =
+  /** The server cannot run a queued call for now. */
+  | { readonly kind: 'paused'; readonly operation: OperationId; readonly reason: string }
+  /** Another tab has a call, which comes `after` some changes (`call-tabs.ts`). */
+  | {
+      readonly kind: 'place'
+      readonly ask: CallRequest
+      readonly timeMs: number
+      readonly isOrdered: boolean
+      readonly heldBy: string | undefined
+      readonly after: Dots
+    }
+  /** Each change before a placed call has reached the receiver or the server. */
+  | { readonly kind: 'ready'; readonly operation: OperationId }
+  /** Another tab has a result, whose edits are among `dots`. */
+  | { readonly kind: 'result'; readonly answer: Answer; readonly dots: Dots | undefined }
+
+export type NoticeOf<Kind> = Extract<Notice, { readonly kind: Kind }>
+
+export function sendNotice(step: StepContext, peer: string, notice: Notice): void {
+  send<CallsMessage>(step, peer, { to: 'calls', answers: [], dots: undefined, handed: undefined, notice })
 }
 
 export function sendAnswers(
@@ -220,7 +245,7 @@ const receivedFormat: Format<ReceivedRequest> = {
 
 export const resultFormat: Format<Result> = /* @__PURE__ */ recordOf<Result>({ kind, value: json })
 
-const constant = <Value>(value: Value): Format<Value> => ({ write() {}, read: () => value })
+const constant = <const Value>(value: Value): Format<Value> => ({ write() {}, read: () => value })
 
 const actionsFormat = /* @__PURE__ */ recordOf<ActionsMessage>({
   to: constant('actions'),
@@ -246,9 +271,43 @@ export const actionsCodec: MessageCodec<ActionsMessage> = {
   },
 }
 
-export const callsCodec: MessageCodec<CallsMessage> = /* @__PURE__ */ recordOf<CallsMessage>({
-  to: constant('calls'),
-  answers: listOf(recordOf<Answer>({ operation, kind, value: json })),
-  dots: optional(recordOf<Dots>({ eventual: context, causal: context })),
-  handed: optional(askFormat),
+export const dotsFormat: Format<Dots> = /* @__PURE__ */ recordOf<Dots>({ eventual: context, causal: context })
+const answer = /* @__PURE__ */ recordOf<Answer>({ operation, kind, value: json })
+
+const noticeFormats: { readonly [Kind in Notice['kind']]: Format<NoticeOf<Kind>> } = {
+  paused: /* @__PURE__ */ recordOf({ kind: constant('paused'), operation, reason: text }),
+  place: /* @__PURE__ */ recordOf({
+    kind: constant('place'),
+    ask: askFormat,
+    timeMs: number,
+    isOrdered: flag,
+    heldBy: optional(text),
+    after: dotsFormat,
+  }),
+  ready: /* @__PURE__ */ recordOf({ kind: constant('ready'), operation }),
+  result: /* @__PURE__ */ recordOf({ kind: constant('result'), answer, dots: optional(dotsFormat) }),
+}
+
+const answersFormat = /* @__PURE__ */ recordOf<Pick<CallsMessage, 'answers' | 'dots'>>({
+  answers: listOf(answer),
+  dots: optional(dotsFormat),
 })
+
+/** The end of a message. Release b8cbf21 knows the first two. */
+const ending = /* @__PURE__ */ oneOf(['none', 'handed', 'paused', 'place', 'ready', 'result'] as const)
+
+export const callsCodec: MessageCodec<CallsMessage> = {
+  write(to, message) {
+    const { handed, notice } = message
+    answersFormat.write(to, message)
+    ending.write(to, notice?.kind ?? (handed ? 'handed' : 'none'))
+    if (notice) (noticeFormats[notice.kind] as Format<Notice>).write(to, notice)
+    else if (handed) askFormat.write(to, handed)
+  },
+  read(from) {
+    const { answers, dots } = answersFormat.read(from)
+    const end = ending.read(from)
+    const message = { to: 'calls', answers, dots, handed: end === 'handed' ? askFormat.read(from) : undefined } as const
+    return end === 'none' || end === 'handed' ? message : { ...message, notice: noticeFormats[end].read(from) }
+  },
+}

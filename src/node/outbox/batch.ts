@@ -11,7 +11,7 @@ import { hasField } from '../field-set'
 import { lacksOf } from '../replicated/partial-state'
 import { bytesOf } from '../sync/item-size'
 import { namesHeld } from '../sync/leaf-fields'
-import { confirmedOf, contactOf, followerOf, ledgerIn } from './context'
+import { confirmedOf, contactOf, followerOf, isAuthorityPeer, ledgerIn } from './context'
 import { dotsOf, type Entry } from './entry'
 import { hasDots, missingAnywhere } from './ledger'
 import type { Page } from './pages'
@@ -30,8 +30,12 @@ export interface Batch {
 
 export const emptyBatch = (upTo: number): Batch => ({ upTo, pages: [], entries: [], skipped: emptyContext() })
 
-export const mustWaitFor = ({ context, settings, to, of }: Outbound, { delta }: Page | Entry): boolean =>
-  context.outbox.isServing && settings.serving().mustWait(context, to, of, delta.seen)
+export function mustWaitFor({ context, settings, to, of }: Outbound, { delta }: Page | Entry): boolean {
+  const { fence, isServing } = context.outbox
+  const isFenced = fence && (fence.isForAll || isAuthorityPeer(contactOf(context, to)))
+  if (isFenced && !contextLeq(dotsOf(delta), fence.dots[of])) return true
+  return isServing && settings.serving().mustWait(context, to, of, delta.seen)
+}
 
 /** Returns a test of what to do with the entry or page at a position. The changes in `known` are decided. */
 export function needTest(

@@ -152,6 +152,7 @@ function copyOutbox(context: StepContext): Mutable<OutboxState> {
     awaiting,
     timers,
     stall,
+    fence,
   } = context.outbox
   context.outbox = {
     eventual,
@@ -172,6 +173,7 @@ function copyOutbox(context: StepContext): Mutable<OutboxState> {
     awaiting,
     timers,
     stall,
+    fence,
   }
   return context.outbox
 }

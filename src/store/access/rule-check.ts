@@ -5,6 +5,7 @@
 
 import type { OperationId } from '../../core/base/outcome'
 import type { DataClass } from '../../node/node-message'
+import type { PendingCall } from '../action-types'
 import type { Grant } from '../connections/handshake'
 import type { Plan } from '../plan'
 
@@ -32,11 +33,11 @@ export interface TimedChange extends RuledChange<unknown, unknown> {
 /** The reason to reject a change of a row that its author may not read. */
 export const unreadableRowReason = 'There is no permission to change this row.'
 
-/** A local change that a server rejected. `onRejected` receives it. */
+/** A local change that a server rejected, or a queued call that did not succeed. `onRejected` receives it. */
 export interface Rejection {
   /** The name of the server, or of this store if an edit in an editor broke a rule. */
   readonly by: string
-  /** The fields that the change affected. */
+  /** The fields that the change affected. Empty for a call. */
   readonly data: readonly string[]
   /** The reason for the rejection, such as the string that a rule returned. */
   readonly reason: string
@@ -45,6 +46,8 @@ export interface Rejection {
    * servers.
    */
   readonly change?: RejectedChange
+  /** The queued call, if this is about one. With the outcome `unknown`, it may have run. */
+  readonly call?: PendingCall & { readonly outcome: 'failed' | 'unknown' }
 }
 
 /** A rejected change, with enough of its content to offer it to the user again. */

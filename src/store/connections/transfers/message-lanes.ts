@@ -5,7 +5,7 @@ import type { OutboxMessage } from '../../../node/outbox/messages'
 import type { Lane, PartOfTransfer } from '../../../node/traffic'
 
 /** Returns undefined for a message that passes all lanes, so that no later message arrives before it. */
-export function laneOf({ to }: NodeMessage, isLong: boolean): Lane | undefined {
+export function laneOf({ to, notice }: NodeMessage & { readonly notice?: unknown }, isLong: boolean): Lane | undefined {
   switch (to) {
     case 'schema':
     case 'members':
@@ -19,7 +19,8 @@ export function laneOf({ to }: NodeMessage, isLong: boolean): Lane | undefined {
       return isLong ? 'votes' : undefined
     case 'actions':
     case 'calls':
-      return 'calls'
+      // A tab must learn of a call before the changes that follow it.
+      return notice ? 'data' : 'calls'
     case 'weak':
       return 'weak'
     default:
