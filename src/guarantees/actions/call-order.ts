@@ -31,7 +31,7 @@ import { openPage, type Page } from '../../node/outbox/pages'
 import { knownBy, unsentDots } from '../../node/outbox/queries'
 import { schemasOf } from '../../node/schema/state'
 import { byClass } from '../../schema/schema'
-import { type CallsContext, type Entry, routeOf } from './calls'
+import { type Arriving, type CallsContext, type Entry, routeOf } from './calls'
 import type { Dots } from './messages'
 
 /** Returns true if some change before a call has reached neither the server nor, if one is named, this tab. */
@@ -51,7 +51,7 @@ export function moveFence(context: CallsContext, options: NodeOptions): void {
   calls.pause = first && pauseOf(context, first)
   if (fence?.isForAll) return
   const isNeeded = isFollower(context) && calls.pause === undefined
-  const dots = !isNeeded ? undefined : first ? dotsBefore(context, options, first) : dotsBeforeArriving(context)
+  const dots = isNeeded ? passingDots(context, options, first) : undefined
   const awaitsResult = first !== undefined && calls.server !== undefined && calls.sentCount > 0
   const hasMoved = !isSame(dots, fence?.dots)
   if (hasMoved || (fence && fence.awaitsResult !== awaitsResult))
@@ -111,13 +111,19 @@ function prefixWith(context: CallsContext, options: NodeOptions, of: DataClass, 
   return prefix
 }
 
-/** While another tab's call waits for its earlier changes, the changes that arrive from other stores may be later. */
-function dotsBeforeArriving(context: CallsContext): Dots | undefined {
-  const [queue] = context.calls.arriving.values()
-  const passing = queue?.[0]?.passing
-  if (passing === undefined) return undefined
+/** Returns the changes that are certainly not later than a call which is still arriving from another tab. */
+export function notLaterThan(context: CallsContext, { passing }: Arriving): Dots {
   return byClass(of => {
     const { id, seen } = shownOf(context, of)
     return joinContexts(passing[of], rangeContext(id, 1, highestOf(seen, id) + 1))
   })
+}
+
+function passingDots(context: CallsContext, options: NodeOptions, first: Entry | undefined): Dots | undefined {
+  let dots = first && dotsBefore(context, options, first)
+  for (const [, [arriving]] of context.calls.arriving) {
+    const others = notLaterThan(context, arriving as Arriving)
+    dots = byClass(of => commonDots(others[of], (dots ?? others)[of]))
+  }
+  return dots
 }

@@ -17,10 +17,10 @@ import {
   entryOf,
   isDurable,
   markReported,
+  moveToEnd,
   releaseWeight,
   removeEntry,
   setEntry,
-  storeEntry,
 } from './calls'
 import { type Dots, type Result, sendAnswers, sendNotice } from './messages'
 
@@ -68,9 +68,7 @@ export function adoptCalls(context: CallsContext, options: NodeOptions, adopted:
     for (; next < stored.length; next++) {
       const entry = stored[next] as Entry
       if (entry.position > upTo && operations.has(entry.ask.operation)) return
-      if (entry.result !== undefined) continue
-      removeEntry(context, { ...entry, token: undefined })
-      storeEntry(context, addEntry(context, entry))
+      if (entry.result === undefined) moveToEnd(context, entry)
     }
   }
   const { end } = calls

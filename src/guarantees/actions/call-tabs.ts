@@ -6,15 +6,16 @@
  * The others keep a withdrawal in its position, and send that only if the tab disappears or gives the call up.
  */
 
-import { joinContexts } from '../../clocks/causal-context'
+import { contextLeq, joinContexts } from '../../clocks/causal-context'
 import type { OperationId } from '../../core/base/outcome'
 import { champGet } from '../../core/collections/champ'
 import { setTimer } from '../../node/effects'
+import { classes } from '../../node/node-message'
 import type { NodeOptions } from '../../node/node-state'
 import { isAuthorityPeer, upstreamOf } from '../../node/outbox/context'
 import { commonDots } from '../../node/outbox/ledger'
 import { byClass } from '../../schema/schema'
-import { isBehindChanges } from './call-order'
+import { isBehindChanges, notLaterThan } from './call-order'
 import { addCall, finish, hasEdits, isNews, isSyncing, sendToTab, tabsOf, takesNotices } from './call-results'
 import {
   type Arriving,
@@ -24,6 +25,7 @@ import {
   entriesFrom,
   entryOf,
   isDurable,
+  moveToEnd,
   outboxDots,
   setEntry,
 } from './calls'
@@ -54,7 +56,7 @@ export function receiveNotice(context: CallsContext, tab: string, notice: Notice
   if (notice.kind === 'place') {
     const own = outboxDots(context)
     const passing = byClass(of => joinContexts(own[of], notice.after[of]))
-    setArriving(context, tab, [...queue, { call: notice, passing }])
+    setArriving(context, tab, [...queue, { call: notice, passing, position: context.calls.end }])
   } else if (notice.kind === 'ready') admit(context, tab, queue.findIndex(each => isAbout(each, notice.operation)) + 1)
   else if (notice.kind === 'result') {
     const rest = queue.filter(each => !isAbout(each, notice.answer.operation))
@@ -76,7 +78,16 @@ function admit(context: CallsContext, tab: string, count: number): void {
   const queue = context.calls.arriving.get(tab) ?? []
   setArriving(context, tab, queue.slice(count))
   for (const { call } of queue.slice(0, count)) takePlaced(context, tab, call)
+  moveLaterCalls(context, queue[0] as Arriving)
   dropOldResults(context, sharedMax)
+}
+
+/** Eventual and causal changes arrive apart. So a call made here meanwhile may have seen some that follow this one. */
+function moveLaterCalls(context: CallsContext, arrived: Arriving): void {
+  const notLater = notLaterThan(context, arrived)
+  const own = [...entriesFrom(context.calls, arrived.position)].filter(({ isSent, result }) => !isSent && !result)
+  const from = own.findIndex(({ after = notLater }) => !classes.every(of => contextLeq(after[of], notLater[of])))
+  if (from >= 0) for (const entry of own.slice(from)) moveToEnd(context, entry)
 }
 
 function takePlaced(context: CallsContext, tab: string, call: NoticeOf<'place'>): void {

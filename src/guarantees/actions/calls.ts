@@ -79,6 +79,8 @@ export interface Call {
 export interface Arriving {
   readonly call: NoticeOf<'place'>
   readonly passing: Dots
+  /** The position of the first entry that was added after it arrived. */
+  readonly position: number
 }
 
 /** The first transmission of a call that no other store has sent. */
@@ -291,6 +293,12 @@ export function addEntry(context: CallsContext, call: Call, position = context.c
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
   return entry
+}
+
+export function moveToEnd(context: CallsContext, entry: Entry): void {
+  removeEntry(context, { ...entry, token: undefined })
+  const moved = addEntry(context, entry)
+  if (entry.token !== undefined) storeEntry(context, moved)
 }
 
 /** Stops counting a call against the window of calls in flight. */
