@@ -5,6 +5,7 @@
  * Locking is up to the database or the caller: see `classic-level.ts` and `indexed-db.ts`.
  */
 import { checksum } from '../../codec/checksum'
+import { messageOf } from '../../core/base/error'
 import { isError } from '../../core/base/realms'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
 
@@ -206,6 +207,5 @@ export function keySeed(key: string): number {
  * ```
  */
 export function textOf(error: unknown): string {
-  if (!isError(error)) return String(error)
-  return isError(error.cause) ? `${error.message}: ${error.cause.message}` : error.message
+  return isError(error) && isError(error.cause) ? `${messageOf(error)}: ${messageOf(error.cause)}` : messageOf(error)
 }

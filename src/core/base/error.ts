@@ -122,5 +122,5 @@ export function named<Result>(label: () => string, write: () => Result): Result 
   }
 }
 
-/** Returns the message of anything that was thrown. */
-export const messageOf = (error: unknown): string => (isError(error) ? error.message : String(error))
+/** Returns the message of anything that was thrown. A browser's `QuotaExceededError` may have only its name. */
+export const messageOf = (error: unknown): string => (isError(error) && error.message) || String(error)
