@@ -138,3 +138,4 @@ export type {
   StoreValue,
   StoreVerbs,
 } from './store'
+export { savedByServer } from './unsaved-work'

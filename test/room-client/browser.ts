@@ -18,6 +18,7 @@ export type Browser = ReturnType<typeof newBrowser>
 export type Tab = ReturnType<Browser['tab']>
 
 const never = new Promise<never>(() => {})
+const quotaError = new DOMException('', 'QuotaExceededError')
 const turn = () => new Promise(resolve => setImmediate(resolve))
 
 export function newBrowser(url: string) {
@@ -34,6 +35,7 @@ export function newBrowser(url: string) {
   const errors: unknown[] = []
   const tabs = new Set<{ crash: () => void; emit: (event: PageEvent) => void }>()
   let isOnline = true
+  let full: 'writes' | 'new storages' | undefined
 
   function disk(name: string): MemoryStorage {
     if (!disks.has(name)) disks.set(name, memoryStorage(name))
@@ -65,12 +67,20 @@ export function newBrowser(url: string) {
 
     function sessionOf(name: string, session: StorageSession): StorageSession {
       const release = () => void (atCrash.delete(lose) && session.close())
-      const lose = () => disk(name).crash()
+      const own = disk(name)
+      let failure: Error | undefined
+      const lose = () => own.crash()
       existing.add(name)
       atCrash.add(lose)
       return {
         ...session,
-        write: changes => step().then(() => session.write(changes)),
+        async write(changes) {
+          await step()
+          if (full && changes.some(({ value }) => value)) failure = quotaError
+          if (own !== disk(name)) failure = new DOMException('The connection is closed', 'InvalidStateError')
+          if (failure) throw failure
+          return session.write(changes)
+        },
         close: () => step().then(release),
         closeNow(changes) {
           session.write(changes).catch(() => {})
@@ -81,6 +91,7 @@ export function newBrowser(url: string) {
 
     async function openDisk(name: string, whenFree?: (session: StorageSession) => void) {
       await step()
+      if (full === 'new storages' && !existing.has(name)) throw quotaError
       const freed = (session: StorageSession): void => {
         const own = sessionOf(name, session)
         // Only the storage of a room is delayed. Holding the shared lists would block the other tabs.
@@ -247,6 +258,15 @@ export function newBrowser(url: string) {
       ...[...heldLocks, ...channels].map(({ name }) => name),
       ...[...connections].map(({ url }) => url),
     ],
+    /** Makes all writes fail, except deletions. With `new storages`, creating a storage fails too. */
+    setFull(what: typeof full) {
+      full = what
+    },
+    /** Deletes all storages. Their open sessions fail at the next write. */
+    evict() {
+      disks.clear()
+      existing.clear()
+    },
     setOnline(online: boolean) {
       isOnline = online
       if (!online) for (const socket of sockets) socket.terminate()

@@ -112,10 +112,10 @@ describe('stores', () => {
 
   test('that fail to open are opened again by the next call', async () => {
     const { browser } = await offline()
+    const opening = vi.spyOn(browser.disk('rooms:ann'), 'open').mockRejectedValue(new Error('denied'))
     const { events } = browser.tab().client
-    browser.disk('rooms:ann').failWith(new Error('full'))
-    await expect(events.open('jazz')).rejects.toThrow('full')
-    browser.disk('rooms:ann').failWith(undefined)
+    await expect(events.open('jazz')).rejects.toThrow('denied')
+    opening.mockRestore()
     expect((await events.open('jazz')).count.value).toBe(0)
   })
 })
@@ -220,7 +220,7 @@ describe('unsent changes', () => {
     const browser = newBrowser(url)
     const before = browser.tab()
     const room = await before.client.events.open('jazz')
-    await add(room, 'a').reached('accepted')
+    await add(room, 'a').reached('majority')
     browser.setOnline(false)
     add(room, 'b')
     expect(await before.client.events.discard('jazz')).toMatchObject({

@@ -12,7 +12,7 @@ function sending(names: string, isOpen = false) {
     refusal: undefined as unknown,
     error: undefined as unknown,
     isRefusedForGood: false,
-    isHolder: true,
+    hasLoaded: true,
   }
   const [roomListeners, pageListeners] = [new Set<() => void>(), new Set<(event: string) => void>()]
   const subscribeTo =
@@ -23,7 +23,7 @@ function sending(names: string, isOpen = false) {
     }
   const room = {
     unsent: () => state,
-    isHolder: () => state.isHolder,
+    hasLoaded: () => state.hasLoaded,
     store: { status: () => state },
     subscribe: subscribeTo(roomListeners),
   }
@@ -74,7 +74,7 @@ test('rooms that were never tried come before those that have yielded', async ()
 
 test.each([
   ['has sent everything', { count: 0 }, 5000, 0],
-  ['has lost its storage', { isHolder: false }, 5000, 0],
+  ['has lost its storage', { hasLoaded: false }, 5000, 0],
   ['is held by another tab', { error: new StorageError('locked', 'held') }, 5000, 0],
   ['is refused for good', { isRefusedForGood: true }, 300_000, 0],
   ['does not open', { error: new Error('broken') }, 300_000, 1],

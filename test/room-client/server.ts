@@ -11,7 +11,7 @@ export const schema = { count: eventual(pnCounter()), tags: eventual(addWinsSet<
 export type Schema = typeof schema
 export type Room = Store<Schema>
 
-const actions = actionsOf(schema)({
+export const actions = actionsOf(schema)({
   add: action(z.string(), ({ edit }, tag) => {
     edit.count.increment()
     edit.tags.add(tag)

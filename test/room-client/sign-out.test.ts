@@ -2,12 +2,13 @@
 
 import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
+import { callsOf } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { transact } from '../../src/rooms/client/room-list'
 import { pause, socketTo } from '../rooms/support'
 import { slow } from '../support/depth'
 import { type Browser, newBrowser, type Tab } from './browser'
-import { add, eventually, queue, schema, serve } from './server'
+import { type actions, add, eventually, queue, schema, serve } from './server'
 
 const ok = { kind: 'ok' }
 const unsent = { kind: 'failed', reason: expect.stringMatching(/^Changes have not reached the server/) }
@@ -69,6 +70,26 @@ test.each([
   expect(await one.client.signOut()).toMatchObject(ok)
   expect([(await onServer('rock')).count, (await onServer('jazz')).count]).toEqual([1, 1])
   await isEmpty(browser)
+})
+
+test('it waits until the server has saved the change of another tab', slow, async () => {
+  const disk = memoryStorage()
+  const browser = newBrowser((await serve({ storage: name => (name === 'jazz' ? disk : memoryStorage()) })).url)
+  const [one, two] = [browser.tab(), browser.tab()]
+  const room = await two.client.events.open('jazz')
+  await room.synced()
+  disk.hold()
+  await add(room, 'a').reached('accepted')
+  const signingOut = one.client.signOut()
+  const early = await Promise.race([signingOut, pause(200)])
+  disk.release()
+  expect([early, await signingOut]).toMatchObject([undefined, ok])
+})
+
+test('a server without a storage does not block it', async () => {
+  const { client } = newBrowser((await serve({ storage: undefined as never })).url).tab()
+  add(await client.events.open('jazz'), 'a')
+  expect(await client.signOut()).toMatchObject(ok)
 })
 
 test('it fails for the changes of a tab that has just crashed, unless they are discarded', async () => {
@@ -197,6 +218,7 @@ test('stores refuse changes and imports while it waits for another tab', async (
     timeout: 30_000,
   })
   expect(() => rooms[0].import(bytes)).toThrow(refusal)
+  await expect(callsOf<typeof actions>(rooms[0]).add('a')).rejects.toThrow(refusal)
   resume()
   expect(await signingOut).toMatchObject(ok)
 })

@@ -1,89 +1,18 @@
-/** Assembles a room client, keeps its status, and signs its user out. */
+/** Assembles a room client, and keeps its status. */
 
-import { forgetTabId } from '../../adapters/storage/tab-id'
-import { messageOf, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
 import { inspectable } from '../../core/base/inspect'
-import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { Schema } from '../../schema/schema'
 import { soon } from '../../store/platform'
 import { Watchers } from '../../store/watchers'
-import { exclusively, finishSignOuts, noteLeaving, tabsStopped, withTimeout } from './erase'
-import { addressOf, type Host, hostOf, nothing, randomName } from './host'
+import { exclusively, finishSignOuts } from './erase'
+import { addressOf, hostOf, nothing, reportLoss } from './host'
 import { type AnyOptions, checkClientOptions, type RoomClientOptions } from './options'
 import { newPool, type Pool, withClose } from './pool'
-import { type Draft, mayHaveUnsent } from './room-list'
 import { newSender } from './sender'
+import { signOut } from './sign-out'
 import { newTab, type Tab } from './tab'
 import type { RoomClient, RoomClientStatus, RoomClientVerbs, RoomPath, UnsentRoom } from './types'
-
-const unsentError = (): Error =>
-  new Error('Changes have not reached the server. Wait until they are sent, or pass { discard: true }.')
-
-/** @param recount counts the changes in rooms whose tab has crashed or was left. */
-async function signOut(
-  host: Host,
-  tab: Tab,
-  discard: boolean,
-  recount: () => Promise<void>,
-): Promise<Outcome<undefined>> {
-  // Another tab may sign out at any point.
-  const unlessSignedOut = (error: unknown): undefined => {
-    if (tab.ending !== 'signedOut') throw error
-  }
-  try {
-    const device = await tab.ready().catch(unlessSignedOut)
-    if (!discard) await recount()
-    await exclusively(host, async () => {
-      if (device !== undefined && tab.ending !== 'signedOut') {
-        // A full disk must not keep the data from being discarded.
-        if (discard) await decide(host, tab, nothing).catch(nothing)
-        else await askTabs(host, tab, device).catch(unlessSignedOut)
-      }
-      tab.post({ kind: 'signedOut' })
-      await tab.end('signedOut')
-      await finishSignOuts(host, 'own', device).finally(forgetTabId)
-    })
-    return ok(undefined)
-  } catch (error) {
-    const prefix = tab.ending === 'signedOut' ? 'The user is signed out, but not all data is deleted yet. ' : ''
-    return failed(prefix + messageOf(error))
-  }
-}
-
-/** Records the sign-out in the list of rooms, unless `check` throws. */
-async function decide(host: Host, tab: Tab, check: (draft: Draft) => void): Promise<void> {
-  await noteLeaving(host)
-  await tab.edit(draft => {
-    check(draft)
-    draft.isSignedOut = true
-  })
-}
-
-/** Records the sign-out once every tab has paused without unsent changes. Throws otherwise. */
-async function askTabs(host: Host, tab: Tab, device: string): Promise<void> {
-  if ([...tab.snapshot.rooms.values()].some(({ isOpen }) => !isOpen)) throw unsentError()
-  const attempt = randomName(host)
-  let isRefused = false
-  const refused = new Promise<void>(resolve => {
-    tab.onRefused = which => {
-      isRefused ||= which === attempt
-      if (isRefused) resolve()
-    }
-  })
-  await withTimeout(host, 'Another tab does not respond, and may have unsent changes', async signal => {
-    if (!(await tab.vote(attempt)) || signal.aborted) return
-    tab.post({ kind: 'ask', attempt })
-    await Promise.race([refused, tabsStopped(host, device, signal)])
-  })
-  if (isRefused) throw unsentError()
-  await decide(host, tab, ({ rooms }) => {
-    const [key, listed] = [...rooms].find(([, each]) => mayHaveUnsent(each) && each.clearedFor !== attempt) ?? []
-    if (isRefused || listed?.count) throw unsentError()
-    if (key === undefined) return
-    const { path, room } = addressOf(key)
-    throw new Error(`The room ${path}/${room} may have unsent changes. Try again, or pass { discard: true }.`)
-  })
-}
 
 /**
  * Creates a client for all rooms of one user. It shares their stores, and sends unsent changes in the background.
@@ -119,10 +48,21 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
       if (hasJoined) void catchUp()
       else sender.recountSoon()
     },
-    settled: () => pool.settled(),
+    relisted(evicted) {
+      for (const room of pool.rooms.values()) room.probe(evicted !== undefined)
+      if (evicted === undefined) return
+      const isClosed = (key: string): boolean => !evicted.rooms.get(key)?.isOpen && !pool.rooms.has(key)
+      reportLoss(host, [...evicted.rooms.keys()].filter(isClosed))
+      sender.recountSoon()
+    },
+    missedEnd() {
+      const unsaved = [...pool.rooms].filter(([, room]) => !room.isSaved()).map(([key]) => key)
+      reportLoss(host, unsaved, 'While this tab was away, the user signed out or the storage was evicted.')
+    },
+    drained: isCancelled => pool.drained(isCancelled),
     cleared() {
       const rooms = [...pool.rooms]
-      if (rooms.some(([, room]) => room.unsent().count > 0)) return undefined
+      if (rooms.some(([, room]) => !room.isSaved())) return undefined
       return rooms.filter(([, room]) => room.isHolder()).map(([key]) => key)
     },
     closeRooms() {
@@ -169,7 +109,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
   const verbs: RoomClientVerbs = {
     status: statusNow,
     subscribeStatus: watchers.watch(statusNow).subscribe,
-    signOut: ({ discard } = {}) => started.then(() => signOut(host, tab, discard === true, sender.recount)),
+    signOut: ({ discard } = {}) => started.then(() => signOut({ host, tab, pool, sender }, discard === true)),
     async close() {
       await tab.end('closed')
       await started
@@ -185,7 +125,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
 function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
   return [...new Set([...snapshot.rooms.keys(), ...rooms.keys()])].sort().flatMap(key => {
     const room = rooms.get(key)
-    const [own, listed] = [room?.unsent(), room?.isHolder() ? undefined : snapshot.rooms.get(key)]
+    const [own, listed] = [room?.unsent(), room?.hasLoaded() ? undefined : snapshot.rooms.get(key)]
     const count = Math.max(own?.count ?? 0, listed?.count ?? 0)
     return count === 0 ? [] : [{ ...addressOf(key), count, refusal: (own ?? listed)?.refusal }]
   })

@@ -5,7 +5,7 @@
  */
 
 import { type Host, listName, nothing, roomName, tabsChannel, tabsName } from './host'
-import { deleteStorage, headIn, roomsIn, type Snapshot, transact } from './room-list'
+import { deleteStorage, headIn, isFull, roomsIn, type Snapshot, transact } from './room-list'
 
 /** The messages between the tabs of one sign-in. */
 export type TabMessage =
@@ -53,6 +53,11 @@ export const tabsStopped = ({ locks }: Host, device: string, signal: AbortSignal
 export const noteLeaving = (host: Host): Promise<unknown> =>
   transact(host.storage(leavingName), users => users.set(listName(host.user), true))
 
+/** A full disk can keep a storage from being created. */
+function unlessFull(error: unknown): undefined {
+  if (!isFull(error)) throw error
+}
+
 /**
  * Finishes the sign-outs of all users, or only that of the client's own.
  *
@@ -61,19 +66,25 @@ export const noteLeaving = (host: Host): Promise<unknown> =>
 export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: string): Promise<void> {
   const leaving = host.storage(leavingName)
   const names = whose === 'own' ? [listName(host.user)] : await transact(leaving, users => [...users.keys()])
-  for (const name of names) await erase(host, name.slice(listName('').length), ended)
+  for (const name of names)
+    await erase(host, name.slice(listName('').length), ended, whose === 'own' && ended === undefined)
   const left = await transact(leaving, users => {
     for (const name of names) users.delete(name)
     return users.size
-  })
+  }).catch(unlessFull)
   if (left === 0) await deleteInTime(host, leavingName)
 }
 
 /**
  * Deletes the storages of a signed-out user. The list of rooms is deleted last, because it is needed to find the rest.
  */
-async function erase(host: Host, user: string, ended: string | undefined): Promise<void> {
-  const records = await transact(host.storage(listName(user)), all => all)
+async function erase(host: Host, user: string, ended: string | undefined, mayLackList: boolean): Promise<void> {
+  const records = await transact(host.storage(listName(user)), all => all).catch(error => {
+    // A sign-in without a list has stored nothing.
+    if (!mayLackList) throw error
+    return unlessFull(error)
+  })
+  if (records === undefined) return
   const head = headIn(records)
   // Opening the list of rooms has created its storage, so delete that again if it is empty.
   if (records.size === 0) await deleteInTime(host, listName(user))

@@ -3,7 +3,7 @@
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
 import type { LivenessLocks } from '../../adapters/transport/liveness-lock'
 import { once } from '../../core/base/memo'
-import type { Storage } from '../../store/adapter'
+import { type Storage, StorageError } from '../../store/adapter'
 import { newName } from '../../store/persistence/identity'
 import {
   type Clock,
@@ -128,6 +128,18 @@ export function addressOf(key: string): RoomAddress {
   return { path: decodeURIComponent(path), room }
 }
 
+/** Reports the rooms whose unsent changes are gone, unless a server has received them. `cause` is a sentence. */
+export function reportLoss(
+  { onError }: Host,
+  keys: readonly string[],
+  cause = 'The storage was evicted or cleared.',
+): void {
+  if (keys.length === 0) return
+  const names = keys.map(addressOf).map(({ path, room }) => `${path}/${room}`)
+  const advice = 'Call navigator.storage.persist() to prevent evictions.'
+  onError(new StorageError('failed', `${cause} Unsent changes in ${names.join(', ')} may be lost. ${advice}`))
+}
+
 export const randomName = ({ options }: Host): string => newName(options.random ?? systemRandom())
 
 export const listName = (user: string): string => `rooms:${user}`
@@ -135,6 +147,9 @@ export const roomName = (user: string, key: string): string => `${listName(user)
 
 /** The name of the channel between the tabs of one sign-in, and of the lock that they share. */
 export const tabsName = (device: string): string => `meldkit rooms-client ${device}`
+
+/** Stands for the device among the tabs that could not write their list of rooms. */
+export const unlistedGroup = ({ user, storage }: Host): string => `${user} ${storage(listName(user)).label}`
 
 /** Returns undefined on a platform without tabs. */
 export const tabsChannel = ({ Channel }: Host, device: string): BroadcastChannelLike | undefined =>

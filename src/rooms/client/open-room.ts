@@ -3,113 +3,47 @@
  * (`room-list.ts`).
  */
 
-import { broadcastChannel } from '../../adapters/transport/broadcast-channel'
 import { webSocket } from '../../adapters/transport/websocket'
 import { invariant } from '../../core/base/error'
 import { ok } from '../../core/base/outcome'
 import { classes } from '../../node/node-message'
 import { shownOf } from '../../node/outbox/context'
 import { hasDots } from '../../node/outbox/ledger'
-import { countPending, reachesServer } from '../../node/outbox/queries'
-import { features } from '../../open/features'
+import { reachesServer } from '../../node/outbox/queries'
 import { openWithParts } from '../../open/open'
 import type { OpenStore } from '../../open/open-store'
 import type { StoreVerbs } from '../../open/store'
+import { countKeptWork, hasRunningWork, type ImportWatch, pollMs, watchImports } from '../../open/unsaved-work'
 import type { Schema } from '../../schema/schema'
-import type { Storage, StorageSession, Transport } from '../../store/adapter'
+import type { Storage, Transport } from '../../store/adapter'
+import type { NodeInstance } from '../../store/context'
 import type { StoreOptions } from '../../store/options'
-import { type Host, keyOf, nothing, roomName } from './host'
+import { trialKey } from '../../store/persistence/disk'
+import { type Host, keyOf, nothing, reportLoss } from './host'
 import type { PathOptions } from './options'
-import type { Listed, Unsent } from './room-list'
+import type { Unsent } from './room-list'
+import { type RoomStorage, roomStorage } from './room-storage'
 import type { Tab } from './tab'
 import type { RoomAddress } from './types'
 import { clientUser } from './user'
-
-export interface ListedStorage extends Storage {
-  /** Writes the current count to the list, if this tab holds the storage. */
-  readonly report: () => Promise<void>
-}
-
-/** @param unsentIn returns the count of a session, or undefined if the store has not loaded that session. */
-export function listedStorage(
-  storage: Storage,
-  tab: Tab,
-  key: string,
-  unsentIn: (session: StorageSession) => Unsent | undefined,
-): ListedStorage {
-  let held: StorageSession | undefined
-
-  async function marked(session: StorageSession): Promise<StorageSession> {
-    let before: Listed = { count: 0, isOpen: true }
-    let failure: { readonly error: unknown } | undefined
-    await tab
-      .edit(({ rooms }) => {
-        before = { ...(rooms.get(key) ?? before), clearedFor: undefined }
-        rooms.set(key, { ...before, isOpen: true })
-      })
-      // The store then works in memory, and retries as it does for any failing storage.
-      .catch(error => (failure = { error }))
-    const own: StorageSession = {
-      ...session,
-      records: session.records,
-      damaged: session.damaged,
-      write: changes => (failure ? Promise.reject(failure.error) : session.write(changes)),
-      async close() {
-        if (held === own) {
-          held = undefined
-          const unsent = unsentIn(own)
-          // If this fails, the room stays marked as open and is counted again later.
-          await tab.edit(({ rooms }) => rooms.set(key, unsent ? { ...unsent, isOpen: false } : before)).catch(nothing)
-        }
-        await session.close()
-      },
-      ...(session.closeNow && {
-        closeNow(changes) {
-          if (held === own) held = undefined
-          session.closeNow?.(failure ? [] : changes)
-        },
-      }),
-    }
-    if (!failure) held = own
-    return own
-  }
-
-  return {
-    label: storage.label,
-    async open(whenFree) {
-      // A closing store makes a last attempt to save.
-      if (!tab.ending) await tab.ready()
-      await tab.edit(({ rooms }) => rooms.set(key, rooms.get(key) ?? { count: 0, isOpen: false }))
-      let isCancelled = false
-      const freed = async (session: StorageSession): Promise<void> => {
-        const own = await marked(session)
-        if (isCancelled) await own.close().catch(nothing)
-        else whenFree?.(own)
-      }
-      const opened = await storage.open(whenFree && freed)
-      if ('records' in opened) return marked(opened)
-      return {
-        kind: 'waiting',
-        cancel() {
-          isCancelled = true
-          opened.cancel()
-        },
-      }
-    },
-    report: () =>
-      tab.edit(({ rooms }) => {
-        const unsent = held && unsentIn(held)
-        const clearedFor = unsent?.count === 0 ? rooms.get(key)?.clearedFor : undefined
-        if (unsent) rooms.set(key, { ...unsent, isOpen: true, clearedFor })
-      }),
-  }
-}
 
 export interface OpenRoom {
   readonly store: StoreVerbs<Schema>
   readonly unsent: () => Unsent
   /** Returns true if this tab holds the storage, so that the count includes all that is on disk. */
   readonly isHolder: () => boolean
+  /** Returns true if the store has loaded the storage and no other tab has taken it, even if writes fail. */
+  readonly hasLoaded: () => boolean
+  /** Returns true if the server has saved all work, so that the room may be erased. */
+  readonly isSaved: () => boolean
+  /** Returns true if closing loses nothing: the server or the storage has all work. */
+  readonly canClose: () => boolean
+  /** Returns true if there is unsaved work, and the server is connected or about to be. */
+  readonly isSaving: () => boolean
+  /** Resolves when `isSaving` may have changed. */
+  readonly poll: () => Promise<unknown>
+  /** Makes a write if work is unsent. If the storage was evicted, that fails, and the store saves everything again. */
+  readonly probe: (isEvicted: boolean) => void
   /** Calls `listener` when the unsent changes, the refusal or the state of the storage change. */
   readonly subscribe: (listener: () => void) => () => void
   readonly close: () => Promise<void>
@@ -134,22 +68,31 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const key = keyOf(address)
   let inside: OpenStore | undefined
   let refusal = tab.snapshot.rooms.get(key)?.refusal
+  let imports: { readonly session: unknown; readonly watch: ImportWatch } | undefined
 
   function unsentOf(context: OpenStore): Unsent {
-    const state = context.state<{ readonly calls?: unknown }>()
-    const calls = state.calls ? features.calls.get().callerFor(context).countQueued() : 0
-    refusal = Object.values(context.refusals.reasons)[0] ?? (reachesServer(state) ? undefined : refusal)
-    return { count: countPending(state, context.plan) + calls, refusal }
+    const session = context.currentNode().disk.found
+    if (imports === undefined || imports.session !== session) {
+      const hadImport = imports?.watch.update() || tab.snapshot.rooms.get(key)?.hasImport === true
+      imports = { session, watch: watchImports(context, hadImport) }
+    }
+    const hasImport = imports.watch.update() || undefined
+    refusal = Object.values(context.refusals.reasons)[0] ?? (reachesServer(context.state()) ? undefined : refusal)
+    return { count: countKeptWork(context) || (hasImport ? 1 : 0), refusal, hasImport }
   }
 
-  const listed = listedStorage(host.storage(roomName(host.user, key)), tab, key, session =>
-    inside?.currentNode().disk.found === session ? unsentOf(inside) : undefined,
+  const listed = roomStorage(
+    host,
+    tab,
+    key,
+    session => (inside?.currentNode().disk.found === session ? unsentOf(inside) : undefined),
+    () => inside?.changed(),
   )
   const storage: Storage = {
     label: listed.label,
     open: whenFree => listed.open(purpose === 'use' || inside ? whenFree : undefined),
   }
-  const peers = purpose === 'count' ? [unplugged] : peersOf(host, address, device)
+  const peers = purpose === 'count' ? [unplugged] : peersOf(host, tab, address)
   const { schema, url: _, ...own } = host.options.paths[address.path] as PathOptions<Schema>
   const replica = `${host.user}:${device}`
   const options = { ...sharedOptions(host, address, replica), ...own, replica, storage, peers } as StoreOptions
@@ -158,47 +101,83 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const { store, context } = await openWithParts(schema, options, undefined, signedIn)
   inside = context
   refuseWhilePaused(context, tab)
+  showObstacle(context, listed)
 
   const unsent = (): Unsent => unsentOf(context)
-  const isHolder = (): boolean =>
-    context.supervisor.storage().kind === 'open' && context.currentNode().disk.found !== undefined
-  const { subscribe } = context.watchers.watch(() => JSON.stringify([unsent(), isHolder(), context.refusals.isFinal()]))
+  const hasLoaded = (): boolean =>
+    context.supervisor.storage().kind !== 'waiting' && context.currentNode().disk.found !== undefined
+  const isHolder = (): boolean => hasLoaded() && context.supervisor.storage().kind === 'open'
+  const isSaved = (): boolean => unsent().count === 0 && !hasRunningWork(context)
+  const isConnecting = (): boolean => context.refusals.problem() === undefined && peers.at(-1)?.hasFailed?.() === false
+  const isSaving = (): boolean => !context.isClosed && !isSaved() && (reachesServer(context.state()) || isConnecting())
+  const { subscribe } = context.watchers.watch(() =>
+    JSON.stringify([unsent(), isHolder(), hasLoaded(), context.refusals.isFinal()]),
+  )
+
+  let evicted: NodeInstance | undefined
+  function probe(isEvicted: boolean): void {
+    if (isEvicted && hasLoaded()) evicted = context.currentNode()
+    if (!context.isClosed && unsent().count > 0) context.currentNode().disk.keep({ key: trialKey, value: undefined })
+  }
 
   let cancelReport: (() => void) | undefined
   function report(): void {
     cancelReport = undefined
-    const [now, known] = [unsent(), tab.snapshot.rooms.get(key)]
-    if (isHolder() && (now.count !== known?.count || now.refusal !== known.refusal)) listed.report().catch(nothing)
+    const now = unsent()
+    const known = tab.snapshot.rooms.get(key)
+    const isKnown = now.count === known?.count && now.refusal === known.refusal && now.hasImport === known.hasImport
+    if (isHolder() && !isKnown) listed.report().catch(nothing)
   }
   function changed(): void {
     // A tab that has just been closed may have passed on a change.
-    if (tab.pausedFor !== undefined && unsent().count > 0) tab.refuse(tab.pausedFor)
+    if (tab.pausedFor !== undefined && !isSaved()) tab.refuse(tab.pausedFor)
     cancelReport ??= host.clock.after(reportMs, report, false)
   }
   const unsubscribe = subscribe(changed)
   changed()
 
-  const loaded = ok(undefined)
+  const done = ok(undefined)
   // The first sync never finishes offline, so any data is enough.
   const hasData = (): boolean => classes.some(of => hasDots(shownOf(context.state(), of).seen))
-  const check = () => (isHolder() || context.firstSync().isDone || hasData() ? loaded : undefined)
+  const check = () => (isHolder() || context.firstSync().isDone || hasData() ? done : undefined)
+  // If the storage cannot be created, there may be no other tab to wait for.
   if (context.supervisor.storage().kind === 'waiting')
-    await context.waiters.wait({ check, over: () => loaded, deadline: neighborMs })
+    await context.waiters.wait({ check, over: () => done, deadline: neighborMs })
 
   return {
     store,
     unsent,
     isHolder,
+    hasLoaded,
+    isSaved,
+    canClose: () => isSaved() || (isHolder() && !hasRunningWork(context)),
+    isSaving,
+    poll: () =>
+      context.waiters.wait({ check: () => (isSaving() ? undefined : done), over: () => done, deadline: pollMs }),
+    probe,
     subscribe,
-    close() {
+    async close() {
       unsubscribe()
       cancelReport?.()
-      // Suppress errors about unsaved data. A sign-out discards it on purpose, and another tab saves what a waiting
-      // store has received.
-      const isSpare = context.supervisor.storage().kind === 'waiting' && unsent().count === 0
-      if (tab.ending === 'signedOut' || isSpare) Object.assign(context, { onError: nothing })
-      return store.close()
+      // Suppress errors about data that this store could not write. A sign-out discards it on purpose, and otherwise
+      // the server has saved it.
+      if (tab.ending === 'signedOut' || (!isHolder() && isSaved())) Object.assign(context, { onError: nothing })
+      else if (purpose !== 'count') probe(false)
+      await store.close()
+      const isLost = evicted === context.currentNode() && !isHolder() && unsent().count > 0
+      if (isLost && tab.ending !== 'signedOut') reportLoss(host, [key])
+      if (hasLoaded() && !tab.isAway)
+        tab.list.assume(key, listed.isRecorded() ? undefined : { ...unsent(), isOpen: false })
     },
+  }
+}
+
+/** Shows a storage that cannot be created as failing. To its store, it looks like one that another tab holds. */
+function showObstacle({ supervisor }: OpenStore, { label, obstacle }: RoomStorage): void {
+  const status = supervisor.storage.bind(supervisor)
+  supervisor.storage = () => {
+    const reason = obstacle()
+    return reason === undefined ? status() : { kind: 'failing', label, reason }
   }
 }
 
@@ -210,6 +189,15 @@ function refuseWhilePaused(context: OpenStore, tab: Tab): void {
     })
   const [change, take] = [context.change.bind(context), context.take.bind(context)]
   context.beforeQueuedCall = assertWritable
+  const { ownership } = context
+  // Every call, and every strong or quorum change, starts with this check.
+  if (ownership) {
+    const assertOwn = ownership.assertOwn.bind(ownership)
+    ownership.assertOwn = () => {
+      assertWritable()
+      assertOwn()
+    }
+  }
   context.change = (...args) => {
     assertWritable()
     return change(...args)
@@ -221,12 +209,13 @@ function refuseWhilePaused(context: OpenStore, tab: Tab): void {
   }
 }
 
-function peersOf({ options, Channel }: Host, address: RoomAddress, device: string): readonly Transport[] {
+/** The server is the last one. */
+function peersOf({ options, Channel }: Host, tab: Tab, address: RoomAddress): readonly Transport[] {
   const { path, room } = address
   const trimmed = (url: string): string => url.replace(/\/$/, '')
   const url = `${trimmed(options.paths[path]?.url ?? `${trimmed(options.url)}/${encodeURIComponent(path)}`)}/${room}`
   const server = options.transport?.(url, address) ?? webSocket(url)
-  return Channel ? [broadcastChannel(`rooms:${device}:${keyOf(address)}`, options.tabs), server] : [server]
+  return Channel ? [tab.transport(keyOf(address)), server] : [server]
 }
 
 /** The store options that come from the client. A path can replace them. */

@@ -27,7 +27,7 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
   readonly storage: (name: string) => Storage
   /** The schema and the store options for each path of the server. */
   readonly paths: { readonly [Path in keyof Schemas]: PathOptions<Schemas[Path]> }
-  /** Called when a server rejects a change, also in the background. A path's own `onRejected` replaces it. */
+  /** Receives rejected changes and failed queued calls, also in the background. A path's own one replaces it. */
   readonly onRejected?: (rejection: Rejection, address: RoomAddress) => void
   /** Returns the transport to the room at `url`. Default: `webSocket(url)`. */
   readonly transport?: (url: string, address: RoomAddress) => Transport

@@ -4,12 +4,13 @@ import { messageOf } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { Store } from '../../open/store'
 import type { Schema } from '../../schema/schema'
-import { StorageError, type StorageSession } from '../../store/adapter'
+import { StorageError } from '../../store/adapter'
 import { propertiesOf } from '../../store/made-when-read'
 import { checkRoomName } from '../names'
-import { type Host, keyOf, nothing, roomName } from './host'
-import { listedStorage, type OpenRoom, openRoom } from './open-room'
-import { clear, enqueue } from './room-list'
+import { type Host, keyOf, nothing } from './host'
+import { type OpenRoom, openRoom } from './open-room'
+import { enqueue } from './room-list'
+import { emptyRoom, isLocked } from './room-storage'
 import { endError, type Tab } from './tab'
 import type { RoomAddress, RoomState } from './types'
 
@@ -39,11 +40,13 @@ export interface Pool {
   /** Writes the true count of a room to the list. Rejects with `locked` if another tab has the room open. */
   readonly recount: (address: RoomAddress) => Promise<void>
   readonly discard: (address: RoomAddress) => Promise<Outcome<undefined>>
-  /** Resolves when no room is opening or closing. */
-  readonly settled: () => Promise<void>
+  /** Waits briefly while servers are saving the rooms' work, and then until no room is opening or closing. */
+  readonly drained: (isCancelled: () => boolean) => Promise<void>
   readonly closeAll: () => Promise<void>
 }
 
+/** Long enough for a server that calls `save` every 2 s, and shorter than the time that a tab has for its vote. */
+const drainMs = 5000
 const idleMs = 30_000
 /** React renders several times before it shows an error. A later render, as after a click on "Retry", opens again. */
 const failureMs = 1000
@@ -53,8 +56,6 @@ export const withClose = (store: object, close: () => Promise<void>): Store<Sche
   Object.freeze(
     Object.defineProperties({}, { ...propertiesOf(store), close: { enumerable: true, value: close } }),
   ) as Store<Schema>
-
-export const isLocked = (error: unknown): boolean => error instanceof StorageError && error.code === 'locked'
 
 /** @param changed is called when a room has opened or closed, or its count has changed. */
 export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
@@ -123,9 +124,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
     slot.cancelTimer()
     if (slot.holders.size > 0 || slot.state.kind === 'opening' || slots.get(key) !== slot) return
     const expire = (): void => {
-      const room = rooms.get(key)
-      // These changes may exist only in memory.
-      if (room !== undefined && !room.isHolder() && room.unsent().count > 0) expireLater(slot)
+      if (rooms.get(key)?.canClose() === false) expireLater(slot)
       else close(key)
     }
     if (!slot.isUsed) close(key)
@@ -149,17 +148,15 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
     while (busy.size > 0) await Promise.all(busy.values())
   }
 
-  async function empty(key: string): Promise<void> {
-    let isEmpty = false
-    const unsent = () => (isEmpty ? { count: 0 } : undefined)
-    const storage = listedStorage(host.storage(roomName(host.user, key)), tab, key, unsent)
-    const session = (await storage.open()) as StorageSession
-    try {
-      await clear(session)
-      isEmpty = true
-    } finally {
-      await session.close()
+  async function drained(isCancelled: () => boolean): Promise<void> {
+    let isLate = false
+    const cancel = host.clock.after(drainMs, () => (isLate = true), false)
+    for (await settled(); !isLate && !isCancelled(); await settled()) {
+      const unsaved = [...rooms.values()].filter(room => !room.isSaved())
+      if (unsaved.length === 0 || !unsaved.every(room => room.isSaving())) break
+      await unsaved[0]?.poll()
     }
+    cancel()
   }
 
   return {
@@ -185,7 +182,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
       const slot = slots.get(key)
       if ([...(slot?.holders ?? [])].some(({ role }) => role === 'user')) return inUse
       close(key)
-      const emptied = enqueue(busy, key, () => empty(key))
+      const emptied = enqueue(busy, key, () => emptyRoom(host, tab, key))
       // This makes the sender release the room, as if another tab held it.
       if (slot) setState(slot, { kind: 'failed', error: new StorageError('locked', inUse.reason), retry: nothing })
       return emptied.then(
@@ -193,7 +190,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
         error => (isLocked(error) ? inUse : failed(messageOf(error))),
       )
     },
-    settled,
+    drained,
     closeAll() {
       const state: State = { kind: 'failed', error: endError(tab), retry: nothing }
       ended = state

@@ -6,10 +6,11 @@
  * is written to it, so no crash hides an unsent change. Only the tab that holds a room's storage changes its record.
  */
 
+import { isError } from '../../core/base/realms'
 import { deletionsOf } from '../../store/access/owner'
 import type { Storage, StorageSession } from '../../store/adapter'
 import { textIn, textRecord } from '../../store/persistence/disk'
-import { type Host, listName, randomName } from './host'
+import { type Host, listName } from './host'
 
 /** The JSON records of a storage. A damaged one is null. To change one, replace it. */
 export type Records = Map<string, unknown>
@@ -54,6 +55,12 @@ export function transact<T>(storage: Storage, edit: (records: Records) => T): Pr
   )
 }
 
+/** Returns true if a storage did not open for lack of space. Creating a database is a write. */
+export const isFull = (error: unknown): boolean =>
+  [error, isError(error) && error.cause].some(each =>
+    /quota|ENOSPC|no.?(device)?space|disk is full|full disk/i.test(String(each)),
+  )
+
 /** Deletes all records of an open storage. */
 export const clear = (session: StorageSession): Promise<void> => session.write(deletionsOf(session))
 
@@ -72,9 +79,12 @@ export interface Head {
   readonly userPaths?: readonly string[] | undefined
 }
 
+/** The work in a room's storage that the server has not saved. */
 export interface Unsent {
   readonly count: number
   readonly refusal?: string | undefined
+  /** True if it includes imported data. The room's storage forgets that once the server has accepted it. */
+  readonly hasImport?: true | undefined
 }
 
 export interface Listed extends Unsent {
@@ -110,46 +120,61 @@ export interface Draft {
   isSignedOut: boolean
 }
 
-export interface Edited {
-  readonly device: string
+/** The list as it is stored. */
+export interface Stored {
+  /** Undefined if the list has no head. */
+  readonly device: string | undefined
   readonly snapshot: Snapshot
+  /** The keys of all rooms. */
+  readonly keys: readonly string[]
+}
+
+export interface Edited extends Stored {
   readonly isChanged: boolean
+  /** Set if the write has failed. The other properties then describe the list without the edit. */
+  readonly failure?: { readonly error: unknown }
+}
+
+function storedIn(records: Records): Stored {
+  const { device, revision = -1, userPaths } = headIn(records) ?? {}
+  const all = roomsIn(records)
+  const rooms = new Map([...all].filter(([, listed]) => mayHaveUnsent(listed)))
+  return { device, snapshot: { revision, rooms, userPaths }, keys: [...all.keys()] }
 }
 
 /**
- * Edits the list of the sign-in `device`. Without a device, it joins the current sign-in or starts one.
+ * Edits the list. Resolves to undefined, without calling `edit`, if the caller's sign-in has ended.
  *
- * Resolves to undefined, without calling `edit`, if that sign-in has ended.
+ * @param headFor receives the stored head, which is null if it is damaged. It returns the head to continue with, or
+ * undefined if the sign-in has ended.
  */
-export function editList(
+export async function editList(
   host: Host,
-  device: string | undefined,
+  headFor: (stored: Head | null | undefined) => Head | undefined,
   edit: (draft: Draft) => void,
 ): Promise<Edited | undefined> {
-  return transact(host.storage(listName(host.user)), records => {
-    const stored = headIn(records)
-    const isEnded = stored !== null && device !== undefined && stored?.device !== device
-    if (isEnded || stored?.isSignedOut) return undefined
-    // Start the revision at the current time, which exceeds any revision that a damaged head record had.
-    let head: Head = stored ?? {
-      device: device ?? randomName(host),
-      revision: host.clock.wallMs(),
-    }
-    const before = roomsIn(records)
-    const draft: Draft = { rooms: new Map(before), userPaths: new Set(head.userPaths), isSignedOut: false }
-    edit(draft)
-    const changed = [...draft.rooms].filter(
-      ([key, now]) => now !== before.get(key) && JSON.stringify(now) !== JSON.stringify(before.get(key)),
-    )
-    for (const [key, listed] of changed) records.set(key, listed)
-    const hasNewPath = draft.userPaths.size > (head.userPaths?.length ?? 0)
-    if (hasNewPath) head = { ...head, userPaths: [...draft.userPaths] }
-    const isChanged = changed.length > 0 || hasNewPath || draft.isSignedOut || !stored
-    if (isChanged) {
-      head = { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut }
-      records.set(headKey, head)
-    }
-    const rooms = new Map([...draft.rooms].filter(([, listed]) => mayHaveUnsent(listed)))
-    return { device: head.device, snapshot: { revision: head.revision, rooms, userPaths: head.userPaths }, isChanged }
-  })
+  let unedited: Records | undefined
+  try {
+    return await transact(host.storage(listName(host.user)), records => {
+      const stored = headIn(records)
+      let head = stored?.isSignedOut ? undefined : headFor(stored)
+      if (head === undefined) return undefined
+      const before = roomsIn(records)
+      const draft: Draft = { rooms: new Map(before), userPaths: new Set(head.userPaths), isSignedOut: false }
+      edit(draft)
+      unedited = new Map(records)
+      const changed = [...draft.rooms].filter(
+        ([key, now]) => now !== before.get(key) && JSON.stringify(now) !== JSON.stringify(before.get(key)),
+      )
+      for (const [key, listed] of changed) records.set(key, listed)
+      const hasNewPath = draft.userPaths.size > (head.userPaths?.length ?? 0)
+      if (hasNewPath) head = { ...head, userPaths: [...draft.userPaths] }
+      const isChanged = changed.length > 0 || hasNewPath || draft.isSignedOut || !stored
+      if (isChanged) records.set(headKey, { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut })
+      return { ...storedIn(records), isChanged }
+    })
+  } catch (error) {
+    if (unedited === undefined) throw error
+    return { ...storedIn(unedited), isChanged: false, failure: { error } }
+  }
 }

@@ -1,14 +1,17 @@
-/** Sends the unsent changes of closed rooms in the background, a few rooms at a time. */
+/** Sends the unsent changes of closed rooms in the background, a few at a time, until the server has saved them. */
 
 import type { Schema } from '../../schema/schema'
 import { addressOf, type Host, nothing } from './host'
-import { isLocked, type Pool } from './pool'
+import type { Pool } from './pool'
+import { isLocked } from './room-storage'
 import type { Tab } from './tab'
 import type { RoomState } from './types'
 
 export interface Sender {
   /** Opens the next rooms with unsent changes, up to the limit. */
   readonly send: () => void
+  /** Like `send`, but also for the rooms that wait for a retry. */
+  readonly sendNow: () => void
   /** Counts the changes in rooms that are marked as open, but that no tab holds. */
   readonly recount: () => Promise<void>
   /** Schedules `recount`, leaving a reloading tab time to reopen its rooms. */
@@ -40,10 +43,13 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
   const isStopped = (): boolean => tab.ending !== undefined || tab.isAway
 
   const unsubscribe = host.page.subscribe(event => {
-    if (event !== 'online') return
+    if (event === 'online') sendNow()
+  })
+
+  function sendNow(): void {
     wakeAll()
     send()
-  })
+  }
 
   function wakeAll(): void {
     for (const cancel of resting.values()) cancel()
@@ -110,7 +116,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
       if (room === undefined) return
       let [last, stalledTicks] = [room.unsent().count, 0]
       const checkDone = (): void => {
-        if (room.unsent().count === 0 || !room.isHolder()) finish(tickMs)
+        if (room.unsent().count === 0 || !room.hasLoaded()) finish(tickMs)
         else if (room.store.status().isRefusedForGood) finish(restMs)
       }
       const tick = (): void => {
@@ -143,6 +149,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
 
   return {
     send,
+    sendNow,
     recount,
     recountSoon: () => recountAfter(reloadMs),
     stop() {

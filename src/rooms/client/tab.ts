@@ -4,14 +4,17 @@
  *
  * A tab holds a shared lock while it may write. It agrees to a sign-out by pausing its stores and releasing that lock,
  * so a closed or crashed tab agrees too. It then rejoins, which waits until the sign-out is decided.
+ *
+ * A sign-out deletes nothing while a tab holds the lock. If that tab finds no list, the browser has evicted it.
  */
 
 import { forgetTabId } from '../../adapters/storage/tab-id'
-import type { BroadcastChannelLike } from '../../adapters/transport/broadcast-channel'
 import { InvariantError } from '../../core/base/error'
 import { exclusively, finishSignOuts, type TabMessage } from './erase'
-import { type Host, nothing, tabsChannel, tabsName } from './host'
-import { type Draft, editList, type Snapshot } from './room-list'
+import { type Group, newGroup } from './group'
+import { type Host, nothing, randomName } from './host'
+import { type ListCopy, newListCopy } from './list-copy'
+import { type Draft, type Edited, editList, enqueue, type Head, isFull, type Snapshot } from './room-list'
 
 /** The callbacks from a tab to the rest of its client. */
 export interface TabEvents {
@@ -19,24 +22,32 @@ export interface TabEvents {
   readonly changed: () => void
   /** This tab has joined, or another one has left. Rooms may be without a holder. */
   readonly regrouped: (hasJoined: boolean) => void
-  /** Resolves when no room is opening or closing. */
-  readonly settled: () => Promise<void>
-  /** Returns the keys of the rooms whose storage this tab holds, or undefined if it has unsent changes. */
+  /** There is a new list, so the rooms' storages may be gone too. `evicted` is the old one, if this tab had one. */
+  readonly relisted: (evicted?: Snapshot) => void
+  /** The sign-in has ended while this tab was away. Its rooms are about to close. */
+  readonly missedEnd: () => void
+  /** Waits briefly for the servers to save this tab's work, and then until no room is opening or closing. */
+  readonly drained: (isCancelled: () => boolean) => Promise<void>
+  /** Returns the keys of the rooms whose storage this tab holds, or undefined if it has unsaved work. */
   readonly cleared: () => readonly string[] | undefined
   readonly closeRooms: () => Promise<void>
 }
 
 export interface Tab {
-  snapshot: Snapshot
+  readonly snapshot: Snapshot
+  readonly list: ListCopy
+  /** The device in the stored list. Undefined while there is no list. */
+  device: string | undefined
+  readonly transport: Group['transport']
   /** The attempt to sign out that this tab has agreed to. Its stores refuse changes meanwhile. */
   pausedFor: string | undefined
   ending: 'signedOut' | 'closed' | undefined
   isAway: boolean
   /** Receives the attempts that a tab has refused. */
   onRefused: (attempt: string) => void
-  /** Resolves to the device name once this tab may open storages. Rejects after `end`. */
+  /** Resolves to the device name for replicas once this tab may open storages. Rejects after `end`. */
   readonly ready: () => Promise<string>
-  /** Edits the list, and sends it to the other tabs. Rejects after a sign-out. */
+  /** Edits the list, and sends it to the other tabs. Rejects if that fails, and after a sign-out. */
   readonly edit: (edit: (draft: Draft) => void) => Promise<void>
   readonly post: (message: TabMessage) => void
   /** Agrees to an attempt to sign out, or refuses it. Resolves to true if it has agreed. */
@@ -52,14 +63,20 @@ export const endError = ({ ending }: Tab): Error =>
     : new InvariantError('closed', 'The user has signed out. Call roomClient() after the next sign-in.')
 
 export function newTab(host: Host, events: TabEvents): Tab {
-  let device: string | undefined
-  let joining: Promise<string> | undefined
-  let channel: BroadcastChannelLike | undefined
-  let release = nothing
+  /** The name of the device, also while no list has it. */
+  let name: string | undefined
+  let joining: Promise<void> | undefined
+  let lastRefused: string | undefined
   let ended: Promise<void> | undefined
   let isErased = false
   /** Rejects a waiting `ready`. Otherwise a sign-out would wait for a room that waits for the sign-out. */
   let stopJoining: (error: Error) => void = nothing
+  const edits = new Map<Host, Promise<void>>()
+  const list = newListCopy(events.changed)
+  const group = newGroup(host, receive, () => {
+    if (group.isHeld() && !tab.ending) tab.edit(nothing).catch(nothing)
+    events.relisted()
+  })
 
   const unsubscribe = host.page.subscribe(event => {
     if (event !== 'hide' && event !== 'show') return
@@ -71,22 +88,76 @@ export function newTab(host: Host, events: TabEvents): Tab {
   /** A page that holds a lock or a channel cannot enter the back/forward cache. */
   function leave(): void {
     tab.post({ kind: 'left' })
-    release()
-    channel?.close()
-    channel = joining = undefined
+    group.leave()
+    joining = undefined
   }
 
-  function adopt(snapshot: Snapshot): void {
-    if (snapshot.revision <= tab.snapshot.revision) return
-    tab.snapshot = snapshot
-    events.changed()
+  function ownName(): string {
+    name ??= randomName(host)
+    return name
+  }
+
+  function headFor(stored: Head | null | undefined): Head | undefined {
+    const isReplaced = tab.device !== undefined && stored !== null && stored?.device !== tab.device
+    // Without the lock, an eviction looks like a sign-out, after which no data may return to the disk.
+    if (isReplaced && !group.isHeld()) return undefined
+    // The current time exceeds any revision that a damaged head record had.
+    return stored ?? { device: ownName(), revision: Math.max(host.clock.wallMs(), tab.snapshot.revision) }
+  }
+
+  /** Edits the list, and restores it first if it is gone. Each edit sees what the previous one has found. */
+  function editStored(edit: (draft: Draft) => void): Promise<Edited | undefined> {
+    return enqueue(edits, host, async () => {
+      // Opening the list would create it again.
+      if (tab.ending === 'signedOut') return undefined
+      let found: Head | null | undefined
+      const isNew = (): boolean => !found || found.device !== tab.device
+      const edited = await editList(
+        host,
+        stored => {
+          found = stored
+          return headFor(stored)
+        },
+        draft => {
+          if (isNew()) list.restore(draft)
+          edit(draft)
+        },
+      )
+      if (edited === undefined) return undefined
+      const isEvicted = isNew() && found !== null && tab.device !== undefined
+      if (isEvicted) events.relisted(tab.snapshot)
+      list.remember(edited.keys)
+      // While there is no list, the copy keeps what the next one needs.
+      if (edited.device !== undefined || found === null) list.adopt(edited.snapshot, edited.device !== tab.device)
+      tab.device = edited.device
+      name = edited.device ?? name
+      group.move(edited.device)
+      if (edited.isChanged) tab.post({ kind: 'listed', snapshot: edited.snapshot })
+      if (!found && (edited.isChanged || isEvicted)) group.announceNewList()
+      return edited
+    })
+  }
+
+  /** Resolves to false if the sign-in has ended. On a full disk, the tab continues with its copy. */
+  const readList = (): Promise<boolean> =>
+    editStored(nothing).then(Boolean, error => isFull(error) || Promise.reject(error))
+
+  function endedError(): Error {
+    if (!tab.ending && !group.isHeld()) events.missedEnd()
+    followSignOut()
+    return endError(tab)
+  }
+
+  function noteRefusal(attempt: string): void {
+    lastRefused = attempt
+    tab.onRefused(attempt)
   }
 
   function receive(message: TabMessage): void {
-    if (message.kind === 'listed') adopt(message.snapshot)
+    if (message.kind === 'listed') list.adopt(message.snapshot)
     else if (message.kind === 'left') events.regrouped(false)
     else if (message.kind === 'ask') void tab.vote(message.attempt)
-    else if (message.kind === 'refuse') tab.onRefused(message.attempt)
+    else if (message.kind === 'refuse') noteRefusal(message.attempt)
     else if (message.kind === 'signedOut') followSignOut()
     else isErased = true
   }
@@ -95,7 +166,7 @@ export function newTab(host: Host, events: TabEvents): Tab {
   function followSignOut(): void {
     if (tab.ending === 'signedOut') return
     void close('signedOut')
-      .then(() => exclusively(host, async () => (isErased ? undefined : finishSignOuts(host, 'own', device))))
+      .then(() => exclusively(host, async () => (isErased ? undefined : finishSignOuts(host, 'own', tab.device))))
       .catch(host.onError)
       .then(() => {
         leave()
@@ -108,78 +179,68 @@ export function newTab(host: Host, events: TabEvents): Tab {
     stopJoining(endError(tab))
     ended ??= events.closeRooms().then(() => {
       unsubscribe()
-      release()
+      group.releaser()()
     })
     return ended
   }
 
-  async function join(): Promise<string> {
+  async function join(): Promise<void> {
     if (tab.ending) throw endError(tab)
-    if (device === undefined) {
-      let found = await editList(host, undefined, nothing)
-      if (found === undefined) await finishSignOuts(host, 'own')
-      found ??= await editList(host, undefined, nothing)
-      device = found?.device
+    group.listen()
+    if (name === undefined && !(await readList())) {
+      await finishSignOuts(host, 'own')
+      await readList()
     }
-    const own = device as string
-    channel ??= tabsChannel(host, own)
-    if (channel) channel.onmessage = ({ data }: { readonly data: TabMessage }) => receive(data)
-    // The channel is open, so no later snapshot is missed.
-    await tab.edit(nothing)
-    release()
-    await new Promise<void>((held, reject) => {
-      const hold = () =>
-        new Promise<void>(free => {
-          release = free
-          held()
-        })
-      host.locks.request(tabsName(own), { mode: 'shared' }, hold).catch(reject)
-    })
+    // The channel of the device is open, so no later snapshot is missed.
+    if (!(await readList())) throw endedError()
+    if (tab.device === undefined) group.announceNewList()
+    await group.hold()
     tab.pausedFor = undefined
     if (tab.isAway || tab.ending) leave()
     if (tab.ending) throw endError(tab)
     events.regrouped(true)
-    return own
   }
 
   const tab: Tab = {
-    snapshot: { revision: -1, rooms: new Map() },
+    get snapshot() {
+      return list.snapshot
+    },
+    list,
+    device: undefined,
+    transport: group.transport,
     pausedFor: undefined,
     ending: undefined,
     isAway: false,
     onRefused: nothing,
     ready() {
       if (tab.ending) return Promise.reject(endError(tab))
-      joining ??= new Promise<string>((resolve, reject) => {
+      joining ??= new Promise<void>((resolve, reject) => {
         stopJoining = reject
         exclusively(host, join).then(resolve, error => {
           tab.pausedFor = joining = undefined
-          if (tab.ending === 'closed') leave()
+          if (tab.ending === 'closed' || name === undefined) leave()
           reject(error)
         })
       })
-      return joining
+      return joining.then(ownName)
     },
     async edit(edit) {
-      // Opening the list would create it again.
-      const edited = tab.ending === 'signedOut' ? undefined : await editList(host, device, edit)
-      if (edited === undefined) {
-        followSignOut()
-        throw endError(tab)
-      }
-      if (edited.isChanged) tab.post({ kind: 'listed', snapshot: edited.snapshot })
-      adopt(edited.snapshot)
+      const edited = await editStored(edit)
+      if (edited === undefined) throw endedError()
+      if (edited.failure) throw edited.failure.error
     },
-    post: message => channel?.postMessage(message),
+    post: group.post,
     async vote(attempt) {
-      if (tab.pausedFor === undefined) await events.settled()
+      const isRefused = (): boolean => lastRefused === attempt
+      if (tab.pausedFor === undefined) await events.drained(isRefused)
       if (tab.ending) return true
+      if (isRefused()) return false
       const keys = events.cleared()
       if (keys === undefined) {
         tab.refuse(attempt)
         return false
       }
-      const held = release
+      const release = group.releaser()
       if (tab.pausedFor === undefined) joining = undefined
       tab.pausedFor = attempt
       const saved = tab.edit(({ rooms }) => {
@@ -189,12 +250,12 @@ export function newTab(host: Host, events: TabEvents): Tab {
       tab.ready().catch(nothing)
       // Without this record, the sign-out fails.
       await saved.catch(nothing)
-      held()
+      release()
       return true
     },
     refuse(attempt) {
       tab.post({ kind: 'refuse', attempt })
-      tab.onRefused(attempt)
+      noteRefusal(attempt)
     },
     async end(why) {
       await close(why)

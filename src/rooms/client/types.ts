@@ -17,7 +17,8 @@ export interface RoomClientVerbs {
   /** Calls `listener` when the status changes. Returns an unsubscribe function. */
   readonly subscribeStatus: (listener: (status: RoomClientStatus) => void) => () => void
   /**
-   * Closes the user's stores in all tabs and deletes their data. Resolves to `failed` while changes are unsent.
+   * Closes the user's stores in all tabs and deletes their data. Resolves to `failed` unless the servers have saved
+   * all work, for which it waits briefly.
    *
    * @see docs/room-client.md#sign-out
    */
@@ -64,9 +65,9 @@ export interface RoomAddress {
   readonly room: string
 }
 
-/** A room with changes that its server lacks. */
+/** A room with changes that its server has not saved. */
 export interface UnsentRoom extends RoomAddress {
-  /** The number of pending changes and queued calls. */
+  /** The number of unsaved changes and queued calls. */
   readonly count: number
   /** The reason why the last connection was refused, if it was. */
   readonly refusal: string | undefined

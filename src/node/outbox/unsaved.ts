@@ -1,0 +1,22 @@
+/**
+ * A client keeps a change until the server has saved it. Whatever erases data, closes a store or stops sending asks
+ * here. An accepted change is not safe yet, because the server can crash before its next write.
+ */
+
+import { classes } from '../node-message'
+import type { NodeState } from '../node-state'
+import { hasDots } from './ledger'
+import { endOf } from './pages'
+
+/**
+ * Counts the changes that a client keeps for its server. Only a `saved` report removes an entry from the outbox, and
+ * a long outbox shrinks by whole pages. Imports that no server has received count as one.
+ */
+export function countUnsaved({ outbox }: NodeState): number {
+  let count = 0
+  for (const of of classes) {
+    const { follower } = outbox[of]
+    if (follower) count += endOf(follower.outbox) - follower.outbox.first + Number(hasDots(follower.unverified))
+  }
+  return count
+}

@@ -1,0 +1,180 @@
+/** The storage of a room, which keeps the room's record in the user's list of rooms (`room-list.ts`) up to date. */
+
+import { messageOf } from '../../core/base/error'
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type Host, nothing, roomName } from './host'
+import { clear, isFull, type Listed, type Unsent } from './room-list'
+import type { Tab } from './tab'
+
+export const isLocked = (error: unknown): boolean => error instanceof StorageError && error.code === 'locked'
+
+export interface RoomStorage extends Storage {
+  /** Writes the current count to the list, if this tab holds the storage. */
+  readonly report: () => Promise<void>
+  /** Returns true if the list has got the count of the last session when that was closed. */
+  readonly isRecorded: () => boolean
+  /** Returns why the storage cannot be created, while its store waits for that. */
+  readonly obstacle: () => string | undefined
+}
+
+/** The initial and the maximum backoff for creating a storage. */
+const retryMsMin = 100
+const retryMsMax = 30_000
+
+const addToList = (tab: Tab, key: string): Promise<void> =>
+  tab.edit(({ rooms }) => rooms.set(key, rooms.get(key) ?? { count: 0, isOpen: false }))
+
+/** @param unsentIn returns the count of a session, or undefined if the store has not loaded that session. */
+export function roomStorage(
+  host: Host,
+  tab: Tab,
+  key: string,
+  unsentIn: (session: StorageSession) => Unsent | undefined,
+  onObstacle: () => void,
+): RoomStorage {
+  const storage = host.storage(roomName(host.user, key))
+  let held: StorageSession | undefined
+  let isRecorded = false
+  let isFirstOpen = true
+  let obstacle: string | undefined
+
+  async function marked(session: StorageSession): Promise<StorageSession> {
+    let before: Listed = { count: 0, isOpen: true }
+    let failure: { readonly error: unknown } | undefined
+    isRecorded = false
+    await tab
+      .edit(({ rooms }) => {
+        before = { ...(rooms.get(key) ?? before), clearedFor: undefined }
+        rooms.set(key, { ...before, isOpen: true })
+      })
+      // The store then works in memory, and retries as it does for any failing storage.
+      .catch(error => (failure = { error }))
+    const own: StorageSession = {
+      ...session,
+      records: session.records,
+      damaged: session.damaged,
+      async write(changes) {
+        if (failure) throw failure.error
+        try {
+          await session.write(changes)
+        } catch (error) {
+          // The room stays marked as open. Otherwise another tab would take it for sending, before this one can retry.
+          if (held === own) held = undefined
+          throw error
+        }
+      },
+      async close() {
+        if (held === own) {
+          held = undefined
+          const unsent = unsentIn(own)
+          // If this fails, the room stays marked as open and is counted again later.
+          await tab
+            .edit(({ rooms }) => rooms.set(key, unsent ? { ...unsent, isOpen: false } : before))
+            .then(() => (isRecorded = unsent !== undefined), nothing)
+        }
+        await session.close()
+      },
+      ...(session.closeNow && {
+        closeNow(changes) {
+          if (held === own) held = undefined
+          session.closeNow?.(failure ? [] : changes)
+        },
+      }),
+    }
+    if (!failure) held = own
+    return own
+  }
+
+  async function acquire(whenFree?: (session: StorageSession) => void): Promise<StorageSession | WaitingForLock> {
+    let isCancelled = false
+    const freed = async (session: StorageSession): Promise<void> => {
+      const own = await marked(session)
+      if (isCancelled) await own.close().catch(nothing)
+      else whenFree?.(own)
+    }
+    const opened = await storage.open(whenFree && freed)
+    if ('records' in opened) return marked(opened)
+    return {
+      kind: 'waiting',
+      cancel() {
+        isCancelled = true
+        opened.cancel()
+      },
+    }
+  }
+
+  /** The store works in memory meanwhile, as it does while another tab holds the storage. */
+  function waitForSpace(cause: unknown, whenFree: (session: StorageSession) => void): WaitingForLock {
+    let isCancelled = false
+    let cancel = nothing
+    function retryAfter(ms: number, error: unknown): void {
+      if (isCancelled) return
+      obstacle = messageOf(error)
+      const retry = () => open(whenFree).then(take, next => retryAfter(Math.min(2 * ms, retryMsMax), next))
+      cancel = host.clock.after(ms, retry, false)
+    }
+    function take(opened: StorageSession | WaitingForLock): void {
+      if (!('records' in opened)) {
+        cancel = opened.cancel
+        if (isCancelled) cancel()
+        else onObstacle()
+      } else if (isCancelled) opened.close().catch(nothing)
+      else whenFree(opened)
+    }
+    retryAfter(retryMsMin, cause)
+    return {
+      kind: 'waiting',
+      cancel() {
+        isCancelled = true
+        cancel()
+      },
+    }
+  }
+
+  async function open(whenFree?: (session: StorageSession) => void): Promise<StorageSession | WaitingForLock> {
+    // A running store retries by itself.
+    const mayWait = isFirstOpen
+    isFirstOpen = false
+    // A closing store makes a last attempt to save.
+    if (!tab.ending) await tab.ready()
+    let isListed = false
+    try {
+      await addToList(tab, key)
+      isListed = true
+      const opened = await acquire(whenFree)
+      obstacle = undefined
+      return opened
+    } catch (error) {
+      if (!mayWait || !whenFree || tab.ending || (isListed && !isFull(error))) throw error
+      return waitForSpace(error, whenFree)
+    }
+  }
+
+  return {
+    label: storage.label,
+    open,
+    report: () =>
+      tab.edit(({ rooms }) => {
+        const unsent = held && unsentIn(held)
+        const clearedFor = unsent?.count === 0 ? rooms.get(key)?.clearedFor : undefined
+        if (unsent) rooms.set(key, { ...unsent, isOpen: true, clearedFor })
+      }),
+    isRecorded: () => isRecorded,
+    obstacle: () => obstacle,
+  }
+}
+
+/** Deletes the records of a room. That comes before the write to the list, since it frees space on a full disk. */
+export async function emptyRoom(host: Host, tab: Tab, key: string): Promise<void> {
+  await tab.ready()
+  await addToList(tab, key)
+  const session = (await host.storage(roomName(host.user, key)).open()) as StorageSession
+  try {
+    await clear(session)
+    const empty: Listed = { count: 0, isOpen: false }
+    tab.list.assume(key, undefined)
+    await tab.edit(({ rooms }) => rooms.set(key, empty)).catch(() => tab.list.assume(key, empty))
+  } finally {
+    await session.close()
+  }
+}
