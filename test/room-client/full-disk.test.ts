@@ -119,6 +119,23 @@ describe('after an eviction', () => {
     expect(takeErrors()).toContain('evicted or cleared. Unsent changes in other/jazz may be lost')
   })
 
+  test('a room that is sending in the background continues from memory, also on a full disk', async () => {
+    const { browser, onServer } = await offline()
+    const before = browser.tab().client
+    add(await before.events.open('jazz'), 'a')
+    await before.close()
+    const { client } = browser.tab()
+    await eventually(() => browser.connections.size).toBe(1)
+    const [first] = browser.connections
+    browser.evict()
+    browser.setFull('writes')
+    await client.events.open('rock')
+    await eventually(() => browser.connections.has(first!)).toBe(false)
+    browser.setOnline(true)
+    await eventually(() => onServer('jazz')).toEqual({ count: 1, tags: ['a'] })
+    await eventually(() => client.status().unsent).toEqual([])
+  })
+
   test('closing reports the changes that a full disk does not take back', async () => {
     const { browser, takeErrors } = await offline()
     const { client } = browser.tab()

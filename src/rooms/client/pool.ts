@@ -127,7 +127,9 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
       if (rooms.get(key)?.canClose() === false) expireLater(slot)
       else close(key)
     }
-    if (!slot.isUsed) close(key)
+    // A sender's room has only what is in its storage, unless it has lost that.
+    const room = rooms.get(key)
+    if (!slot.isUsed && (room === undefined || room.hasLoaded() || room.canClose())) close(key)
     else slot.cancelTimer = host.clock.after(slot.state.kind === 'open' ? idleMs : failureMs, expire, false)
   }
 

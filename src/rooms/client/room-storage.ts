@@ -35,7 +35,6 @@ export function roomStorage(
   const storage = host.storage(roomName(host.user, key))
   let held: StorageSession | undefined
   let isRecorded = false
-  let isFirstOpen = true
   let obstacle: string | undefined
 
   async function marked(session: StorageSession): Promise<StorageSession> {
@@ -103,14 +102,14 @@ export function roomStorage(
     }
   }
 
-  /** The store works in memory meanwhile, as it does while another tab holds the storage. */
+  /** The store works in memory under a temporary name meanwhile, as it does while another tab holds the storage. */
   function waitForSpace(cause: unknown, whenFree: (session: StorageSession) => void): WaitingForLock {
     let isCancelled = false
     let cancel = nothing
     function retryAfter(ms: number, error: unknown): void {
       if (isCancelled) return
       obstacle = messageOf(error)
-      const retry = () => open(whenFree).then(take, next => retryAfter(Math.min(2 * ms, retryMsMax), next))
+      const retry = () => open(whenFree, false).then(take, next => retryAfter(Math.min(2 * ms, retryMsMax), next))
       cancel = host.clock.after(ms, retry, false)
     }
     function take(opened: StorageSession | WaitingForLock): void {
@@ -131,10 +130,10 @@ export function roomStorage(
     }
   }
 
-  async function open(whenFree?: (session: StorageSession) => void): Promise<StorageSession | WaitingForLock> {
-    // A running store retries by itself.
-    const mayWait = isFirstOpen
-    isFirstOpen = false
+  async function open(
+    whenFree?: (session: StorageSession) => void,
+    mayWait = true,
+  ): Promise<StorageSession | WaitingForLock> {
     // A closing store makes a last attempt to save.
     if (!tab.ending) await tab.ready()
     let isListed = false

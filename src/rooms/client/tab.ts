@@ -125,7 +125,10 @@ export function newTab(host: Host, events: TabEvents): Tab {
       )
       if (edited === undefined) return undefined
       const isEvicted = isNew() && found !== null && tab.device !== undefined
-      if (isEvicted) events.relisted(tab.snapshot)
+      if (isEvicted) {
+        events.relisted(tab.snapshot)
+        for (const key of tab.snapshot.rooms.keys()) if (edited.failure) list.assume(key, { count: 0, isOpen: false })
+      }
       list.remember(edited.keys)
       // While there is no list, the copy keeps what the next one needs.
       if (edited.device !== undefined || found === null) list.adopt(edited.snapshot, edited.device !== tab.device)
