@@ -51,7 +51,7 @@ async function room(options: object = {}) {
 describe('after a restored backup', () => {
   test.each([
     ['a storage', () => ({})],
-    ['an engine', () => ({ engine: memoryEngine() })],
+    ['an engine', () => ({ engine: memoryEngine().relay() })],
   ])('a client returns its new and changed rows to %s, also a second time', async (_, options) => {
     const { app, client, write, restore, texts, reports } = await room(options())
     await write('new', 'draft')
@@ -165,7 +165,7 @@ test(
     const first = await w.serve(schema, { disk })
     const [tabs, storage] = [w.channel(), w.disk()]
     const tab = (name: string) =>
-      w.open(schema, { name, disk: storage, peers: [tabs, w.at.line()], onDemand: ['cards'] })
+      w.open(schema, { name, replica: 'ann', disk: storage, peers: [tabs, w.at.line()], onDemand: ['cards'] })
     await tab('holder')
     const second = await tab('second')
     await w.pass(2000)

@@ -55,6 +55,7 @@ export function needTest(
     const isAfterRestart = sending.state === 'streaming' && position >= sending.restartEnd
     if ((isAfterRestart || trustsTaken) && contextLeq(dotsOf(delta), received)) return 'skip'
     if (!isDecided(type, known, ledger, delta)) return mustWaitFor(outbound, item) ? 'wait' : 'send'
+    if (context.outbox.isServing && settings.serving().needsDecided(context, to, of, delta.seen)) return 'send'
     // Only the authority knows whether it still has a change in a field that this store may no longer read.
     return namesHeld(type, delta.state).some(isHidden) ? 'send' : 'skip'
   }

@@ -89,7 +89,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   }
   const { ledger, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
-  let { shown, outbox } = before
+  let { shown, outbox, hasPending } = before
   let [received, provisional] = [emptyContext(), emptyContext()]
   // Block a sender whose entries still build on a change that is rejected here.
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
@@ -124,8 +124,9 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
     }
     received = joinContexts(received, dots)
     if (isFromEdge || entry.isForeign) provisional = joinContexts(provisional, dots)
-    if (isKnown) continue
-    shown = withChange(inbound, shown, entry)
+    if (isKnown && (isHeld || entry.isVoid || !needsDecided(context, from, of, dots))) continue
+    if (!isKnown) shown = withChange(inbound, shown, entry)
+    hasPending ||= !isKnown
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
@@ -135,7 +136,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
   if (outbox === before.outbox) return
   const isExact = before.isExact && !hasDots(ledger.voids) && !hasDots(outbox.voids)
-  setFollower(context, of, { shown, outbox, hasPending: true, isExact })
+  setFollower(context, of, { shown, outbox, hasPending, isExact })
   markDirty(
     context,
     settings[of],
@@ -319,6 +320,16 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
     users.every(user => context.partial.lacks.includes(user)) &&
     covers(lacksOf(context, settings), hello.lacks[settings.of])
   )
+}
+
+/**
+ * Returns true if two tabs must exchange entries although they are accepted. Until the server has saved them, an entry
+ * may be the only copy of a change to a row that neither holds.
+ */
+export function needsDecided(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
+  if (context.outbox.decides || contactOf(context, name).hello?.decides || !hasMarkedMaps(context.partial.lacks))
+    return false
+  return !contextLeq(dots, followerOf(context, of).durable) && contextsDisjoint(dots, ledgerIn(context, of).voids)
 }
 
 /** Returns true if some entries may not go to a peer yet. */

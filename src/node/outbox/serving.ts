@@ -32,7 +32,15 @@ import { endLink, endLinks, postAwait } from './follow'
 import { receiveList } from './held-entries'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
-import { addProvisional, mustWait, passRepair, receiveEntries, submitToAll, tendNeighbors } from './neighbors'
+import {
+  addProvisional,
+  mustWait,
+  needsDecided,
+  passRepair,
+  receiveEntries,
+  submitToAll,
+  tendNeighbors,
+} from './neighbors'
 import { type Message, showJoined } from './receive'
 import { assumedHello, forget } from './roles'
 import { addAwaited, reportSaved, watchSaved } from './saved-reports'
@@ -169,6 +177,7 @@ export const serving: Serving & { readonly tabsPart: typeof tabsPart } = {
   endFollower,
   submitToAll,
   mustWait,
+  needsDecided,
   timerOut,
   followUp,
   watchSaved,

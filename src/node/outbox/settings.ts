@@ -95,6 +95,7 @@ export interface Serving {
   endFollower(context: StepContext, settings: ClassSettings): void
   readonly submitToAll: Step<[]>
   mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean
+  needsDecided(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean
   readonly timerOut: Step<[name: TimerName]>
   readonly followUp: Step<[], boolean>
   readonly watchSaved: Step<[before: OfNode]>
