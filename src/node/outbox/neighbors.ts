@@ -34,6 +34,7 @@ import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidde
 import { hasOutgrown } from './arrange'
 import {
   addIrreversible,
+  allContacts,
   confirmedOf,
   contactOf,
   followerOf,
@@ -56,6 +57,7 @@ import {
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
+import { awaitsForwarding, forwardRepairs } from './forwarded-repairs'
 import { decodeDelta, growthProblem, limitError, refuseForged, submittedEntries, typeOf } from './incoming'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { Needs } from './link'
@@ -67,7 +69,7 @@ import { hasSecondServer, passOn, stopSending } from './several-sources'
 import { isDecided } from './shown'
 import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Follower } from './state'
-import { isOpenTo, postInOrder, submitTo } from './submit'
+import { isOpenTo, submitTo } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(inbound: Inbound, submit: Submit): void {
@@ -87,7 +89,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   }
   const { ledger, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
-  let { shown, outbox } = before
+  let { shown, outbox, hasPending } = before
   let [received, provisional] = [emptyContext(), emptyContext()]
   // Block a sender whose entries still build on a change that is rejected here.
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
@@ -122,8 +124,9 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
     }
     received = joinContexts(received, dots)
     if (isFromEdge || entry.isForeign) provisional = joinContexts(provisional, dots)
-    if (isKnown) continue
-    shown = withChange(inbound, shown, entry)
+    if (isKnown && (isHeld || entry.isVoid || !needsDecided(context, from, of, dots))) continue
+    if (!isKnown) shown = withChange(inbound, shown, entry)
+    hasPending ||= !isKnown
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
@@ -133,7 +136,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
   if (outbox === before.outbox) return
   const isExact = before.isExact && !hasDots(ledger.voids) && !hasDots(outbox.voids)
-  setFollower(context, of, { shown, outbox, hasPending: true, isExact })
+  setFollower(context, of, { shown, outbox, hasPending, isExact })
   markDirty(
     context,
     settings[of],
@@ -220,6 +223,7 @@ function withChange(inbound: Inbound, before: Shown, { delta }: Entry): Shown {
 export function tendNeighbors(context: StepContext, settings: OutboxSettings, before: OfNode): void {
   const { expectsServer, contacts } = context.outbox
   if (!expectsServer && hasSinks(context) && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
+  if (!context.outbox.decides && allContacts(context).some(awaitsForwarding)) forwardRepairs(context, settings)
   for (const [name, { asked, eventual, causal }] of contacts)
     if (asked || eventual.receiving.state === 'behind' || causal.receiving.state === 'behind')
       resumeNeighbor(context, settings, name)
@@ -247,15 +251,16 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
  * A state that it cannot merge may still have the only copy of lost changes, so that goes to the upstream as it is.
  */
 export function passRepair(inbound: Inbound, repair: Repair): void {
-  const { context, settings, from, of } = inbound
+  const { context, from, of } = inbound
   const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
-  const { upstream } = context.outbox
-  if (reset !== undefined) return
-  if (mergeRepair(inbound, repair)) {
+  if (reset === undefined && mergeRepair(inbound, repair)) {
     // The neighbor's ledger vouches for the other new dots.
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
-  } else if (upstream !== undefined && canAnswer(context, from)) postInOrder(context, settings, upstream, repair)
+  } else {
+    // The transport may reuse its buffer.
+    noteOnLink(context, from, of, { forwarded: { repair: { ...repair, bytes: new Uint8Array(repair.bytes) } } })
+  }
 }
 
 /**
@@ -315,6 +320,16 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
     users.every(user => context.partial.lacks.includes(user)) &&
     covers(lacksOf(context, settings), hello.lacks[settings.of])
   )
+}
+
+/**
+ * Returns true if two tabs must exchange entries although they are accepted. Until the server has saved them, an entry
+ * may be the only copy of a change to a row that neither holds.
+ */
+export function needsDecided(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
+  if (context.outbox.decides || contactOf(context, name).hello?.decides || !hasMarkedMaps(context.partial.lacks))
+    return false
+  return !contextLeq(dots, followerOf(context, of).durable) && contextsDisjoint(dots, ledgerIn(context, of).voids)
 }
 
 /** Returns true if some entries may not go to a peer yet. */

@@ -11,6 +11,7 @@ import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { receiveSyncMessage } from '../replicated/part'
 import { rowsHooks } from '../rows/hooks'
+import { meetTab, tabsPart } from '../tabs/part'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import {
   confirmedOf,
@@ -31,7 +32,15 @@ import { endLink, endLinks, postAwait } from './follow'
 import { receiveList } from './held-entries'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
-import { addProvisional, mustWait, passRepair, receiveEntries, submitToAll, tendNeighbors } from './neighbors'
+import {
+  addProvisional,
+  mustWait,
+  needsDecided,
+  passRepair,
+  receiveEntries,
+  submitToAll,
+  tendNeighbors,
+} from './neighbors'
 import { type Message, showJoined } from './receive'
 import { assumedHello, forget } from './roles'
 import { addAwaited, reportSaved, watchSaved } from './saved-reports'
@@ -152,9 +161,13 @@ function advances(context: StepContext, settings: OutboxSettings, of: DataClass)
   return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
 }
 
-export const serving: Serving = {
+export const serving: Serving & { readonly tabsPart: typeof tabsPart } = {
   uploading,
-  meet,
+  meet(context, settings, peer, isAsking) {
+    meet(context, settings, peer, isAsking)
+    meetTab(context, peer, !settings.eventual.isVolatile)
+  },
+  tabsPart,
   arrangeAll,
   termsOf,
   route,
@@ -164,6 +177,7 @@ export const serving: Serving = {
   endFollower,
   submitToAll,
   mustWait,
+  needsDecided,
   timerOut,
   followUp,
   watchSaved,

@@ -95,6 +95,7 @@ export interface Serving {
   endFollower(context: StepContext, settings: ClassSettings): void
   readonly submitToAll: Step<[]>
   mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean
+  needsDecided(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean
   readonly timerOut: Step<[name: TimerName]>
   readonly followUp: Step<[], boolean>
   readonly watchSaved: Step<[before: OfNode]>
@@ -108,6 +109,7 @@ export interface Deciding {
   takeFields(inbound: Inbound, offer: Offer): boolean
   checkAtEdge(inbound: Inbound, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
+  readonly resumeAuthority: Step<[of: DataClass, previous: NodeState]>
   readonly resumeRepairs: Step<[]>
   readonly compareWith: Step<[name: string]>
   readonly receiveFromEqual: Step<[from: string, body: Body]>
