@@ -5,7 +5,13 @@
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import combined from './combined.json'
-import { allFeatures, firstSeedOfSeveral, firstSeedWithLines, firstSeedWithRows } from './model/schedule'
+import {
+  allFeatures,
+  firstSeedOfApps,
+  firstSeedOfSeveral,
+  firstSeedWithLines,
+  firstSeedWithRows,
+} from './model/schedule'
 import { replay, search, seedsFrom, summaryOf } from './model/search'
 
 const { values } = parseArgs({
@@ -30,13 +36,15 @@ if (
   process.exit(2)
 }
 
-/** Without `--from`, every fourth schedule has finite lines. */
+/** Without `--from`, every fourth schedule has finite lines, and every eighth is that of a whole application. */
 function* seedsInTime(): Iterable<number> {
   const untilMs = Date.now() + minutes * 60_000
   let next = first
   for (let turn = 1; turn <= count; turn++) {
     if (Date.now() >= untilMs) return
-    yield values.from === undefined && turn % 4 === 0 ? firstSeedWithLines + turn / 4 - 1 : next++
+    if (values.from !== undefined) yield next++
+    else if (turn % 4 === 0) yield firstSeedWithLines + turn / 4 - 1
+    else yield turn % 8 === 7 ? firstSeedOfApps + Math.floor(turn / 8) : next++
   }
 }
 

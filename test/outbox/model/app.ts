@@ -4,7 +4,7 @@
 // 2. Every tab has the guarantees of the first.
 // 3. A user's changes and calls have one order, and each result reaches the user (`call-checks.ts`).
 
-import type { RoomServer } from 'meldkit/rooms'
+import type { ManagedRoomServer } from 'meldkit/rooms'
 import { callsOf } from 'meldkit/store'
 import type { World } from '../world/world'
 import { otherRoom, withActionFields } from './actions'
@@ -88,8 +88,8 @@ export class App {
     }
   }
 
-  private rooms(): RoomServer<unknown> {
-    return this.cluster.servers.get('server')!.running?.rooms as RoomServer<unknown>
+  private rooms(): ManagedRoomServer<unknown> {
+    return this.cluster.servers.get('server')!.running?.rooms as ManagedRoomServer<unknown>
   }
 
   private async operate(verb: 'back up room' | 'restore room' | 'copy backup' | 'accept loss'): Promise<void> {

@@ -26,7 +26,7 @@ import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf }
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
 import { RoomClients } from './room-clients'
-import { checkAuthor, rowRulesOf } from './row-rules'
+import { checkAuthor, recordLostRows, rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
 import { expired, stranger } from './switches'
@@ -480,7 +480,7 @@ export class Cluster {
       },
       onRejected: rejection => {
         this.witness?.scan(user, 'a rejection', valueText(rejection))
-        history.reports.push({ user, text: valueText(rejection) })
+        if (rejection.rows) return recordLostRows(history, instance, rejection)
         if (rejection.call) return recordReport(history, instance, rejection, world.now())
         instance.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)

@@ -147,7 +147,7 @@ export class Editor {
     reverts: Change['reverts'],
   ): Change {
     const { history, cluster } = this
-    const { instance, store } = running
+    const { instance } = running
     const change: Change = {
       ...{ number: history.changes.length + 1, instance, atMs: this.now(), of, operation: receipt.operation! },
       ...{ reverts, effects, answers: [], isSaved: false, shownBy: new Map() },
@@ -158,10 +158,12 @@ export class Editor {
     history.count(`change in ${instance.by.replace(/^\w+ /, 'tab ')}`)
     if (cluster.devices.get(instance.user)?.aheadMs) history.count('change with a fast clock')
     cluster.watch(change, receipt, instance)
-    // A tab that waits for the disk counts its memory as saved.
-    const hasDisk = cluster.schedule.isApp || store.status().storage.kind === 'open'
+    const disk = cluster.devices.get(instance.user)?.disk
+    const bytesBefore = disk?.writtenBytes
     void receipt.reached('saved').then(({ kind }) => {
-      change.isSaved = hasDisk && kind === 'ok'
+      change.isSaved = kind === 'ok'
+      if (change.isSaved && disk && disk.writtenBytes === bytesBefore)
+        history.find('false receipt', `${changeText(change)} is saved, but its disk has written nothing since`)
     })
     return change
   }

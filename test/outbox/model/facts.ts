@@ -138,7 +138,10 @@ export class Facts {
     const failedMs = edit.rejection?.atMs ?? edit.answers.find(({ kind }) => kind === 'failed')?.atMs ?? 0
     const isInTime = this.lossesOf(lost).every(({ atMs, isCrash }) => isCrash && failedMs < atMs + 30_000)
     return (
-      this.schedule.isApp === true && isInTime && this.holdersOf(lost).includes(user) && this.mayRestore(lost, user)
+      serversOf(this.schedule.topology).length === 1 &&
+      isInTime &&
+      this.holdersOf(lost).includes(user) &&
+      this.mayRestore(lost, user)
     )
   }
 

@@ -156,7 +156,7 @@ export interface History {
   readonly losses: Loss[]
   /** The times of `acceptLoss`. */
   readonly acceptedLosses: number[]
-  /** All that `onRejected` has received, as text. */
+  /** The lost rows that `onRejected` has received, as text. */
   readonly reports: { readonly user: string; readonly text: string }[]
   readonly calls: Call[]
   readonly runs: ActionRun[]

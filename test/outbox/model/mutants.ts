@@ -3,13 +3,15 @@
 import { emptyContext, merge } from 'meldkit'
 import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { getOf } from '../../../src/clocks/replica-map'
+import * as batch from '../../../src/node/outbox/batch'
 import * as checks from '../../../src/node/outbox/checks'
-import { followerOf, post, setFollower } from '../../../src/node/outbox/context'
+import { followerOf, post, savedOf, setFollower } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'
 import * as holds from '../../../src/node/outbox/holds'
 import * as ledger from '../../../src/node/outbox/ledger'
 import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
+import * as unsaved from '../../../src/node/outbox/unsaved'
 import * as rowCache from '../../../src/node/rows/cache'
 import * as rowUpdates from '../../../src/node/rows/updates'
 import { Ownership } from '../../../src/open/ownership'
@@ -19,6 +21,7 @@ import * as undoAfterVoid from '../../../src/replica/undo-after-void'
 import * as feedContent from '../../../src/rooms/feeds/content'
 import * as owner from '../../../src/store/access/owner'
 import { OfferedBlocks } from '../../../src/store/connections/transfers/offered-blocks'
+import * as onDisk from '../../../src/store/persistence/on-disk'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
 import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSwitches } from './schedule'
@@ -47,6 +50,30 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'a room client takes an accepted change for a saved one',
+    seed: 5_000_007,
+    kind: 'lost',
+    apply: replacing(unsaved, 'countUnsaved', real => state => {
+      const { eventual, causal } = state.outbox
+      return eventual.follower?.hasPending || causal.follower?.hasPending ? real(state) : 0
+    }),
+  },
+  {
+    name: 'a second tab takes its memory for the disk',
+    seed: 5_000_007,
+    kind: 'false receipt',
+    apply: replacing(onDisk, 'onDisk', () => (node, of) => savedOf(node.shell.state, of)),
+  },
+  {
+    name: 'a change overtakes a queued call',
+    seed: 5_000_007,
+    kind: 'out of order',
+    apply: replacing(batch, 'needTest', real => (outbound, known) => {
+      const { context } = outbound
+      return real({ ...outbound, context: { ...context, outbox: { ...context.outbox, fence: undefined } } }, known)
+    }),
+  },
   {
     name: 'a long message starts over after each break',
     seed: 4_002_006,

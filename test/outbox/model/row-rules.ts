@@ -1,12 +1,12 @@
 // The rules for the rows of the model. They also record what the servers show them, as facts for the oracle.
 
-import type { RowRules } from 'meldkit/store'
-import { type Change, type History, keyOf, rolesOf } from './history'
+import type { Rejection, RowRules } from 'meldkit/store'
+import { type Change, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds } from './kinds'
 import { valuesIn } from './row-kinds'
 import type { Field, Role } from './schedule'
 import { stranger } from './switches'
-import { isBad } from './tokens'
+import { isBad, valueText } from './tokens'
 
 export interface RowUser extends Pick<Role, 'teams'> {
   readonly name: string
@@ -43,6 +43,13 @@ export function editsRejectedRow({ changes }: History, fields: readonly Field[],
       )
     return creation !== change && creation?.rejection !== undefined && change.atMs <= creation.rejection.atMs
   })
+}
+
+/** Records the rows that `onRejected` has handed to the application. */
+export function recordLostRows(history: History, { by, user }: Instance, { rows, reason }: Rejection): void {
+  const text = valueText(rows)
+  history.reports.push({ user, text })
+  history.log(`  ${by}: onRejected ${text}: ${reason}`)
 }
 
 /** Each write rule calls this with the user that it has received. */

@@ -110,7 +110,7 @@ class Run {
     if (history.statistics.has(disputed)) return
     checkHistory(schedule, history, end)
     this.rows?.checkSplits(end)
-    if (this.app) this.rows?.checkLostRows(end)
+    if (cluster.servers.size === 1) this.rows?.checkLostRows(end)
     await this.app?.check(end)
   }
 

@@ -125,7 +125,8 @@ export type Step =
   | { readonly do: 'undo' | 'redo'; readonly by: string; readonly of: DataClass }
   /** Each of these ends a running store, which the next `start` or edit opens again. */
   | { readonly do: 'close' | 'leave' | 'crash'; readonly by: string }
-  | { readonly do: 'start' | 'upgrade' | 'separate' | 'rejoin'; readonly by: string }
+  | { readonly do: 'start'; readonly by: string }
+  | { readonly do: 'upgrade' | 'separate' | 'rejoin'; readonly by: string }
   | { readonly do: 'cut' | 'heal'; readonly user: string }
   | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
   /** Limits the lines of a user, or those of a server to the servers before it. That outlasts the other faults. */
