@@ -1,7 +1,6 @@
 // A room with private rows loses data. Its clients return their rows, or pass them to the application.
 
 import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
-import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { type Rejection, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
@@ -48,10 +47,18 @@ async function room(options: object = {}) {
   return { app, ann, client, write, restore, texts, reports, state }
 }
 
+function hooks() {
+  const saved = new Map<string, Uint8Array>()
+  return {
+    load: (name: string) => saved.get(name),
+    save: (name: string, bytes: Uint8Array) => void saved.set(name, bytes),
+  }
+}
+
 describe('after a restored backup', () => {
   test.each([
     ['a storage', () => ({})],
-    ['an engine', () => ({ engine: memoryEngine().relay() })],
+    ['load and save', hooks],
   ])('a client returns its new and changed rows to %s, also a second time', async (_, options) => {
     const { app, client, write, restore, texts, reports } = await room(options())
     await write('new', 'draft')
