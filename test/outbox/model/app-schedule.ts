@@ -94,7 +94,7 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
       () => whileFull(user, ...maybe(...each('start')), ...work(by), wait(100, 3000), ...work(pick(all))),
       () => (has('full disks') ? [{ do: pick(['fill disk', 'free disk']), user }] : []),
       () => [...work(by), wait(1, 100, 100, 3000), { do: 'sign out', by }, ...maybe(...kill())],
-      () => [change(by), wait(100), { do: 'sign out', by }, ...kill()],
+      () => whileFull('server', change(by), wait(100), { do: 'sign out', by }, ...kill()),
       () => whileFull('server', ...work(by), ...each('leave room'), wait(100, idleMs), ...kill()),
       () => [...whileCut(user, ...work(by), wait(1, 100), ...quit()), { do: 'start client', by }, wait(100, 3000)],
       () => [{ do: 'tab latency', by: connected, ms: pick([1, 150, 400]) }, ...each('start'), ...work(connected)],

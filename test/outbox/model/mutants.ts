@@ -3,7 +3,7 @@
 import { emptyContext, merge } from 'meldkit'
 import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { getOf } from '../../../src/clocks/replica-map'
-import * as batch from '../../../src/node/outbox/batch'
+import * as callOrder from '../../../src/guarantees/actions/call-order'
 import * as checks from '../../../src/node/outbox/checks'
 import { followerOf, post, savedOf, setFollower } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'
@@ -53,7 +53,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a room client takes an accepted change for a saved one',
     seed: 5_000_007,
-    kind: 'lost',
+    kind: 'unsent',
     apply: replacing(unsaved, 'countUnsaved', real => state => {
       const { eventual, causal } = state.outbox
       return eventual.follower?.hasPending || causal.follower?.hasPending ? real(state) : 0
@@ -67,12 +67,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a change overtakes a queued call',
-    seed: 5_000_007,
+    seed: 5_000_008,
     kind: 'out of order',
-    apply: replacing(batch, 'needTest', real => (outbound, known) => {
-      const { context } = outbound
-      return real({ ...outbound, context: { ...context, outbox: { ...context.outbox, fence: undefined } } }, known)
-    }),
+    apply: replacing(callOrder, 'moveFence', () => () => {}),
   },
   {
     name: 'a long message starts over after each break',

@@ -2,7 +2,7 @@
 
 import type { DocClient, World } from '../world/world'
 import { type AnyStore, type Cluster, type Running, userOf } from './cluster'
-import type { History, Instance } from './history'
+import { changeText, type History, type Instance } from './history'
 
 interface Tab {
   readonly client: DocClient
@@ -73,11 +73,32 @@ export class RoomClients {
     history.log(`  sign-out ${outcome.kind === 'ok' ? 'ok' : `${outcome.kind}, ${outcome.reason}`}`)
     history.count(`sign-out ${outcome.kind}`)
     if (!client.status().isSignedOut) return
+    this.checkSaved(user, 'has signed out')
     history.signOuts.push({ user, atMs: world.now() })
     // Each open store counts as surviving, because the sign-out has promised that the server has all its changes.
     for (const other of [...this.tabs.keys()].filter(other => userOf(other) === user)) {
       await this.end(other, 'close')
       cluster.tabs.delete(other)
+    }
+  }
+
+  /** A client that lists nothing as unsent claims that the server has saved its changes. */
+  checkStatus(): void {
+    for (const [by, { client, instance }] of this.tabs) {
+      const { isReady, unsent } = client.status()
+      const isAlone = this.cluster.devices.get(instance.user)!.tabs === 1
+      // The count of another tab arrives later.
+      if (isAlone && isReady && unsent.length === 0) this.checkSaved(instance.user, `lists nothing as unsent in ${by}`)
+    }
+  }
+
+  /** Other users may restore what a client has dropped too early, so the final values need not show that mistake. */
+  private checkSaved(user: string, claim: string): void {
+    const { writtenAtMs } = this.cluster.servers.get('server')!.disk
+    for (const change of this.history.changes) {
+      const { instance, isSaved, atMs, answers } = change
+      if (instance.user === user && isSaved && writtenAtMs < atMs && answers.at(-1)?.kind === 'ok')
+        this.history.find('unsent', `${user} ${claim}, but the server has not saved ${changeText(change)}`)
     }
   }
 

@@ -92,6 +92,7 @@ class Run {
     for (const step of schedule.steps) {
       if (isOver()) return
       await this.take(step)
+      cluster.clients.checkStatus()
       for (const running of cluster.tabs.values()) this.observe(running)
     }
     history.log('all faults end')

@@ -13,6 +13,8 @@ export interface Disk {
   evictions: number
   /** The bytes of all records that were written so far. */
   writtenBytes: number
+  /** The time of the last write, or of the disk's creation. */
+  writtenAtMs: number
   /** Called with each record that is written. */
   onWrite: (bytes: Uint8Array) => void
   /**
@@ -48,6 +50,7 @@ export function disk(
 
   function apply(changes: readonly RecordChange[]): void {
     if (!fits(changes)) throw new Error(noSpace)
+    self.writtenAtMs = time.now()
     for (const { key, value } of changes) {
       if (value === undefined) records.delete(key)
       else records.set(key, value.slice())
@@ -107,6 +110,7 @@ export function disk(
       for (const other of others.values()) other.evict()
     },
     writtenBytes: 0,
+    writtenAtMs: time.now(),
     onWrite() {},
     records,
     storage: (process, uncopiedId) => ({
