@@ -39,8 +39,10 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
   const hasRestores = has('backups') && below(3) === 0
   const wait = (...times: number[]): Step => ({ do: 'wait', ms: pick(times) })
   const maybe = (...steps: Step[]): Step[] => (below(2) === 0 ? steps : [])
-  const kill = (): Step[] =>
-    has('server crashes') ? [{ do: 'crash', by: 'server' }, wait(1, 300), { do: 'start', by: 'server' }] : []
+  const kill = (...meanwhile: Step[]): Step[] =>
+    has('server crashes')
+      ? [{ do: 'crash', by: 'server' }, ...meanwhile, wait(1, 300), { do: 'start', by: 'server' }]
+      : []
   const whileFull = (user: string, ...steps: Step[]): Step[] =>
     has('full disks') ? [{ do: 'fill disk', user }, ...steps, { do: 'free disk', user }] : steps
   const whileCut = (user: string, ...steps: Step[]): Step[] =>
@@ -61,15 +63,19 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
     const join = (user: string): Step[] => [
       { do: 'permit', user, role: {} },
       { do: 'heal', user },
-      { do: 'start', by: `${user} 1` },
+      schedule.hasRows
+        ? { do: 'subscribe', by: `${user} 1`, field: schedule.fields[0]!.name, filter: {} }
+        : { do: 'start', by: `${user} 1` },
     ]
-    const edits = [...pair, ...pair].flatMap(user => [
-      edit(user, pick(['add', 'edit', 'edit', 'blind'])),
-      wait(30, 100),
-    ])
-    const restart = below(2) === 0 ? kill() : whileCut(pick(pair), ...kill(), wait(500, 3000))
-    const loss = below(2) === 0 ? [...edits, ...restart] : whileFull('server', ...edits, ...restart)
-    return [...pair.flatMap(join), edit('ann', 'add'), wait(300, 3000), ...loss, wait(500)]
+    const round = (...names: string[]): Step[] => pair.flatMap(user => [edit(user, pick(names)), wait(30, 100)])
+    const edits = [...round('edit'), ...round('edit', 'blind'), ...round('add', 'edit')]
+    const restart = kill(...maybe(...round('edit')))
+    const late = pick(pair)
+    const loss: Step[] =
+      below(2) === 0 || !has('cuts')
+        ? whileFull('server', ...edits, ...restart)
+        : [...whileFull('server', ...edits, { do: 'cut', user: late }, ...restart, wait(1000)), wait(1, 5000)]
+    return [...pair.flatMap(join), edit('ann', 'add'), wait(300), ...loss, { do: 'heal', user: late }, wait(500)]
   }
 
   function drawSteps(): Step[] {
