@@ -2,8 +2,6 @@
 
 import { memoByIdentity } from '../../core/base/memo'
 import { sortedEntries } from '../../core/collections/champ'
-import { carriedIn } from '../../types/carried'
-import { layoutOf } from '../../types/shape'
 import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
 import type { DataClass } from '../node-message'
@@ -77,17 +75,8 @@ export function schemaStatus(
   labelOf: (name: string) => string,
 ): SchemaStatus {
   const sizes = new Map<string, number>()
-  const count = (name: string, part: unknown): void => {
-    const bytes = translator?.carriedSize(part) ?? 0
-    if (bytes > 0) sizes.set(name, (sizes.get(name) ?? 0) + bytes)
-  }
-  for (const of of classes) {
-    const state = shownOf(node, of).state as StructState
-    for (const field of carriedIn(types[of], state)) count(field.name, field)
-    types[of].children.forEach(([name, type], at) => {
-      if (layoutOf(type)[1] !== undefined) count(labelOf(name), state[at])
-    })
-  }
+  for (const of of classes)
+    translator?.addCarriedSizes(sizes, types[of], shownOf(node, of).state as StructState, labelOf)
   const peers = peersOf(node.schema as SchemaState)
   return {
     ...peers,

@@ -10,7 +10,7 @@ import { show } from '../../core/base/error'
 import { hasClass, heapPart, heapSize, isLink } from '../../core/base/heap-size'
 import { memoByIdentity, once } from '../../core/base/memo'
 import { hashKey } from '../../core/collections/key'
-import { admitCarried, type CarriedField, isCarriedField, withCarried } from '../carried'
+import { admitCarried, type CarriedField, carriedIn, isCarriedField, withCarried } from '../carried'
 import { carriedField } from '../carried-field'
 import type { AnyCrdt } from '../contract'
 import { type FieldLayout, type Layout, layoutOf, outlineOf, recordDepthMax, recordOutline, shapeOf } from '../shape'
@@ -76,6 +76,17 @@ function withoutOne([outline, fields = [], isOpen]: Layout): readonly Layout[] {
       (narrower): Layout => [outline, fields.map((field, i) => (i === at ? [name, narrower] : field))],
     ),
   ])
+}
+
+const addCarriedSizes: Translator['addCarriedSizes'] = (sizes, record, state, labelOf) => {
+  const count = (name: string, part: unknown): void => {
+    const bytes = carriedSize(part)
+    if (bytes > 0) sizes.set(name, (sizes.get(name) ?? 0) + bytes)
+  }
+  for (const field of carriedIn(record, state)) count(field.name, field)
+  record.children.forEach(([name, type], at) => {
+    if (layoutOf(type)[1] !== undefined) count(labelOf(name), state[at])
+  })
 }
 
 /**
@@ -182,7 +193,7 @@ export function translatorOf(code: TypeCode, types: readonly AnyCrdt[]): Transla
   return {
     carrierOf,
     typeOf,
-    carriedSize,
+    addCarriedSizes,
     carry: carriedField,
     fieldReader(layouts, own, identity) {
       const layout =

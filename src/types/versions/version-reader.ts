@@ -127,6 +127,11 @@ export interface Translator {
   fieldReader(layouts: readonly Layout[], own: AnyCrdt | undefined, identity: number): FieldReader | undefined
   /** Rebuilds a type with all its fields. Open records lack those of unknown custom types. */
   typeOf(layout: Layout): AnyCrdt | undefined
-  /** Returns the memory that the carried fields inside a state take. */
-  carriedSize(state: unknown): number
+  /** Adds the memory of the carried fields in a record to `sizes`, by top-level field. */
+  addCarriedSizes(
+    sizes: Map<string, number>,
+    record: AnyCrdt,
+    state: StructState,
+    labelOf: (name: string) => string,
+  ): void
 }
