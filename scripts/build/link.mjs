@@ -10,7 +10,7 @@ import { includeInnerImports, lazyModules, linkImports, relatedModules, withLazy
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
 import { addSingleValues } from './single-values.mjs'
 import { checkSourceRules } from './source-rules.mjs'
-import { compile, nodesIn, parse, reach, textOfAll } from './statements.mjs'
+import { compile, nodesIn, parse, reach, sortedByKind, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
@@ -74,7 +74,7 @@ function forBundlers(program) {
   const files = entryFiles(program, distName)
   for (const chunk of chunks.values()) {
     const { source } = chunk.at(-1)
-    if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: chunk })
+    if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: sortedByKind(chunk) })
   }
   return [...modulesOf(files, later, '', declared), ...messageModules]
 }

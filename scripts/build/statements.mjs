@@ -114,6 +114,19 @@ export function reach(statements) {
   return reached
 }
 
+/**
+ * Puts literals first, then functions, then arrow functions. None of them runs code, so each may move up. A minifier
+ * joins adjacent variables into one declaration, and similar code compresses better side by side.
+ */
+export function sortedByKind(statements) {
+  const kinds = ['Literal', 'FunctionDeclaration', 'ArrowFunctionExpression']
+  function rankOf({ node, uses }) {
+    const rank = kinds.indexOf((node?.declarations?.[0].init ?? node)?.type)
+    return rank < 0 || uses.includes('$single') ? kinds.length : rank
+  }
+  return [...statements].sort((a, b) => rankOf(a) - rankOf(b))
+}
+
 /** Returns the code of some statements, with the path of each source above its first one. */
 export function textOfAll(statements) {
   return statements

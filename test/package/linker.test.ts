@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { lazyModules } from '../../scripts/build/lazy-modules.mjs'
 import { addSingleValues } from '../../scripts/build/single-values.mjs'
 import { checkSourceRules } from '../../scripts/build/source-rules.mjs'
-import { parse, reach, textOfAll } from '../../scripts/build/statements.mjs'
+import { parse, reach, sortedByKind, textOfAll } from '../../scripts/build/statements.mjs'
 
 /** Returns code in the form that the compiler writes. Each module exports the name of its file. */
 function compiled(modules: Record<string, string>): string {
@@ -19,6 +19,15 @@ export { ${name}_exports as "src/${name}.ts" };`,
   )
   return texts.join('\n')
 }
+
+test('sorting by kind keeps the order of all declarations that run code', () => {
+  const main = 'var b = [];\nvar get = () => b;\nvar a = get();\nfunction main() {}\nvar form = /a/;\nvar one = 1;'
+  const code = compiled({ main })
+  const program = parse(code)
+  addSingleValues(program, code)
+  const names = sortedByKind(program.statements).flatMap(({ names }) => names)
+  expect(names).toEqual(['one', 'main', 'get', '$single', 'main_exports', 'b', 'a', 'form'])
+})
 
 describe('one value for each declaration', () => {
   /** Returns a script that evaluates to the result of `main`. */
