@@ -90,7 +90,7 @@ const ownRooms = (registry: Registry<Room>): ReturnType<Registry<Room>['all']> =
 export interface StartedEngine {
   /** The engine, whose calls the observer sees. */
   readonly relay: RelayEngine
-  /** True if it has answered. A failure of the first write is then a mistake in its configuration. */
+  /** True if it has answered. A failure of the first write may then be a mistake in its configuration. */
   readonly isChecked: boolean
   /** True if it could not be reached, which `onError` has received. It may start later than this process. */
   readonly isDown: boolean
@@ -130,6 +130,16 @@ async function startEngine(
     isChecked: outcome?.kind === 'ok',
     isDown: outcome?.kind === 'unknown',
   }
+}
+
+/** Resolves to false if an engine answers, and refuses a write again. Its configuration is wrong then. */
+async function probeForOutage({ inspector }: RelayEngine, write: () => Promise<void>): Promise<boolean> {
+  const outcome = await inspector?.check({ deadlineMs: checkMs })
+  if (outcome?.kind !== 'ok') return outcome?.kind === 'unknown'
+  return write().then(
+    () => true,
+    () => false,
+  )
 }
 
 /** The parts of a server that use sockets. `meldkit/testing` replaces them, and so needs no `ws`. */
@@ -303,6 +313,7 @@ export async function serve<S>(
 
   await processes?.joined.catch(async (error: Error) => {
     if (engine?.isChecked !== true) return engine?.isDown || onError(error)
+    if (await probeForOutage(engine.relay, processes.joinAgain)) return onError(error)
     await close()
     throw storageFailure(`rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
   })

@@ -38,6 +38,8 @@ export interface Cluster extends Backend {
   readonly self: string
   /** Rejects if the first notice fails. It is then repeated until the engine takes it. */
   readonly joined: Promise<unknown>
+  /** Repeats the write behind `joined`. */
+  readonly joinAgain: () => Promise<void>
   /** Resolves to the storage of a room that this process now owns, or to the room in another process. */
   readonly open: (name: string, evict: () => void, isForced?: boolean) => Promise<Storage | Room>
   /** Returns the status that refuses a forwarded request, or undefined to accept it. */
@@ -277,6 +279,7 @@ export function cluster(host: ClusterHost): Cluster {
   return {
     self,
     joined: board.joined,
+    joinAgain: board.joinAgain,
     problem: board.problem,
     async open(room, evict, isForced = false) {
       const won = await claim(room, evict, isForced)

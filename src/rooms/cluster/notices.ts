@@ -96,6 +96,8 @@ export interface Notices {
   readonly post: (notice: Notice) => void
   /** The first hello. Resolves to true if the stream had earlier messages. */
   readonly joined: Promise<boolean>
+  /** Sends another hello. */
+  readonly joinAgain: () => Promise<void>
   /** Returns why the engine cannot be used now. */
   readonly problem: () => string | undefined
   readonly stop: () => void
@@ -206,6 +208,7 @@ export function notices(host: NoticesHost): Notices {
     send,
     post: enqueue,
     joined: send(host.hello).then(() => hasHistory),
+    joinAgain: () => send(host.hello),
     problem: () => disconnected ?? failure,
     stop() {
       isStopped = true
