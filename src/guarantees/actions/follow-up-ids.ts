@@ -38,7 +38,7 @@ export const runsPerInput = (id: OperationId): boolean => operationIdParts(id).n
 
 const isUntraceable = (id: OperationId): boolean => operationIdParts(id).number === modes.untraceable
 
-/** Returns true if a follow-up may have run although its target room cannot tell. Only its result may be asked for. */
+/** Returns true if a follow-up may have run although its target room has no record of it. It must not run then. */
 export function mayHaveRunUnrecorded(id: OperationId, restoredMs: number, nowMs: number): boolean {
   // Release b8cbf21 forgot a result after 30 days, and kept no record of that.
   return isUntraceable(id) || (isRandom(id) && startOf(id) <= Math.min(restoredMs, nowMs - rememberedMs))

@@ -1,7 +1,7 @@
 /**
- * The results of follow-ups from other rooms. A backup or a copy of such a room can ask again at any time.
+ * The results of follow-ups from other rooms. A backup or a copy of such a room can retry at any time.
  *
- * Invariant: a follow-up runs only if this room can tell that it has not run here. `findReceived` decides that.
+ * Invariant: a follow-up runs only if this room knows that it has not run here. `findReceived` decides that.
  */
 
 import { invariant } from '../../core/base/error'

@@ -81,7 +81,7 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
   }
 }
 
-/** The observers of one meter share their gauges. Otherwise the last one to report would hide the others. */
+/** The observers of one meter share their gauges. Otherwise only the last one to report would count. */
 const gaugesOf = /* @__PURE__ */ memoByIdentity((meter: Meter) => ({
   ...admissionMetrics(meter),
   opened: peerMetrics(meter),
