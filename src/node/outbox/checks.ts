@@ -28,6 +28,7 @@ import {
   unwrittenSeeds,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
+import { somePart } from '../../types/settle/structure'
 import { showsSame } from '../../types/shows-same'
 import { splitRowReason } from '../change-filter'
 import { timeSpan } from '../steady-clock'
@@ -60,14 +61,22 @@ export function problemOf(
   const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
-  // A row that the server has lost looks like a deleted one, but its author may still return it.
-  const isIncomplete = (field: string): boolean => hasDots(lostIn(ledgerIn(context, of), field))
-  if (rejection?.reason === splitRowReason && rejection.data.some(isIncomplete))
-    return { reason: needsLost, data: rejection.data }
+  const ledger = ledgerIn(context, of)
+  if (rejection?.reason === splitRowReason)
+    return lostRowCause(type, ledger, delta, before) ?? missingCause(type, ledger, delta, after) ?? rejection
   if (rejection !== undefined) return rejection
   const reason = growthProblem(inbound, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }
-  return isWhole ? missingCause(type, ledgerIn(context, of), delta, after) : undefined
+  return isWhole ? missingCause(type, ledger, delta, after) : undefined
+}
+
+/** A row that the server has lost looks like a deleted one, but its author may still return it. */
+function lostRowCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>, before: Version): Rejection | undefined {
+  const maps = fieldsAcross(type, delta.state, before.state).filter(
+    ({ name, type: map, parts: [edits, rows] }) =>
+      hasDots(lostIn(ledger, name)) && somePart(map, edits, [rows], (cell, _, [row]) => !cell.alive(row)),
+  )
+  return maps.length === 0 ? undefined : { reason: needsLost, data: maps.map(({ name }) => name) }
 }
 
 /**
