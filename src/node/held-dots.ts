@@ -1,6 +1,13 @@
 /** Finds the ids (*dots*) of the writes in a state. */
 
-import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  joinContexts,
+} from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import type { AnyCrdt } from '../types/contract'
 import { scanningWriter } from './sync/item-size'
@@ -17,4 +24,11 @@ export function heldDots(type: AnyCrdt, state: unknown): CausalContext {
     state,
   )
   return contextOfDots(dots)
+}
+
+/** Joins the dots of many rows in halves. One by one, scattered dots would take quadratic time. */
+export function joinAll(all: readonly CausalContext[]): CausalContext {
+  if (all.length < 2) return all[0] ?? emptyContext()
+  const half = all.length >> 1
+  return joinContexts(joinAll(all.slice(0, half)), joinAll(all.slice(half)))
 }

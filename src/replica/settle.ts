@@ -119,6 +119,7 @@ function isField(item: unknown): item is CarriedField {
 
 export { rebasesAlone, refills, removesMissing } from '../types/settle/dot-stores'
 export { hasTotals } from '../types/settle/rebase'
+export { cellOf, somePart } from '../types/settle/structure'
 export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 
 /**

@@ -24,11 +24,11 @@ import {
   meetsWaiting,
   omitsSeed,
   restampDelta,
+  somePart,
   staysWaiting,
   unwrittenSeeds,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
-import { somePart } from '../../types/settle/structure'
 import { showsSame } from '../../types/shows-same'
 import { splitRowReason } from '../change-filter'
 import { timeSpan } from '../steady-clock'

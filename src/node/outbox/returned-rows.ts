@@ -14,14 +14,15 @@ import {
 } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
 import { aheadIn } from '../../codec/hash-writer'
+import { memoByIdentity } from '../../core/base/memo'
 import { type Champ, champEach, champGet, champOf, champUpdate } from '../../core/collections/champ'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { cellOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
-import { cellOf } from '../../types/settle/structure'
 import { showsSame } from '../../types/shows-same'
 import { newInstanceId } from '../effects'
 import { hasField } from '../field-set'
-import { heldDots } from '../held-dots'
+import { heldDots, joinAll } from '../held-dots'
 import { rowsHooks, staleHashOf } from '../rows/hooks'
 import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
 import { markersOf } from './agreement'
@@ -30,7 +31,7 @@ import { isFollower, serversOf, setServers } from './context'
 import type { Confirmed, Offer } from './field-join'
 import { hasEqualServers } from './holds'
 import { typeOf } from './incoming'
-import { commonDots, hasDots, missingIn, unionOf, withVoids } from './ledger'
+import { commonDots, hasDots, missingIn, withVoids } from './ledger'
 import type { Reason } from './messages'
 import { knownIn, lostIn, withReturned } from './returned-dots'
 import { type RowVersion, versionOfRow } from './row-versions'
@@ -75,10 +76,10 @@ export function withReturnedRows(
     if (reason === undefined) returnMap(inbound, result, offer, map)
     else {
       const dots = subtractContexts(heldDots(type, parts[1]), knownIn(held.replica.seen, held.ledger, name))
-      addRefusal(result.refusals, name, reason, dots)
+      result.refusals.push({ dots, reason, data: [name] })
     }
   }
-  return result
+  return { ...result, refusals: result.refusals.filter(({ dots }) => hasDots(dots)) }
 }
 
 function mapProblem(inbound: Inbound, map: string): string | undefined {
@@ -94,8 +95,10 @@ function returnMap(inbound: Inbound, result: ReturnedRows, offer: Offer, map: Fi
   const { name } = map
   const { ledger } = result.confirmed
   const { newer, current, covered } = compareRows(inbound, result.confirmed, offer, map)
-  const taken = takeAllowed(inbound, result, offer.delta, map, newer)
-  const returned = unionOf(taken, ({ dots }) => dots)
+  const refused = new Map<NewerRow, string>()
+  const taken = takeAllowed({ inbound, result, delta: offer.delta, map, refused }, newer)
+  result.refusals.push(...refuseRows(inbound, name, refused))
+  const returned = joinAll(taken.map(({ dots }) => dots))
   let next = withReturned(ledger, returned)
   // Removals alone return no dot, but the ledger must show that the content has changed.
   if (taken.length > 0 && !hasDots(returned)) {
@@ -107,7 +110,8 @@ function returnMap(inbound: Inbound, result: ReturnedRows, offer: Offer, map: Fi
   const dots = commonDots(covered, lostIn(next, name))
   const changed = taken.map(({ key }) => key).filter(key => current.has(key))
   for (const { key } of newer) current.delete(key)
-  const isNews = (key: string): boolean => !contextLeq(dots, versionOfRow(inbound, name, key) ?? emptyContext())
+  const isBehind = memoByIdentity((version: CausalContext) => !contextLeq(dots, version))
+  const isNews = (key: string): boolean => isBehind(versionOfRow(inbound, name, key) ?? emptyContext())
   const keys = [...changed, ...current].filter(isNews)
   if (keys.length > 0) result.versions.push({ field: name, keys, dots })
 }
@@ -154,14 +158,18 @@ function compareRows(inbound: Inbound, { replica, ledger }: Confirmed, offer: Of
   return { newer, current, covered }
 }
 
+interface Checking {
+  readonly inbound: Inbound
+  readonly result: ReturnedRows
+  readonly delta: Delta<AnyCrdt>
+  readonly map: FieldParts
+  /** Gains the reason for each refused row. */
+  readonly refused: Map<NewerRow, string>
+}
+
 /** Checks rows together, and halves them on failure. Returns those that it has added to the result. */
-function takeAllowed(
-  inbound: Inbound,
-  result: ReturnedRows,
-  delta: Delta<AnyCrdt>,
-  map: FieldParts,
-  rows: readonly NewerRow[],
-): readonly NewerRow[] {
+function takeAllowed(checking: Checking, rows: readonly NewerRow[]): readonly NewerRow[] {
+  const { inbound, result, delta, map, refused } = checking
   const [first] = rows
   if (first === undefined) return rows
   const type = typeOf(inbound)
@@ -177,13 +185,11 @@ function takeAllowed(
     return rows
   }
   if (rows.length === 1) {
-    const { context, of } = inbound
-    setServers(context, of, { refusedRows: joinContexts(serversOf(context, of).refusedRows ?? first.dots, first.dots) })
-    addRefusal(result.refusals, map.name, reason, first.dots)
+    refused.set(first, reason)
     return []
   }
   const half = rows.length >> 1
-  return [rows.slice(0, half), rows.slice(half)].flatMap(some => takeAllowed(inbound, result, delta, map, some))
+  return [rows.slice(0, half), rows.slice(half)].flatMap(some => takeAllowed(checking, some))
 }
 
 function withRows(
@@ -202,11 +208,14 @@ function withRows(
 /** A rule can have another reason for each row. */
 const reasonsMax = 20
 
-function addRefusal(refusals: Reason[], map: string, given: string, dots: CausalContext): void {
-  if (!hasDots(dots)) return
-  const reason = refusals.length < reasonsMax ? given : 'The server refuses them.'
-  const at = refusals.findIndex(each => each.data[0] === map && each.reason === reason)
-  const same = refusals[at]
-  if (same === undefined) refusals.push({ dots, reason, data: [map] })
-  else refusals[at] = { ...same, dots: joinContexts(same.dots, dots) }
+function refuseRows({ context, of }: Inbound, map: string, refused: ReadonlyMap<NewerRow, string>): Reason[] {
+  const byReason = new Map<string, CausalContext[]>()
+  for (const [{ dots }, given] of refused) {
+    const reason = byReason.has(given) || byReason.size < reasonsMax ? given : 'The server refuses them.'
+    if (byReason.get(reason)?.push(dots) === undefined) byReason.set(reason, [dots])
+  }
+  const refusals = Array.from(byReason, ([reason, all]) => ({ dots: joinAll(all), reason, data: [map] }))
+  const { refusedRows = emptyContext() } = serversOf(context, of)
+  setServers(context, of, { refusedRows: joinAll([refusedRows, ...refusals.map(({ dots }) => dots)]) })
+  return refusals
 }

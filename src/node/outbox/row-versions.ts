@@ -5,13 +5,13 @@
  * The record `returned/<class>` has this list. It is written with the ledger, and never sent.
  */
 
-import { type CausalContext, contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causal-context'
+import { type CausalContext, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
 import { memoByIdentity } from '../../core/base/memo'
 import { type Champ, champEach } from '../../core/collections/champ'
 import type { Delta } from '../../replica/replica'
+import { cellOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
-import { cellOf } from '../../types/settle/structure'
-import { heldDots } from '../held-dots'
+import { heldDots, joinAll } from '../held-dots'
 import { noLimits } from '../replicated/load'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { checked, opened, tryDecode } from '../wire/blobs'
@@ -62,16 +62,16 @@ export function versionOfRow({ context, of }: Inbound, field: string, key: strin
 export function withIncludedDots(inbound: Inbound, held: Confirmed, delta: Delta<AnyCrdt>): Confirmed {
   const { context, settings, of } = inbound
   if (serversOf(context, of).rowVersions === undefined) return held
-  let included = emptyContext()
+  const included: CausalContext[] = []
   for (const { name, type, parts } of fieldsAcross(settings[of].type, delta.state)) {
     const cellType = cellOf(type)
     if (cellType === undefined) continue
     champEach(parts[0] as Champ<string, unknown>, (cell, key) => {
       const version = versionOfRow(inbound, name, key)
-      if (version) included = joinContexts(included, commonDots(heldDots(cellType, cell), version))
+      if (version) included.push(commonDots(heldDots(cellType, cell), version))
     })
   }
-  return { ...held, ledger: withReturned(held.ledger, commonDots(included, lostAnywhere(held.ledger))) }
+  return { ...held, ledger: withReturned(held.ledger, commonDots(joinAll(included), lostAnywhere(held.ledger))) }
 }
 
 /** Adds versions to the record. The same step must install their rows, so that one write has both. */

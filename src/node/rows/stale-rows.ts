@@ -5,14 +5,22 @@
 
 import { joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
 import { eachDifference } from '../../core/collections/champ-diff'
+import type { DataClass } from '../node-message'
 import { confirmedOf, isServer, ledgerIn, upstreamOf } from '../outbox/context'
 import { lostAnywhere } from '../outbox/returned-dots'
-import type { Draft } from './cache'
-import { cellsIn, isSameCell } from './fields'
+import { cellsIn, isSameCell, type RowMap } from './fields'
 import { staleHashOf } from './hooks'
 import { markedMaps } from './markers'
 import type { StaleRows } from './messages'
 import { isCurrent } from './progress'
+import type { Cache, RowsContext } from './state'
+
+/** The rows of one class at the end of a step. */
+interface Draft extends Pick<Cache, 'table' | 'kept'> {
+  readonly context: RowsContext
+  readonly of: DataClass
+  readonly maps: readonly RowMap[]
+}
 
 /** With more, all rows count as stale. */
 const staleRowsMax = 4096
