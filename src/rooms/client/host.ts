@@ -128,7 +128,7 @@ export function addressOf(key: string): RoomAddress {
   return { path: decodeURIComponent(path), room }
 }
 
-/** Reports the rooms whose unsent changes are gone, unless a server has received them. `cause` is a sentence. */
+/** Reports the rooms whose unsent changes are lost, unless a server has received them. `cause` is a sentence. */
 export function reportLoss(
   { onError }: Host,
   keys: readonly string[],

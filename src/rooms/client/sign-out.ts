@@ -78,7 +78,7 @@ async function askTabs({ host, tab, pool }: Client): Promise<void> {
     }
   })
   const obstacle = 'Another tab does not respond, and may have unsent changes'
-  // Tabs that had no list must have joined the others, or they would not be asked.
+  // Tabs that had no list must have joined this group, or they would not be asked.
   await withTimeout(host, obstacle, signal => tabsStopped(host, unlistedGroup(host), signal))
   const hasAgreed = await withTimeout(host, obstacle, () => tab.vote(attempt))
   if (hasAgreed) {

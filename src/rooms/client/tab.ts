@@ -22,7 +22,7 @@ export interface TabEvents {
   readonly changed: () => void
   /** This tab has joined, or another one has left. Rooms may be without a holder. */
   readonly regrouped: (hasJoined: boolean) => void
-  /** There is a new list, so the rooms' storages may be gone too. `evicted` is the old one, if this tab had one. */
+  /** There is a new list, so the rooms' storages may be lost too. `evicted` is the old one, if this tab had one. */
   readonly relisted: (evicted?: Snapshot) => void
   /** The sign-in has ended while this tab was away. Its rooms are about to close. */
   readonly missedEnd: () => void
@@ -105,7 +105,7 @@ export function newTab(host: Host, events: TabEvents): Tab {
     return stored ?? { device: ownName(), revision: Math.max(host.clock.wallMs(), tab.snapshot.revision) }
   }
 
-  /** Edits the list, and restores it first if it is gone. Each edit sees what the previous one has found. */
+  /** Edits the list, and restores it first if it is missing. Each edit sees what the previous one has found. */
   function editStored(edit: (draft: Draft) => void): Promise<Edited | undefined> {
     return enqueue(edits, host, async () => {
       // Opening the list would create it again.
