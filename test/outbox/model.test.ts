@@ -15,6 +15,7 @@ import { mutants, replacing } from './model/mutants'
 import { runSchedule } from './model/run'
 import {
   allFeatures,
+  firstSeedOfApps,
   firstSeedOfSeveral,
   firstSeedWithFeed,
   firstSeedWithLines,
@@ -130,9 +131,34 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
     }
   })
 
-  test.each([2, firstSeedOfSeveral + 1])('the seed %i repeats its run exactly', async seed => {
+  test.each([2, firstSeedOfSeveral + 1, firstSeedOfApps + 6])('the seed %i repeats its run exactly', async seed => {
     const [first, second] = [await runSchedule(scheduleOf(seed)), await runSchedule(scheduleOf(seed))]
     expect(second.trace).toEqual(first.trace)
+  })
+})
+
+describe.skipIf(only !== undefined)('schedules of a whole application', () => {
+  /** The first few have all that the second test lists. */
+  const seeds = new Set([5_000_005, 5_000_006, 5_000_041, ...seedsFrom(firstSeedOfApps, byDepth(0, 28, 2000))])
+  let result: Search
+  beforeAll(async () => {
+    result = await search(seeds)
+  }, 60_000 * seeds.size)
+
+  test('all schedules satisfy the oracle', () => {
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+  })
+
+  test('every feature and fault occurs', () => {
+    const wanted = [
+      ...['rooms', 'rooms with save', 'server crash', 'restored room', 'copied room', 'lost row returned'],
+      ...['room client', 'leave room', 'sign-out ok', 'sign-out failed', 'change in tab 2', 'onRejected'],
+      ...['full disk of a server', 'full disk of a client', 'recovery on a full disk', 'evict'],
+      ...['plain call', 'queued call', 'call with storage waiting', 'call with storage failing'],
+      ...['change before a call', 'change after a queued call', 'call ok in a later store', 'onRejected for a call'],
+      ...['follow-up', 'follow-up in another room', 'orElse'].map(effect => `${effect} of an action`),
+    ]
+    expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })
 })
 

@@ -84,6 +84,8 @@ function checkOrder(history: History, facts: Facts, end: ReadonlyMap<string, Cou
   for (const change of history.changes.filter(({ instance }) => instance === call.instance)) {
     const isEarlier = change.number <= call.changesBefore
     if (!isEarlier && !call.isQueued) continue
+    // The limit "A field that nobody may restore stays missing". Like a rejection, it blocks no call.
+    if (isEarlier && change.isReportedLost && !facts.isAlwaysPermitted(change, call.instance.user, run.atMs)) continue
     for (const { field, token } of facts.lastingTokensOf(change, end)) {
       history.count(isEarlier ? 'change before a call' : 'change after a queued call')
       if (isEarlier === Boolean(seen.get(field)?.get(token))) continue

@@ -67,7 +67,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a change overtakes a queued call',
-    seed: 5_000_008,
+    seed: 5_000_007,
     kind: 'out of order',
     apply: replacing(callOrder, 'moveFence', () => () => {}),
   },
