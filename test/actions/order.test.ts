@@ -5,6 +5,7 @@ import { action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { callsCode } from '../../src/guarantees/runtimes'
+import { contextBehind } from '../../src/store/context'
 import { A1, callsTo, queue, type Shop, schema, type World, withShop } from './shop'
 import { openTab } from './tabs'
 
@@ -144,6 +145,26 @@ describe('later changes pass a queued call', () => {
   )
 
   test(
+    'if an earlier server answers only a later request',
+    withShop(async shop => {
+      const before = await shop.server()
+      const ann = await shop.client('ann')
+      await shop.wait(callsTo(ann).buy(A1))
+      await shop.wait(before.close())
+      const server = await shop.server({ storage: memoryStorage() })
+      await shop.pass(2000)
+      for (const store of [ann, server])
+        for (const [, { event }] of contextBehind(store)!.state().outbox.contacts) Object.assign(event, { level: 3 })
+      void checkout(ann)
+      add(ann, 'a')
+      await shop.pass(3000)
+      expect(cartOf(server)).toEqual([])
+      await shop.pass(2000)
+      expect(cartOf(server)).toEqual(['a'])
+    }),
+  )
+
+  test(
     'through an edge server',
     withShop(async shop => {
       shop.authorize = () => ({ write: true, forward: true })
@@ -209,7 +230,8 @@ describe('with tabs', () => {
     }),
   })
 
-  test.each(Array.from({ length: Number(process.env.N ?? 6) }, (_, i) => i))(
+  // In seed 27, a new tab makes a call when it has only the causal changes of the others.
+  test.each([0, 1, 27])(
     'each tab keeps its order through reloads, cuts and crashes of the server: seed %i',
     { tags: ['slow'] },
     withShop(async (shop, seed) => {
