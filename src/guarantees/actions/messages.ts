@@ -7,7 +7,7 @@ import { DecodeError, type Limits } from '../../codec/format'
 import { readContext, writeContext } from '../../codec/replica-map'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
-import { failed, type OperationId, type Outcome, ok, operationId, unknown } from '../../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { send } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
@@ -31,9 +31,6 @@ export const isCallId = (text: unknown): text is OperationId => typeof text === 
 export const callerOf = (random: string, startMs: number): string => `${random}.${Math.ceil(startMs).toString(36)}`
 
 export const startOf = (caller: string): number => Number.parseInt(caller.slice(caller.indexOf('.') + 1), 36)
-
-export const followUpId = (instanceId: number, count: number, atMs: number): OperationId =>
-  operationId(callerOf(`~${instanceId.toString(36)}-${count.toString(36)}`, atMs), 1)
 
 /** Works for call ids and caller ids. */
 export const isFollowUp = (id: string): boolean => id.startsWith('~')
