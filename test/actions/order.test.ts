@@ -230,7 +230,7 @@ describe('with tabs', () => {
     }),
   })
 
-  // In seed 27, a new tab makes a call when it has only the causal changes of the others.
+  // In seed 27, a new tab makes a call when it has only the causal changes of the other tabs.
   test.each([0, 1, 27])(
     'each tab keeps its order through reloads, cuts and crashes of the server: seed %i',
     { tags: ['slow'] },

@@ -1,9 +1,9 @@
 /**
  * Shares calls between the tabs of a user. Any tab may forward the changes of another, so it must know the calls before
- * them. A tab therefore *places* its ordered calls (`call-order.ts`) in all others, ahead of its later changes.
+ * them. A tab therefore sends its ordered calls (`call-order.ts`) to each tab, ahead of its later changes.
  *
- * Every tab may send a queued call. Any other call is *held* by its own tab, which alone can tell that it never left.
- * The others keep a withdrawal in its position, and send that only if the tab disappears or gives the call up.
+ * Every tab may send a queued call. Any other call is *held* by its own tab, which alone knows that it never left.
+ * Other tabs keep a withdrawal in its position, and send that only if the tab disappears or gives the call up.
  */
 
 import { contextLeq, joinContexts } from '../../clocks/causal-context'
@@ -31,7 +31,7 @@ import {
 } from './calls'
 import { type CallRequest, isFollowUp, type Notice, type NoticeOf, sendNotice } from './messages'
 
-/** A tab that takes over the storage reconnects under another name, and places its calls again within this time. */
+/** A tab that takes over the storage reconnects under another name, and sends its calls again within this time. */
 const absentMs = 3000
 /** Without a server of its own, a tab waits this long on an idle line for the edits of a result. */
 const relayedMs = 10_000
@@ -105,7 +105,7 @@ function takePlaced(context: CallsContext, tab: string, call: NoticeOf<'place'>)
   else if (known.position === calls.firstOrdered) sendPause(context, tab)
 }
 
-/** Tells a tab that may have no server connection why the first ordered call waits. */
+/** Reports to a tab that may have no server connection why the first ordered call waits. */
 export function sendPause(context: CallsContext, tab: string): void {
   const { pause, entries, firstOrdered } = context.calls
   const operation = champGet(entries, firstOrdered)?.ask.operation
@@ -222,7 +222,7 @@ function placeCalls(context: CallsContext, tab: string): void {
   calls.unplaced = new Map(calls.unplaced).set(tab, calls.placedEnd)
 }
 
-/** Passes on requests for results, and tells a tab which queued calls need no more changes from this one. */
+/** Passes on requests for results, and reports to a tab which queued calls need no more changes from this one. */
 function handCalls(context: CallsContext, options: NodeOptions, tab: string): void {
   const { calls } = context
   const isPlaced = takesNotices(context, tab)

@@ -44,7 +44,7 @@ export const partOf = (name: string, options: NodeOptions): Part =>
 
 /** The calls of one store. Arguments and the user must be checked copies. */
 export interface Caller {
-  /** `after` has the changes before the call, if the store may have made others since. */
+  /** `after` has the changes before the call, if the store may have made more since. */
   readonly call: (
     action: string,
     args: Json | undefined,

@@ -1,4 +1,4 @@
-/** Tells callers which queued calls a server cannot run for now, so that their later changes do not wait for them. */
+/** Reports which queued calls a server cannot run for now, so that later changes do not wait for them. */
 
 import { champGet } from '../../core/collections/champ'
 import type { Part } from '../../node/part'
