@@ -69,7 +69,7 @@ export function unsavedError(
     const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[i] as CausalContext)
     // The final write of a page that was left is not reported as failed.
     const written = storage.kind === 'memory' ? known : disk.found ? savedOf(state, of) : onDisk(instance, of)
-    // A store without the lock may leave its changes to others, unless it has seen that they do not get saved.
+    // A store without the lock may leave its changes to its peers, unless it has seen that they do not get saved.
     const safe = disk.found || isOverdue ? written : joinContexts(written, known)
     const missing = subtractContexts(replica.seen, safe)
     const count = countDots(missing)

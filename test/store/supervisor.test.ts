@@ -125,8 +125,10 @@ describe('a storage that fails', () => {
     full.write.mockRejectedValue(new Error('full'))
     reopen.mockResolvedValueOnce(full).mockResolvedValueOnce(good)
     await forward(100)
-    expect([notified, full.close.mock.calls]).toEqual([['failing'], [[]]])
+    // The lock is kept until the next trial, so that no other tab takes the store's name.
+    expect([notified, full.close.mock.calls]).toEqual([['failing'], []])
     await forward(200)
+    expect(full.close).toHaveBeenCalledOnce()
     expect(good.write.mock.calls.slice(0, 2).flat(2)).toEqual([
       { key: 'trial', value: new Uint8Array(1) },
       { key: 'trial', value: undefined },

@@ -12,8 +12,8 @@ const schema = {
   prices: quorum(lwwMap<number>()),
   seats: strong(lwwMap<string>()),
 }
-const rules = rulesOf<typeof schema, { id: string }>(schema, {
-  seats: { read: ({ row, user }) => row === user?.id },
+const rules = rulesOf(schema, {
+  seats: { read: ({ row, user }) => row === (user as { id: string }).id },
 })
 const nothing = (): void => {}
 

@@ -24,7 +24,7 @@ export interface Saveable<V> {
   readonly show: (data: RegisterValue) => V
 }
 
-/** Returns true if the last value of a field is saved, here or by another tab. A sole member can always read its own data. */
+/** Returns true if the last value of a field is saved by some tab. A sole member can always read its own data. */
 export function isSaved(context: StoreContext, field: Field): boolean {
   const { disk, lastSaved } = context.currentNode()
   const hasStorage = (disk.found ?? lastSaved) !== undefined

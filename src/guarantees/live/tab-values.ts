@@ -28,7 +28,7 @@ interface Exchange {
 
 export interface WithTabValues extends WithLastValues {
   exchanges: ReadonlyMap<string, Exchange>
-  /** The user for whom the values were read. Undefined while that is unknown. */
+  /** The user who has read the values. Undefined while that is unknown. */
   valuesUser: string | undefined
   /** True if another tab or an earlier node has supplied some of them. */
   hasBorrowed: boolean
@@ -46,7 +46,7 @@ interface WithWatches {
 
 type Context = StepContext & WithTabValues & WithWatches & Partial<WithTabs>
 
-/** A tab takes no further values from others once it has this many. */
+/** A tab takes no further values from its siblings once it has this many. */
 const valuesMax = 4096
 
 /** Values pass only to their user, or to a store that does not know its user yet. */

@@ -86,7 +86,7 @@ export function meetTab(context: StepContext, peer: string, isHolder: boolean): 
 /** A label may be a long path, so only its hash travels. */
 function storageHash({ traffic }: StepContext): number {
   const bytes = encodeUtf8(JSON.stringify([traffic.local?.().storage]))
-  return checksum(bytes, 0, bytes.length) >>> 0
+  return checksum(bytes, 0, bytes.length, 0) >>> 0
 }
 
 function sendHello(context: StepContext, peer: string, isHolder: boolean, isAsking: boolean): void {

@@ -1,5 +1,5 @@
 /**
- * The state of stores that share a storage, such as tabs. The *holder* has its lock, and the others work in memory.
+ * The state of stores that share a storage, such as tabs. The *holder* has its lock, and the rest work in memory.
  * Connected stores of one storage are *siblings*.
  */
 
@@ -17,7 +17,7 @@ export interface Tabs {
   readonly siblings: ReadonlyMap<string, Sibling>
   /** In the holder: the changes that it has reported to each sibling. */
   readonly reported: ReadonlyMap<string, Dots>
-  /** In the others: the changes on disk, by the reports of the latest holder. */
+  /** In a waiting store: the changes on disk, by the reports of the latest holder. */
   readonly saved?: Dots
   readonly isAskTimed?: boolean
   /** In a closing store: the changes that no server has, and that the connected holder has yet to write. */
