@@ -220,7 +220,7 @@ export function withLive<V>(
     const data = lastValueOf(context.state<WithLastValues>(), field.name)
     if (saved?.data !== data) saved = { data, value: savedValue(data, saveable) }
     if (saved?.value === undefined) return live
-    const reason = follower === undefined ? noSubscribers : live.reason
+    const reason = follower === undefined ? noSubscribers : follower.problem()
     return reason === undefined ? saved.value : staleCopy(saved.value, reason)
   }
   const value = (): LiveValue<V> => {
@@ -280,6 +280,8 @@ async function readPatiently<V>(
 
 interface Follower<V> {
   readonly value: () => LiveValue<V>
+  /** Returns why a known value cannot be brought up to date. */
+  readonly problem: () => string | undefined
   readonly stop: () => void
 }
 
@@ -336,11 +338,13 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
   ]
   // A read before the first notice would have to be repeated.
   readAfter(source.problem() === undefined ? 0 : firstNoticeMs)
+  const problem = (): string | undefined => (context.isClosed ? 'The store is closed.' : (source.problem() ?? failure))
   return {
     stop,
+    problem,
     value() {
       if (last === undefined) return failure === undefined ? pending : { kind: 'pending', reason: failure }
-      const reason = context.isClosed ? 'The store is closed.' : (source.problem() ?? failure)
+      const reason = problem()
       if (reason !== undefined) return { kind: 'stale', value: last.value, reason }
       return { kind: readAt === mark() ? 'current' : 'stale', value: last.value } as LiveValue<V>
     },
