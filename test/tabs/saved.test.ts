@@ -1,6 +1,7 @@
 // "Saved" means on disk, also in a tab that does not hold the storage.
 
 import { causal, eventual, lwwMap, pnCounter, text } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { inWorld } from '../outbox/world/world'
 import { browserIn } from './browser'
@@ -147,4 +148,23 @@ test('a tab that opens on a full disk does not take the name of the first', () =
     for (const store of [first, second]) store.likes.change(likes => likes.increment())
     await world.pass(1000)
     expect(room.likes.value).toBe(3)
+  }))
+
+test('a rejection is reported only in the tab of its author, also after the lock has moved', () =>
+  inWorld({}, async world => {
+    const rules = rulesOf(schema, { likes: () => 'No likes today.' })
+    const { tab, line, quota } = await browserIn(world, schema, { rules })
+    const reported: unknown[][] = [[], [], []]
+    const stores = []
+    for (const own of reported) stores.push(await tab({ onRejected: ({ change }) => own.push(change?.operation) }))
+    line.cut()
+    quota.bytes = 0
+    const receipts = stores.map(store => store.likes.change(likes => likes.increment()))
+    await world.pass(50)
+    quota.bytes = Infinity
+    await world.pass(1000)
+    expect(stores[1]?.status().storage.kind).toBe('open')
+    line.heal()
+    await world.pass(2000)
+    expect(reported).toEqual(receipts.map(({ operation }) => [operation]))
   }))

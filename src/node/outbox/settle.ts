@@ -37,6 +37,7 @@ import { rowsHooks } from '../rows/hooks'
 import { privateMapsIn } from '../rows/markers'
 import { schemasOf } from '../schema/state'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
+import type { WithTabs } from '../tabs/state'
 import { hasMissed } from './author-versions'
 import {
   addIrreversible,
@@ -308,6 +309,13 @@ export function isOwnWriter({ self, outbox }: StepContext, writer: string): bool
   return [ownerOf(self), ...outbox.earlierOwners].includes(ownerOf(writer))
 }
 
+/** Returns true if another store that is connected has written under this id, perhaps with an earlier name. */
+function isOfNeighbor({ outbox, tabs }: StepContext & Partial<WithTabs>, writer: ReturnType<typeof authorOf>): boolean {
+  if (tabs?.writers.includes(writer)) return false
+  const siblings = [...(tabs?.siblings.values() ?? [])]
+  return siblings.some(({ writers }) => writers.includes(writer)) || outbox.contacts.has(replicaIdParts(writer).name)
+}
+
 /** A neighbor that is still connected reports its own changes, and so do the clients of an edge. */
 function report(
   context: StepContext,
@@ -317,10 +325,10 @@ function report(
   why: Reason,
   before: Delta<AnyCrdt>,
 ): void {
-  const { contacts, upstream } = context.outbox
+  const { upstream } = context.outbox
   const writer = authorOf(delta)
   const isOfOther = (isForeign || context.outbox.decides) && !isOwnWriter(context, writer)
-  if (isOfOther || contacts.has(replicaIdParts(writer).name)) return
+  if (isOfOther || isOfNeighbor(context, writer)) return
   const peer = upstreamOf(context)?.hello?.path[0] ?? upstream ?? 'the server'
   context.effects.push({
     kind: 'rejected',

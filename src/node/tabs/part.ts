@@ -7,6 +7,7 @@ import {
   type CausalContext,
   contextLeq,
   emptyContext,
+  highestOf,
   joinContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
@@ -26,11 +27,11 @@ import type { MessageCodec, Part, StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
 import { hasMarkedMaps } from '../rows/markers'
 import { knowsTransfers } from '../traffic'
-import { type Format, flag, number, recordOf } from '../wire/formats'
-import type { Dots, Tabs, WithTabs } from './state'
+import { type Format, flag, number, recordOf, texts } from '../wire/formats'
+import type { Dots, Sibling, Tabs, WithTabs } from './state'
 
 interface Bodies {
-  readonly hello: { readonly storage: number; readonly isHolder: boolean; readonly isAsking: boolean }
+  readonly hello: Sibling & { readonly storage: number; readonly isAsking: boolean }
   /** Adds to the earlier reports, or with `isWhole` replaces them. */
   readonly saved: { readonly dots: Dots; readonly isWhole: boolean }
   /** Names changes that the holder's server would skip, because they touch none of its rows. */
@@ -40,7 +41,13 @@ interface Bodies {
 type TabsMessage = { [Kind in keyof Bodies]: { readonly to: 'tabs'; readonly kind: Kind } & Bodies[Kind] }[keyof Bodies]
 type Context = StepContext & WithTabs
 
+/** `writers` passes them to the node that replaces this one. */
+type TabsRequest =
+  | { readonly kind: 'quit' }
+  | { readonly to: 'tabs'; readonly kind: 'writers'; readonly writers: readonly string[] }
+
 const askMs = 500
+const writersMax = 256
 
 function tabsCodec(): MessageCodec<TabsMessage> {
   const ofClass: Format<CausalContext> = {
@@ -49,7 +56,7 @@ function tabsCodec(): MessageCodec<TabsMessage> {
   }
   const dots = recordOf<Dots>({ eventual: ofClass, causal: ofClass })
   const formats: { readonly [Kind in keyof Bodies]: Format<Bodies[Kind]> } = {
-    hello: recordOf({ storage: number, isHolder: flag, isAsking: flag }),
+    hello: recordOf({ storage: number, isHolder: flag, isAsking: flag, writers: texts }),
     saved: recordOf({ dots, isWhole: flag }),
     fetch: recordOf({ dots }),
   }
@@ -91,23 +98,27 @@ function storageHash({ traffic }: StepContext): number {
 
 function sendHello(context: StepContext, peer: string, isHolder: boolean, isAsking: boolean): void {
   const storage = storageHash(context)
-  send<TabsMessage>(context, peer, { to: 'tabs', kind: 'hello', storage, isHolder, isAsking })
+  const { writers } = (context as Context).tabs
+  send<TabsMessage>(context, peer, { to: 'tabs', kind: 'hello', storage, writers, isHolder, isAsking })
 }
 
 export function tabsPart(options: NodeOptions): Part {
-  const part: Part<WithTabs, TabsMessage> = {
+  const part: Part<WithTabs, TabsMessage, TabsRequest> = {
     name: 'tabs',
-    requests: ['quit'],
-    initial: { tabs: { siblings: new Map(), reported: new Map() } },
+    requests: ['quit', 'writers'],
+    initial: { tabs: { writers: [], siblings: new Map(), reported: new Map() } },
     codec: tabsCodec(),
-    request(context) {
-      if (options.isVolatile) setTabs(context, { awaited: byClass(of => onlyHere(context, options, of)) })
+    request(context, { request }) {
+      if (request.kind === 'writers') setTabs(context, { writers: request.writers })
+      else if (options.isVolatile) setTabs(context, { awaited: byClass(of => onlyHere(context, options, of)) })
     },
     message: (context, from, message) => receive(context, !options.isVolatile, from, message),
     timer: askForSkipped,
     connected: (context, { peer }) => forget(context, peer),
     disconnected: forget,
+    handOver: ({ tabs }) => [{ to: 'tabs', kind: 'writers', writers: tabs.writers }],
     afterEvent(context, before) {
+      for (const of of classes) noteWriter(context, of)
       if (options.isVolatile) followHolder(context, before)
       else reportSaved(context, options, before)
     },
@@ -117,6 +128,13 @@ export function tabsPart(options: NodeOptions): Part {
 
 function setTabs(context: Context, changes: Partial<Tabs>): void {
   context.tabs = { ...context.tabs, ...changes }
+}
+
+function noteWriter(context: Context, of: DataClass): void {
+  const { id, seen } = shownOf(context, of)
+  const { writers } = context.tabs
+  if (!writers.includes(id) && highestOf(seen, id) > 0)
+    setTabs(context, { writers: [id, ...writers].slice(0, writersMax) })
 }
 
 function forget(context: Context, peer: string): void {
@@ -135,7 +153,12 @@ function receive(context: Context, isHolder: boolean, from: string, message: Tab
     // The peer has reconnected without this store noticing.
     if (message.isAsking && siblings.has(from)) sendHello(context, from, isHolder, false)
     forget(context, from)
-    setTabs(context, { siblings: new Map(siblings).set(from, { isHolder: message.isHolder }) })
+    setTabs(context, {
+      siblings: new Map(siblings).set(from, {
+        isHolder: message.isHolder,
+        writers: message.writers.slice(0, writersMax),
+      }),
+    })
   } else if (message.kind === 'fetch') {
     if (siblings.has(from)) for (const of of classes) requestSavedReports(context, of, message.dots[of])
   } else if (siblings.get(from)?.isHolder) {

@@ -11,9 +11,12 @@ export type Dots = { readonly [Of in DataClass]: CausalContext }
 /** Each handshake with a sibling makes a new object. */
 export interface Sibling {
   readonly isHolder: boolean
+  readonly writers: readonly string[]
 }
 
 export interface Tabs {
+  /** The latest writer ids of this store. A name moves with the lock, so it does not identify the tab of a change. */
+  readonly writers: readonly string[]
   readonly siblings: ReadonlyMap<string, Sibling>
   /** In the holder: the changes that it has reported to each sibling. */
   readonly reported: ReadonlyMap<string, Dots>
