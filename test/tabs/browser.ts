@@ -26,6 +26,8 @@ function limited(disk: Disk, quota: { bytes: number }): Disk {
     storage: process => ({
       label: 'disk',
       async open(whenFree) {
+        // A waiting tab gets a released lock first, as with Web Locks.
+        await new Promise<void>(resolve => process.clock.after(2, resolve, true))
         const opened = await disk.storage(process).open(whenFree && (session => whenFree(limit(session))))
         return 'records' in opened ? limit(opened) : opened
       },
