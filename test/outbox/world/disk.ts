@@ -6,8 +6,15 @@ import type { Process, Time } from './time'
 export interface Disk {
   /** The time that a write takes. */
   delayMs: number
+  /** While it is true, each write that adds a record fails, also in the storages beside this one. */
+  isFull: boolean
+  /** Deletes all records, also those beside this storage, as a browser may. Open sessions then fail to write. */
+  readonly evict: () => void
+  evictions: number
   /** The bytes of all records that were written so far. */
   writtenBytes: number
+  /** The time of the last write, or of the disk's creation. */
+  writtenAtMs: number
   /** Called with each record that is written. */
   onWrite: (bytes: Uint8Array) => void
   /**
@@ -27,6 +34,8 @@ export interface Disk {
   readonly copy: () => Disk
 }
 
+export const noSpace = 'No space left on the disk'
+
 export function disk(
   time: Time,
   delayMs = 2,
@@ -34,9 +43,14 @@ export function disk(
   others = new Map<string, Disk>(),
 ): Disk {
   let isLocked = false
+  let isFull = false
   let waiters: (() => void)[] = []
 
+  const fits = (changes: readonly RecordChange[]): boolean => !isFull || changes.every(({ value }) => !value)
+
   function apply(changes: readonly RecordChange[]): void {
+    if (!fits(changes)) throw new Error(noSpace)
+    self.writtenAtMs = time.now()
     for (const { key, value } of changes) {
       if (value === undefined) records.delete(key)
       else records.set(key, value.slice())
@@ -46,6 +60,7 @@ export function disk(
   }
 
   function session(process: Process, uncopiedId: string | undefined): StorageSession {
+    const { evictions } = self
     let isOpen = true
     let last: Promise<void> = Promise.resolve()
     function release(): void {
@@ -63,15 +78,17 @@ export function disk(
       ...(uncopiedId !== undefined && { uncopiedId }),
       write(changes) {
         if (!isOpen && process.isAlive()) return Promise.reject(new StorageError('closed', 'The disk is closed.'))
-        last = last.then(async () => {
+        const written = last.then(async () => {
           await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
+          if (evictions < self.evictions) throw new Error('The storage was evicted')
           if (isOpen) apply(changes)
         })
-        return last
+        last = written.catch(() => {})
+        return written
       },
       close: () => last.then(release),
       closeNow(changes) {
-        if (isOpen) apply(changes)
+        if (isOpen && fits(changes) && evictions === self.evictions) apply(changes)
         release()
       },
     }
@@ -79,7 +96,21 @@ export function disk(
 
   const self: Disk = {
     delayMs,
+    get isFull() {
+      return isFull
+    },
+    set isFull(value) {
+      isFull = value
+      for (const other of others.values()) other.isFull = value
+    },
+    evictions: 0,
+    evict() {
+      self.evictions++
+      records.clear()
+      for (const other of others.values()) other.evict()
+    },
     writtenBytes: 0,
+    writtenAtMs: time.now(),
     onWrite() {},
     records,
     storage: (process, uncopiedId) => ({
@@ -104,7 +135,7 @@ export function disk(
         apply([{ key: room, value: bytes }])
       },
     }),
-    beside: name => others.get(name) ?? others.set(name, disk(time)).get(name)!,
+    beside: name => others.get(name) ?? others.set(name, Object.assign(disk(time), { isFull })).get(name)!,
     copy: () =>
       disk(time, self.delayMs, new Map(records), new Map([...others].map(([name, other]) => [name, other.copy()]))),
   }
