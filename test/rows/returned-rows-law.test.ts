@@ -134,6 +134,6 @@ test('clients restore the rows that a server has lost', { tags: ['slow'], timeou
     fc.asyncProperty(plans, async plan => {
       expect(await rowsAfter(plan, true)).toEqual(await rowsAfter(plan, false))
     }),
-    { numRuns: Number(process.env.RUNS ?? 25), interruptAfterTimeLimit: 150_000 },
+    { numRuns: 25 },
   ),
 )

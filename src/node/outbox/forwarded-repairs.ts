@@ -17,8 +17,8 @@ import { postInOrder } from './submit'
 export const awaitsForwarding = (contact: Contact): boolean => classes.some(of => contact[of].forwarded !== undefined)
 
 /**
- * Sends the waiting repairs, followed by a new handshake. Its answer proves that they have arrived. If another handshake
- * replaces it, they are sent again.
+ * Sends the waiting repairs, followed by a new handshake. Its answer proves that they have arrived. If another
+ * handshake replaces it, they are sent again.
  */
 export function forwardRepairs(context: StepContext, settings: OutboxSettings): void {
   const { upstream, contacts } = context.outbox

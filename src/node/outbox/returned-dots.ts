@@ -1,6 +1,6 @@
 /**
  * A server that has lost a change lists its ids (*dots*) as *missing* until it has all of that change again. A single
- * row can bring back some of its writes earlier. Their dots are then *returned*: joins count them as seen, and other
+ * row can restore some of its writes earlier. Their dots are then *returned*: joins count them as seen, and other
  * changes can edit their content. The remaining missing dots are *lost*.
  *
  * The ledger lists returned dots as markers (`agreement.ts`), so versions with and without them never merge.

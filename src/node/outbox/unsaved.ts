@@ -1,6 +1,6 @@
 /**
- * A client keeps a change until the server has saved it. Whatever erases data, closes a store or stops sending asks
- * here. An accepted change is not safe yet, because the server can crash before its next write.
+ * Code that erases data or stops sending checks this count, to keep the invariant of `dropSaved` in `shown.ts`. An
+ * accepted change is not safe yet, because the server can crash before its next write.
  */
 
 import { classes } from '../node-message'
