@@ -15,7 +15,7 @@ export const actionFields = { ledger: strong(lwwMap<number>()), runs: eventual(a
 export const withActionFields = (store: object) => store as Store<typeof actionFields>
 
 export const otherRoom = 'other'
-export const plannedFailure = 'The action fails as planned.'
+const plannedFailure = 'The action fails as planned.'
 
 const Work = z.object({ call: z.number(), plan: z.enum(plans), afterMs: z.number() })
 const Entry = z.object({ key: z.string(), isRefused: z.boolean() })

@@ -3,7 +3,7 @@
 import { kinds } from './kinds'
 import type { Dice, Schedule, Step } from './schedule'
 
-/** What an action does after it has written its run. `refused` is a follow-up that throws in the other room. */
+/** The next step of an action after it has written its run. `refused` is a follow-up that throws in the other room. */
 export const plans = ['nothing', 'throw', 'here', 'there', 'refused'] as const
 export type Plan = (typeof plans)[number]
 
@@ -125,7 +125,7 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
   }
 
   const restore = (): Step[] => [{ do: pick(['restore room', 'copy backup']) }, ...maybe({ do: 'accept loss' })]
-  // The added steps take the place of a third of the others.
+  // The added steps replace the last third of the schedule.
   const steps = schedule.steps
     .slice(0, Math.ceil((2 * schedule.steps.length) / 3))
     .flatMap(step => [

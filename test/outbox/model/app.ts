@@ -29,7 +29,7 @@ export class App {
   private backup: { readonly bytes: Uint8Array; readonly atMs: number } | undefined
   private readonly instances = new Set<Instance>()
   private copies = 0
-  /** What the server had once these users' clients had nothing left to send. */
+  /** The server's tokens once these users' clients had nothing left to send. */
   private sent: { users: readonly string[]; changes: number; counts: ReadonlyMap<string, Counts> } | undefined
 
   constructor(

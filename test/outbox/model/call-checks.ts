@@ -1,13 +1,12 @@
 // Checks that a user's changes and calls have one order, that each call and follow-up counts once, and that each result
 // reaches the user.
 
-import { plannedFailure } from './actions'
 import { isForgotten } from './calls'
 import type { Facts } from './facts'
 import { type ActionRun, type Call, callText, changeText, type History } from './history'
 import type { Counts } from './tokens'
 
-/** What the server has in the end. */
+/** The server's final values. */
 export interface Ledgers {
   readonly here: Counts
   readonly there: Counts
@@ -42,6 +41,7 @@ const isOver = ({ acceptedLosses }: History, lostMs: number, { atMs }: Call): bo
 function checkResults(history: History, call: Call, runs: readonly ActionRun[]): void {
   const text = callText(call)
   const mayBeForgotten = isForgotten(history, call.atMs)
+  const hasThrown = call.plan === 'throw' && history.runs.some(run => run.call === call)
   if (runs.length > 1) history.find('doubled', `${text} ran ${runs.length} times`)
   if (runs.length > 0 && call.plan === 'throw') history.find('ghost', `${text} threw, but has its edits`)
   for (const { outcome } of call.results) {
@@ -49,12 +49,12 @@ function checkResults(history: History, call: Call, runs: readonly ActionRun[]):
       history.find('false receipt', `${text} is ok, but the server lacks run ${outcome.value}`)
     if (outcome.kind !== 'failed') continue
     if (runs.length > 0) history.find('false receipt', `${text} failed, but ran`)
-    if (call.isQueued && outcome.reason !== plannedFailure) history.find('collateral', `${text} is allowed, but failed`)
+    if (call.isQueued && !hasThrown) history.find('collateral', `${text} is allowed, but failed`)
   }
   if (!call.instance.survives) return
   if (call.results.length === 0 && !call.instance.isKilled) history.find('stalled', `${text} never resolves`)
   if (!call.isQueued) return
-  const hasRun = call.plan === 'throw' ? history.runs.some(run => run.call === call) : runs.length > 0
+  const hasRun = hasThrown || runs.length > 0
   if (!hasRun && !mayBeForgotten) history.find('lost', `${text} never ran`)
   else if (call.plan === 'throw' && !call.results.some(({ outcome }) => outcome.kind === 'failed'))
     history.find('untold', `the failure of ${text} never reaches its user`)

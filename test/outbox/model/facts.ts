@@ -331,8 +331,8 @@ export class Facts {
    * server, also after a sign-out, since that must wait until the server has saved the change.
    */
   private hasErased(user: string, change: Change): boolean {
-    const isOwed = user === change.instance.user && this.lossesOf(change).every(({ isCrash }) => isCrash)
-    return !isOwed && this.history.signOuts.some(each => each.user === user && change.atMs <= each.atMs)
+    const isLiable = user === change.instance.user && this.lossesOf(change).every(({ isCrash }) => isCrash)
+    return !isLiable && this.history.signOuts.some(each => each.user === user && change.atMs <= each.atMs)
   }
 
   /** Returns true if the server shows a token in the end, and no edit has ever hidden it. */
