@@ -6,6 +6,7 @@
 
 import type { ManagedRoomServer } from 'meldkit/rooms'
 import { callsOf } from 'meldkit/store'
+import type { Disk } from '../world/disk'
 import type { World } from '../world/world'
 import { otherRoom, withActionFields } from './actions'
 import type { AppStep } from './app-schedule'
@@ -26,7 +27,7 @@ const restMs = 5000
 export class App {
   private readonly caller: Caller
   private readonly facts: Facts
-  private backup: { readonly bytes: Uint8Array; readonly atMs: number } | undefined
+  private backup: { readonly bytes: Uint8Array; readonly atMs: number; readonly disk: Disk } | undefined
   private readonly instances = new Set<Instance>()
   private copies = 0
   /** The server's tokens once these users' clients had nothing left to send. */
@@ -93,12 +94,15 @@ export class App {
   }
 
   private async operate(verb: 'back up room' | 'restore room' | 'copy backup' | 'accept loss'): Promise<void> {
-    const { world, history, backup } = this
+    const { world, history } = this
+    const { disk } = this.cluster.servers.get('server')!
+    // A backup from a replaced disk can be ahead of the other room, which has then lost its part for good.
+    const backup = this.backup?.disk === disk ? this.backup : undefined
     if (verb === 'accept loss') return this.acceptLoss()
     if (verb === 'back up room') {
       const atMs = world.now()
       const bytes = await this.cluster.with('server', () => world.wait(this.rooms().backup('doc')))
-      this.backup = { bytes, atMs }
+      this.backup = { bytes, atMs, disk }
     } else if (backup && verb === 'copy backup') {
       await world.wait(this.rooms().restore(`copy${++this.copies}`, backup.bytes))
       history.count('copied room')
