@@ -95,7 +95,7 @@ export interface TransferProgress {
 export interface ServerStatus {
   /** True if a server is connected, directly or through another tab. */
   readonly isConnected: boolean
-  /** The number of changes that the server lacks. It is also right after an offline reload. */
+  /** The number of changes that the server has not accepted, also after an offline reload. See `savedByServer`. */
   readonly pending: number
   /** The reason why the server cannot run this store's queued calls for now. Later changes then overtake them. */
   readonly callsPaused?: string

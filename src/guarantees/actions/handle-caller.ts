@@ -9,6 +9,7 @@ import { InvariantError, invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { failed, type OperationId, type Outcome, operationId, unknown } from '../../core/base/outcome'
 import type { NodeOptions } from '../../node/node-state'
+import { upstreamOf } from '../../node/outbox/context'
 import type { Part } from '../../node/part'
 import type { CallOptions, PendingCall } from '../../store/action-types'
 import { patienceMs } from '../../store/ask-members'
@@ -171,8 +172,7 @@ function newCaller(context: StoreContext): Caller {
       onCheck?.(entry)
       if (ask.isQueued || entry?.ask.isQueued) return undefined
       const route = routeOf(context.state())
-      const { upstream } = context.state().outbox
-      if (upstream !== undefined && context.currentNode().peers.isBusy(upstream, 'data')) awayMs = undefined
+      if (isLoadingFromServer(context)) awayMs = undefined
       awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
       if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
       const waitedMs = clock.monotonicMs() - (awayMs as number)
@@ -262,6 +262,12 @@ function checkOperation(what: string, operation: unknown): void {
       `${what}: expected the operation of a call, from calls.pending or an unknown outcome, ` +
       `got ${show(operation)}.`,
   )
+}
+
+/** Traffic from another tab does not count: it brings the call no closer, and later changes may wait for the call. */
+function isLoadingFromServer(context: StoreContext): boolean {
+  const upstream = upstreamOf(context.state())
+  return upstream?.hello?.role === 'authority' && context.currentNode().peers.isBusy(upstream.event.peer, 'data')
 }
 
 /** Returns how long a call without a deadline waits for a connection. */

@@ -63,7 +63,10 @@ export function dice(seed: number): (below: number) => number {
 
 /** Returns the members that have saved a change, as its receipt in a store lists them. */
 export const savedBy = (state: NodeState, operation: OperationId): readonly string[] =>
-  receiptState({ state: () => state, plan: { eventual: Page, causal: Page } } as never, operation).by
+  receiptState(
+    { state: () => state, currentNode: () => ({ shell: { state } }), plan: { eventual: Page, causal: Page } } as never,
+    operation,
+  ).by
 
 const pausesMs = [0, 0, 0, 0, 1, 2, 4, 7, 15, 40, 120, 400, 1600]
 
