@@ -5,7 +5,7 @@
  * A *feed* copies the changed rows of rooms to another system, such as SQL tables.
  */
 
-import type { RecordChange, Storage, StorageSession } from '../store/adapter'
+import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
 import { trialKey } from '../store/persistence/disk'
 import { storageFailure } from './errors'
 import { identityIn } from './records'
@@ -29,6 +29,7 @@ export class RoomDisk implements Storage {
   /** The tail of the queued steps. Undefined if there are none, so that a write starts at once. */
   #tail: Promise<void> | undefined
   #held: Signal | undefined
+  #failure: unknown
   readonly #storage: Storage
   readonly #owner: DiskOwner
 
@@ -57,7 +58,7 @@ export class RoomDisk implements Storage {
   }
 
   write(changes: readonly RecordChange[]): Promise<void> {
-    const start = (): Promise<void> => this.session.write(changes)
+    const start = (): Promise<void> => this.session.write(changes).catch(error => this.#rethrow(error))
     // The next step does not wait for the write to end, since `save` joins the writes of two seconds.
     return this.#tail ? this.#enqueue(() => [start()]).then(([written]) => written) : start()
   }
@@ -91,6 +92,13 @@ export class RoomDisk implements Storage {
     this.#held?.resolve()
     this.#held = undefined
     return this.#whenIdle(() => this.session.close())
+  }
+
+  /** A feed can write after a failure has closed the session. Its error then names that failure. */
+  #rethrow(error: unknown): never {
+    const isClosed = error instanceof StorageError && error.code === 'closed'
+    this.#failure = isClosed ? (this.#failure ?? error) : error
+    throw this.#failure
   }
 
   async #reopen(): Promise<void> {

@@ -139,7 +139,14 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
 
 describe.skipIf(only !== undefined)('schedules of a whole application', () => {
   /** The first few have all that the second test lists. */
-  const seeds = new Set([5_000_005, 5_000_006, 5_000_041, ...seedsFrom(firstSeedOfApps, byDepth(0, 28, 2000))])
+  const seeds = new Set([
+    5_000_005,
+    5_000_006,
+    5_000_041,
+    5_000_125,
+    5_000_142,
+    ...seedsFrom(firstSeedOfApps, byDepth(0, 28, 2000)),
+  ])
   let result: Search
   beforeAll(async () => {
     result = await search(seeds)
