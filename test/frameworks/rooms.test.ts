@@ -75,12 +75,12 @@ describe.each([
   ['Solid 1', inSolid('solid-js-1')],
 ])('%s', (_, mount) => {
   test('a room fails, is retried, follows its name, and closes after unmounting', async () => {
-    const { client, pass, connected, list } = aloneClient()
-    list.failWith(new Error('full'))
+    const { client, pass, connected, device } = aloneClient()
+    device.isBroken = true
     const { room, status, navigate, unmount } = await mount(client)
     expect(kindOf(room())).toBe('opening')
     await eventually(() => kindOf(room())).toBe('failed')
-    list.failWith(undefined)
+    device.isBroken = false
     const failed = room()
     if (failed.kind === 'failed') failed.retry()
     await eventually(() => room().store?.title.value).toBe('empty')

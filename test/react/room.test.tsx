@@ -95,11 +95,11 @@ test('a render that never commits leaves no open room', async () => {
 
 test('an error reaches the boundary, and resetting it opens the room again', async () => {
   vi.spyOn(console, 'error').mockImplementation(() => {})
-  const { client, pass, list } = aloneClient()
-  list.failWith(new Error('The disk is full'))
+  const { client, pass, device } = aloneClient()
+  device.isBroken = true
   const screen = await mount(<Room client={client} name="jazz" />)
-  await shows(screen, 'The disk is full')
-  list.failWith(undefined)
+  await shows(screen, 'The disk is broken')
+  device.isBroken = false
   pass(1000)
   await click(screen)
   await shows(screen, 'jazz: empty')

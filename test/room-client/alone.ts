@@ -15,9 +15,14 @@ export function aloneClient() {
   const disk = (name: string) => disks.set(name, disks.get(name) ?? memoryStorage(name)).get(name)!
   /** The rooms whose transport runs, and all that have started one. */
   const [connected, started] = [new Set<string>(), [] as string[]]
+  /** A broken disk opens no storage. On a full one, rooms would work from memory. */
+  const device = { isBroken: false }
   const client = roomClient({
     url: 'ws://127.0.0.1',
-    storage: disk,
+    storage: name => ({
+      ...disk(name),
+      open: whenFree => (device.isBroken ? Promise.reject(new Error('The disk is broken')) : disk(name).open(whenFree)),
+    }),
     clock,
     paths: { events: { schema, clock: systemClock } },
     transport: (label, { room }) => ({
@@ -31,7 +36,7 @@ export function aloneClient() {
     }),
   })
   onTestFinished(() => client.close())
-  return { client, pass, started, list: disk('rooms:'), connected: () => [...connected] }
+  return { client, pass, started, device, list: disk('rooms:'), connected: () => [...connected] }
 }
 
 export type AloneClient = ReturnType<typeof aloneClient>['client']

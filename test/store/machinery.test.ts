@@ -302,7 +302,7 @@ describe('a shell', () => {
       random: () => 0,
       settled() {},
     } as never)
-    shell.start({ step } as never, {} as never, { flush() {} } as never, {} as never)
+    shell.start({ step, partsIn: () => [] } as never, {} as never, { flush() {} } as never, {} as never)
     step.mockClear()
     function sendEvents() {
       shell.saved(1)
