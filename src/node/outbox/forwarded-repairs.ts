@@ -6,13 +6,17 @@
 import { contextLeq } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { contactOf, noteOnLink, post, upstreamOf } from './context'
+import { contactOf, isServer, noteOnLink, post, upstreamOf } from './context'
 import { endLinks, follow } from './follow'
 import { hasDots } from './ledger'
 import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import type { Contact } from './state'
 import { postInOrder } from './submit'
+
+/** A repair may itself end the connection, for example by its size. This store must still sync between attempts. */
+const quickAttempts = 5
+const pauseMs = 30_000
 
 export const awaitsForwarding = (contact: Contact): boolean => classes.some(of => contact[of].forwarded !== undefined)
 
@@ -26,17 +30,30 @@ export function forwardRepairs(context: StepContext, settings: OutboxSettings): 
   const links = [...contacts].flatMap(([name, contact]) =>
     classes.flatMap(of => (contact[of].forwarded && name !== upstream ? { name, of, ...contact[of].forwarded } : [])),
   )
+  // Another tab takes over. It starts a handshake of its own, which would end this one each time.
+  if (!isServer(context.outbox, contactOf(context, upstream))) {
+    for (const { name, of, repair } of links) {
+      postInOrder(context, settings, upstream, repair)
+      noteOnLink(context, name, of, { forwarded: undefined })
+    }
+    return
+  }
   if (links.every(({ round }) => round === upstreamOf(context)?.source?.round)) {
     for (const { name, of } of links)
       if (isCaughtUp(context, of, upstream)) noteOnLink(context, name, of, { forwarded: undefined })
     return
   }
+  const nowMs = context.moment.monotonicMs
+  if (links.every(({ dueMs }) => dueMs > nowMs)) return
   endLinks(context, settings)
   post(context, upstream, { kind: 'unfollow' })
   for (const { repair } of links) postInOrder(context, settings, upstream, repair)
   follow(context, settings, upstream)
   const round = contactOf(context, upstream).source?.round
-  for (const { name, of, repair } of links) noteOnLink(context, name, of, { forwarded: { repair, round } })
+  for (const { name, of, repair, attempts } of links) {
+    const dueMs = attempts < quickAttempts ? nowMs : nowMs + pauseMs
+    noteOnLink(context, name, of, { forwarded: { repair, round, attempts: attempts + 1, dueMs } })
+  }
   arrange(context, settings)
 }
 

@@ -119,8 +119,17 @@ export interface LinkNotes {
   readonly offered?: CausalContext
   /** Its repair, while another server may still bring the same changes. */
   readonly deferred?: { readonly repair: Repair; readonly news: CausalContext; readonly untilMs: number } | undefined
-  /** Its repair that only the upstream can merge, and the handshake with which that was sent. */
-  readonly forwarded?: { readonly repair: Repair; readonly round?: number | undefined } | undefined
+  readonly forwarded?: Forwarded | undefined
+}
+
+/** A neighbor's repair that only the upstream can merge. */
+interface Forwarded {
+  readonly repair: Repair
+  /** The handshake with which it was last sent. */
+  readonly round?: number | undefined
+  readonly attempts: number
+  /** The earliest time of the next attempt. */
+  readonly dueMs: number
 }
 
 export const newLink: Link = {

@@ -20,6 +20,7 @@ import {
 import { replicaIdParts } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import { findLast } from '../../core/collections/arrays'
+import { encodeQuickly } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
 import { covers, noFields, sameFields, unite } from '../field-set'
@@ -258,8 +259,9 @@ export function passRepair(inbound: Inbound, repair: Repair): void {
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
   } else {
-    // The transport may reuse its buffer.
-    noteOnLink(context, from, of, { forwarded: { repair: { ...repair, bytes: new Uint8Array(repair.bytes) } } })
+    // The upstream reads it with this store's schema version.
+    const bytes = encodeQuickly(typeOf(inbound), decodeDelta(inbound, repair.bytes))
+    noteOnLink(context, from, of, { forwarded: { repair: { ...repair, bytes }, attempts: 0, dueMs: -Infinity } })
   }
 }
 
