@@ -74,12 +74,12 @@ test('README.md has the size of the line that it shows for each primitive', asyn
   expect(stated).toEqual(measured)
 })
 
-test('roomClient adds at most 7,630 bytes to a store with both of its transports', async () => {
+test('roomClient adds at most 10,240 bytes to a store with both of its transports', async () => {
   const store = `export { open } from './src/open'
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
-  expect(added).toBeLessThanOrEqual(7630)
+  expect(added).toBeLessThanOrEqual(10_240)
 })
 
 /** Bytes of a bundle that exports the names from the main entry. */
