@@ -62,18 +62,19 @@ test(
 )
 
 test(
-  'each tab reports a failure once, also after it takes over the storage',
+  'each tab learns of a failure once, by its promise or its listener, also after a takeover',
   withShop(async shop => {
     await shop.server()
     const reported: string[] = []
     const first = await openTab(shop, 'first', { onRejected: () => void reported.push('first') })
     const second = await openTab(shop, 'second', { onRejected: () => void reported.push('second') })
     await shop.pass(200)
-    for (const tab of [first, second]) await shop.wait(callsTo(tab).buy(A1, queue))
+    for (const tab of [first, second]) reported.push((await shop.wait(callsTo(tab).buy(A1, queue))).kind)
+    await shop.wait(callsTo(first).buy(A1, queue))
     await shop.pass(200)
     await shop.wait(first.close())
     await shop.pass(500)
-    expect(reported.sort()).toEqual(['first', 'second'])
+    expect(reported.sort()).toEqual(['failed', 'first', 'ok', 'second'])
   }),
 )
 

@@ -139,6 +139,7 @@ function newCaller(context: StoreContext): Caller {
     const { problem } = routeOf(context.state())
     const reason = [problem, problem && context.refusal().trim(), why].filter(Boolean).join(' ')
     const entry = entryNow(operation)
+    if (entry?.isUnreported) sendReported(context, operation)
     if (entry?.result !== undefined) return outcomeOf(operation, entry.result)
     if (mode === 'look') return unknown(operation, reason)
     if (isQueued || entry?.ask.isQueued) return unknown(operation, `${reason} The call stays queued.`)
@@ -167,7 +168,7 @@ function newCaller(context: StoreContext): Caller {
     let awayMs: number | undefined
     function check(): Outcome<unknown> | undefined {
       const entry = entryNow(ask.operation)
-      if (entry?.isUnreported && context.options.onRejected === undefined) sendReported(context, ask.operation)
+      if (entry?.isUnreported) sendReported(context, ask.operation)
       if (entry?.result !== undefined) return outcomeOf(ask.operation, entry.result)
       onCheck?.(entry)
       if (ask.isQueued || entry?.ask.isQueued) return undefined

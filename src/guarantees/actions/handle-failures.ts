@@ -1,4 +1,4 @@
-/** Reports the queued calls that did not succeed. Their promises may have ended with an earlier page. */
+/** Reports the queued calls that did not succeed. A waiting promise gets its result instead. */
 
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
@@ -6,6 +6,7 @@ import { sortedEntries } from '../../core/collections/champ'
 import type { StoreContext } from '../../store/context'
 import type { Entry, WithCalls } from './calls'
 import type { CallsRequest } from './calls-part'
+import { isAwaited } from './handle-waits'
 
 /** Lets the storage forget that the application has yet to learn a result. */
 export function sendReported(context: StoreContext, operation: OperationId): void {
@@ -20,7 +21,7 @@ export const failureReporterOf: (context: StoreContext) => () => void = /* @__PU
   const reported = new WeakSet<object>()
 
   function reportOne({ ask: { operation, action, args }, timeMs, result }: Entry): void {
-    if (result === undefined || result.kind === 'ok' || reported.has(result)) return
+    if (result === undefined || result.kind === 'ok' || reported.has(result) || isAwaited(context, operation)) return
     reported.add(result)
     const call = { operation, action, args, timeMs, outcome: result.kind }
     const by = context.state().outbox.upstream ?? context.self()

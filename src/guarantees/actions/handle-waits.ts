@@ -3,6 +3,7 @@
  * time in a rush.
  */
 
+import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import { emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
@@ -10,12 +11,17 @@ import type { StoreContext } from '../../store/context'
 import type { Wait, Waiting } from '../../store/waiters'
 import { type Calls, routeOf, type WithCalls } from './calls'
 
+const waitsOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<OperationId, readonly Waiting[]>())
+
+/** Returns true if a promise of this store waits for the result of a call. */
+export const isAwaited = (context: StoreContext, operation: OperationId): boolean => waitsOf(context).has(operation)
+
 /** Returns a replacement for `waiters.wait`. Without a server, each condition is still checked after every event. */
 export function callWaits(
   context: StoreContext,
 ): (operation: OperationId, wait: Wait<unknown>) => Promise<Outcome<unknown>> {
   const { waiters } = context
-  const byOperation = new Map<OperationId, readonly Waiting[]>()
+  const byOperation = waitsOf(context)
   let checked: Calls['entries'] = emptyChamp()
   let hadServer = false
 
