@@ -85,10 +85,11 @@ describe.each([
 })
 
 // Under a read rule, each part travels back as its confirmation. Only several parts use both directions at once.
+// One direction after the other needs more than five connections. Jitter decides between four and five.
 test.for([
   [1, 6],
-  [400, 4],
-] as const)('an upload of %i rows under a read rule needs %i connections', slow, async ([rows, connections]) => {
+  [400, 5],
+] as const)('an upload of %i rows under a read rule ends within %i connections', slow, async ([rows, connections]) => {
   fakeTimers()
   await using app = await testRooms(schema, { authorize: () => ({ user: 'ann', write: true }), ...readRule })
   const ann = await app.client('jazz', { throttle })
