@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { checkCopies } from './released-copies.mjs'
 import { checkDates } from './released-dates.mjs'
+import { checkDowngrade } from './released-downgrade.mjs'
 import { checkServers, serverEntries } from './released-servers.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
 import { checkTransfers, socketEntries } from './released-transfers.mjs'
@@ -73,7 +74,10 @@ export async function checkMix(folder, paths) {
     await checkServers(released, current)
     await checkUpdates(released, current, isEarly)
   }
-  if (!isEarly) await checkServers(current, released)
+  if (!isEarly) {
+    await checkServers(current, released)
+    await checkDowngrade(released, current)
+  }
   await Promise.all([checkTransfers(released, current), isEarly || checkTransfers(current, released)])
   clearInterval(alive)
 }
