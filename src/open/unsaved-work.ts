@@ -1,4 +1,4 @@
-/** The work of a client that its server has not saved: changes, imports, calls, and strong and quorum operations. */
+/** The work of a client that its server has not saved: changes, repairs, calls, and strong and quorum operations. */
 
 import { type CausalContext, contextLeq, emptyContext, joinContexts, subtractContexts } from '../clocks/causal-context'
 import { invariant, show } from '../core/base/error'
@@ -28,18 +28,22 @@ export function hasRunningWork(context: StoreContext): boolean {
   return Boolean(context.questions?.hasChanges() || (caller && caller.pending().length > caller.countQueued()))
 }
 
-/** Imported data has no outbox entry, so the node stops counting it when the server has accepted it. */
-export interface ImportWatch {
-  /** Notes new imports, and asks the server to report when it has saved them. Returns true until it has. */
+/** A *repair* sends data that has no outbox entry: an import, or changes that the server has lost. */
+export interface RepairWatch {
+  /** Notes new imports and repairs, and asks the server to report when it has saved them. Returns true until it has. */
   readonly update: () => boolean
 }
 
-/** @param coversAll true if any of the present data may be such an import. */
-export function watchImports(context: StoreContext, coversAll: boolean): ImportWatch {
+/** @param coversAll true if any of the present data may have been in an unsaved repair. */
+export function watchRepairs(context: StoreContext, coversAll: boolean): RepairWatch {
   const watches = classes.map(of => {
     let dots = coversAll ? confirmedOf(context.state(), of).seen : emptyContext()
+    let notedRound: number | undefined
     return (): boolean => {
       const { follower } = context.state().outbox[of]
+      const repair = follower?.lastRepair
+      if (repair && repair.round !== notedRound) dots = joinContexts(dots, repair.dots)
+      notedRound = repair?.round
       if (follower === undefined || !(hasDots(dots) || hasDots(follower.unverified))) return false
       // Data that the server has refused leaves the confirmed state.
       const held = commonDots(joinContexts(dots, follower.unverified), confirmedOf(context.state(), of).seen)
@@ -90,13 +94,13 @@ export async function savedByServer(
   invariant(context !== undefined, 'argument', () => `savedByServer: expected an open store, got ${show(store)}.`)
   const isClient = (): boolean => context.isWaitedFor && context.state().outbox.role === 'follower'
   invariant(isClient(), 'argument', () => 'savedByServer: this store has no server. Pass the store of a client.')
-  const imports = watchImports(context, true)
+  const repairs = watchRepairs(context, true)
   const recheck = alarm(context.clock, () => context.waiters.settle())
   return waitFor<undefined>(context, options, {
     check() {
       const isRunning = hasRunningWork(context)
       if (isRunning) recheck.set(pollMs)
-      return imports.update() || isRunning || countKeptWork(context) > 0 || !isClient() ? undefined : ok(undefined)
+      return repairs.update() || isRunning || countKeptWork(context) > 0 || !isClient() ? undefined : ok(undefined)
     },
     over(reason) {
       const cause = reachesServer(context.state()) ? '' : ` It is not connected.${context.refusal()}`

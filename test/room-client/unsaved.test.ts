@@ -107,6 +107,30 @@ test.each(kept)('%s of a closed room returns to a server that has lost it', slow
   expect([(await app.client('jazz')).count.value, next.status().unsent]).toEqual([1, []])
 })
 
+test('a room keeps returning a change that a restored server has not saved again', slow, async () => {
+  const { app, disk, client, room, newClient, finish } = await world()
+  const backup = await app.server.backup('jazz')
+  change(room)
+  await app.advance('5s')
+  await app.offline()
+  await finish(app.server.restore('jazz', backup))
+  await finish(app.server.open('jazz'))
+  await app.advance('1s')
+  disk.failWith(new Error('no space left'))
+  await app.online()
+  await app.advance('2s')
+  expect(await finish(client.signOut())).toMatchObject({ kind: 'failed' })
+
+  await finish(client.close())
+  await finish(app.server.close().catch(() => {}))
+  disk.failWith(undefined)
+  await app.restart()
+  const next = newClient()
+  await app.advance('1m')
+  expect([(await app.client('jazz')).count.value, next.status().unsent]).toEqual([1, []])
+  expect(await finish(next.signOut())).toMatchObject({ kind: 'ok' })
+})
+
 test.each(running)('an unused room stays open while %s runs', slow, async (_, write) => {
   const { app, disk, room, finish } = await world()
   disk.hold()

@@ -203,6 +203,8 @@ export function copyFollower(context: StepContext, of: DataClass): Mutable<Follo
     noted,
     reported,
     unjoined,
+    lastRepair,
+    lastReset,
   } = followerOf(context, of)
   const copy = {
     shown,
@@ -220,6 +222,8 @@ export function copyFollower(context: StepContext, of: DataClass): Mutable<Follo
     noted,
     reported,
     unjoined,
+    lastRepair,
+    lastReset,
   }
   copyClass(context, of).follower = copy
   return copy

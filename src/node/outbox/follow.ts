@@ -95,7 +95,13 @@ export function endLink(context: StepContext, settings: OutboxSettings, name: st
     post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
   if (source !== undefined || isSink) stopSync(context, settings, name)
-  const links = byClass(of => ({ ...restarted(contact[of], false), awaits: emptyContext(), accepted: emptyContext() }))
+  const links = byClass(of => ({
+    ...restarted(contact[of], false),
+    awaits: emptyContext(),
+    accepted: emptyContext(),
+    // The queue may have the rest of that repair.
+    forwardedRound: contact.queue.length > 0 ? undefined : contact[of].forwardedRound,
+  }))
   setContact(context, name, {
     source: undefined,
     isSink: false,

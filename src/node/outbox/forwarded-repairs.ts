@@ -6,7 +6,7 @@
 import { contextLeq } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { contactOf, isServer, noteOnLink, post, upstreamOf } from './context'
+import { contactOf, isServer, noteOnLink, post } from './context'
 import { endLinks, follow } from './follow'
 import { hasDots } from './ledger'
 import { arrange, isFollowing } from './roles'
@@ -21,24 +21,24 @@ const pauseMs = 30_000
 export const awaitsForwarding = (contact: Contact): boolean => classes.some(of => contact[of].forwarded !== undefined)
 
 /**
- * Sends the waiting repairs, followed by a new handshake. Its answer proves that they have arrived. If another
- * handshake replaces it, they are sent again.
+ * Sends the waiting repairs, followed by a new handshake. Its answer proves that they have arrived. If the
+ * connection breaks, or a server does not answer this handshake, they are sent again.
  */
 export function forwardRepairs(context: StepContext, settings: OutboxSettings): void {
   const { upstream, contacts } = context.outbox
   if (upstream === undefined || !isFollowing(context)) return
-  const links = [...contacts].flatMap(([name, contact]) =>
-    classes.flatMap(of => (contact[of].forwarded && name !== upstream ? { name, of, ...contact[of].forwarded } : [])),
-  )
-  // Another tab takes over. It starts a handshake of its own, which would end this one each time.
-  if (!isServer(context.outbox, contactOf(context, upstream))) {
-    for (const { name, of, repair } of links) {
-      postInOrder(context, settings, upstream, repair)
-      noteOnLink(context, name, of, { forwarded: undefined })
-    }
-    return
-  }
-  if (links.every(({ round }) => round === upstreamOf(context)?.source?.round)) {
+  const contact = contactOf(context, upstream)
+  const isDirect = isServer(context.outbox, contact)
+  const links = classes.flatMap(of => {
+    const waiting = [...contacts].flatMap(([name, { [of]: link }]) =>
+      link.forwarded && name !== upstream ? { name, of, ...link.forwarded } : [],
+    )
+    // Another tab keeps only one repair of each class from this one.
+    return isDirect ? waiting : waiting.slice(0, 1)
+  })
+  // Another tab ends this handshake when it starts its own, and answers the next one after the server's result.
+  const answeredRound = (of: DataClass) => (isDirect ? contact.source?.round : contact[of].forwardedRound)
+  if (links.every(({ of, round }) => round !== undefined && round === answeredRound(of))) {
     for (const { name, of } of links)
       if (isCaughtUp(context, of, upstream)) noteOnLink(context, name, of, { forwarded: undefined })
     return
@@ -53,6 +53,7 @@ export function forwardRepairs(context: StepContext, settings: OutboxSettings): 
   for (const { name, of, repair, attempts } of links) {
     const dueMs = attempts < quickAttempts ? nowMs : nowMs + pauseMs
     noteOnLink(context, name, of, { forwarded: { repair, round, attempts: attempts + 1, dueMs } })
+    noteOnLink(context, upstream, of, { forwardedRound: round })
   }
   arrange(context, settings)
 }

@@ -120,6 +120,8 @@ export interface LinkNotes {
   /** Its repair, while another server may still bring the same changes. */
   readonly deferred?: { readonly repair: Repair; readonly news: CausalContext; readonly untilMs: number } | undefined
   readonly forwarded?: Forwarded | undefined
+  /** The handshake with which this store last forwarded a repair to it. */
+  readonly forwardedRound?: number | undefined
 }
 
 /** A neighbor's repair that only the upstream can merge. */

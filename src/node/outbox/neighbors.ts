@@ -22,7 +22,9 @@ import { getOf } from '../../clocks/replica-map'
 import { findLast } from '../../core/collections/arrays'
 import { encodeQuickly } from '../../replica/encode'
 import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
 import { authorOf } from '../../replica/settle'
+import type { AnyCrdt } from '../../types/contract'
 import { covers, noFields, sameFields, unite } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -254,13 +256,14 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
 export function passRepair(inbound: Inbound, repair: Repair): void {
   const { context, from, of } = inbound
   const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
-  if (reset === undefined && mergeRepair(inbound, repair)) {
+  const delta = decodeDelta(inbound, repair.bytes)
+  if (reset === undefined && mergeRepair(inbound, repair, delta)) {
     // The neighbor's ledger vouches for the other new dots.
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
   } else {
     // The upstream reads it with this store's schema version.
-    const bytes = encodeQuickly(typeOf(inbound), decodeDelta(inbound, repair.bytes))
+    const bytes = encodeQuickly(typeOf(inbound), delta)
     noteOnLink(context, from, of, { forwarded: { repair: { ...repair, bytes }, attempts: 0, dueMs: -Infinity } })
   }
 }
@@ -269,12 +272,10 @@ export function passRepair(inbound: Inbound, repair: Repair): void {
  * Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit
  * its limits.
  */
-function mergeRepair(inbound: Inbound, repair: Repair): boolean {
+function mergeRepair(inbound: Inbound, { ledger, lacks }: Repair, delta: Delta<AnyCrdt>): boolean {
   const { context, settings, of } = inbound
-  const { ledger, lacks } = repair
   const { type } = settings[of]
   const ours = claimOf(context, settings[of])
-  const delta = decodeDelta(inbound, repair.bytes)
   const theirs = { seen: delta.seen, ledger }
   if (!haveSameHistory(theirs, ours)) return false
   const before = confirmedOf(context, of)

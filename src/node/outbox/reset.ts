@@ -38,6 +38,7 @@ import { fieldsAcross } from '../sync/leaf-fields'
 import { agree, joinLedgers } from './agreement'
 import {
   baseOf,
+  byClass,
   confirmedOf,
   contactOf,
   followerOf,
@@ -53,6 +54,7 @@ import {
   syncedOf,
 } from './context'
 import { claimOf, endLinks, follow, sendRepair } from './follow'
+import { noteReset, withoutRepeatedRepair } from './last-reset'
 import { commonDots, emptyLedger, filterWriters, hasDots, hasMissing, type Ledger, missingAnywhere } from './ledger'
 import { restarted } from './link-sending'
 import type { BodyOf } from './messages'
@@ -123,8 +125,9 @@ export function repairOrReset(
   context: StepContext,
   settings: OutboxSettings,
   from: string,
-  verdicts: BodyOf<'answer'>['verdicts'],
+  answered: BodyOf<'answer'>['verdicts'],
 ): void {
+  const verdicts = byClass(of => withoutRepeatedRepair(context, from, of, answered[of]))
   endLinks(context, settings)
   const repairs = classes.filter(of => verdicts[of].action === 'repair')
   for (const of of repairs) {
@@ -146,6 +149,7 @@ export function repairOrReset(
     // Only the whole state reveals to the upstream that a counter total includes a rejected amount.
     const delta = news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(withRows ?? replica)
     sendRepair(context, settings, from, of, delta, { unverified: followerOf(context, of).unverified })
+    setFollower(context, of, { lastRepair: { round: context.outbox.round, dots: replica.seen } })
     note(context, 'repair sent')
   }
   for (const of of repairs.length > 0 ? [] : classes) {
@@ -153,6 +157,7 @@ export function repairOrReset(
     const old = syncedOf(context, of)
     const reset = { old, ledger: emptyLedger, lacks: noFields, refusals: verdicts[of].reasons, isEmpty: false }
     setFollower(context, of, { reset })
+    noteReset(context, from, of, reset.refusals)
     note(context, 'follower reset')
   }
   follow(context, settings, from, true)
@@ -184,6 +189,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   setClass(context, of, { ledger, reasons })
   setFollower(context, of, {
     reset: undefined,
+    lastReset: { refusals: reset.refusals.filter(refusal => !refusals.includes(refusal)) },
     // Rows bring the dots of rejected entries. Those must stay in the outbox until the later ones are rebased.
     durable: emptyContext(),
     isExact: false,

@@ -56,6 +56,7 @@ import {
   warn,
 } from './context'
 import { claimOf, stopSync } from './follow'
+import { refusalsForTabs } from './last-reset'
 import {
   commonDots,
   emptyLedger,
@@ -113,7 +114,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   }
   const verdicts = { eventual, causal }
   const mustWait = (of: DataClass): boolean =>
-    (verdicts[of].action !== 'open' && contactOf(context, from)[of].forwarded !== undefined) ||
+    (!asked.isMutual && contactOf(context, from)[of].forwarded !== undefined) ||
     (verdicts[of].action === 'repair' ? isLoadingRows(context) : awaitsRepair(context, settings, from, of, asked))
   if (classes.some(mustWait)) {
     setContact(context, from, { asked })
@@ -270,7 +271,8 @@ function verdictOn(
     const voids = commonDots(newVoids, seen)
     return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
   }
-  return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
+  const passedOn = sameFields(lacks, theirs.lacks) ? refusalsForTabs(context, of) : []
+  return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
 }
 
 /** Returns the dots that a hidden field may lack, although the ledger that a follower gets has them as complete. */

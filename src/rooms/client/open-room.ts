@@ -13,7 +13,7 @@ import { reachesServer } from '../../node/outbox/queries'
 import { openWithParts } from '../../open/open'
 import type { OpenStore } from '../../open/open-store'
 import type { StoreVerbs } from '../../open/store'
-import { countKeptWork, hasRunningWork, type ImportWatch, pollMs, watchImports } from '../../open/unsaved-work'
+import { countKeptWork, hasRunningWork, pollMs, type RepairWatch, watchRepairs } from '../../open/unsaved-work'
 import type { Schema } from '../../schema/schema'
 import type { Storage, Transport } from '../../store/adapter'
 import type { NodeInstance } from '../../store/context'
@@ -68,17 +68,17 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const key = keyOf(address)
   let inside: OpenStore | undefined
   let refusal = tab.snapshot.rooms.get(key)?.refusal
-  let imports: { readonly session: unknown; readonly watch: ImportWatch } | undefined
+  let repairs: { readonly session: unknown; readonly watch: RepairWatch } | undefined
 
   function unsentOf(context: OpenStore): Unsent {
     const session = context.currentNode().disk.found
-    if (imports === undefined || imports.session !== session) {
-      const hadImport = imports?.watch.update() || tab.snapshot.rooms.get(key)?.hasImport === true
-      imports = { session, watch: watchImports(context, hadImport) }
+    if (repairs === undefined || repairs.session !== session) {
+      const hadRepair = repairs?.watch.update() || tab.snapshot.rooms.get(key)?.hasRepair === true
+      repairs = { session, watch: watchRepairs(context, hadRepair) }
     }
-    const hasImport = imports.watch.update() || undefined
+    const hasRepair = repairs.watch.update() || undefined
     refusal = Object.values(context.refusals.reasons)[0] ?? (reachesServer(context.state()) ? undefined : refusal)
-    return { count: countKeptWork(context) || (hasImport ? 1 : 0), refusal, hasImport }
+    return { count: countKeptWork(context) || (hasRepair ? 1 : 0), refusal, hasRepair }
   }
 
   const listed = roomStorage(
@@ -125,7 +125,7 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
     cancelReport = undefined
     const now = unsent()
     const known = tab.snapshot.rooms.get(key)
-    const isKnown = now.count === known?.count && now.refusal === known.refusal && now.hasImport === known.hasImport
+    const isKnown = now.count === known?.count && now.refusal === known.refusal && now.hasRepair === known.hasRepair
     if (isHolder() && !isKnown) listed.report().catch(nothing)
   }
   function changed(): void {

@@ -83,8 +83,8 @@ export interface Head {
 export interface Unsent {
   readonly count: number
   readonly refusal?: string | undefined
-  /** True if it includes imported data. The room's storage forgets that once the server has accepted it. */
-  readonly hasImport?: true | undefined
+  /** True if it includes imported or returned data. The room's own storage has no lasting record of that. */
+  readonly hasRepair?: true | undefined
 }
 
 export interface Listed extends Unsent {
