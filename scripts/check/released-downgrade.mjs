@@ -41,14 +41,19 @@ export async function checkDowngrade(released, current) {
   await first.close()
   disks.delete('shop')
 
+  const lacks = ([name, prefix]) => ![...storage(name).records().keys()].some(key => key.startsWith(prefix))
+  let orders = 0
   for (const [day, m] of [current, released, current].entries()) {
     const { ann, shop, till, close } = await start(m, storage)
     await write(ann, `day ${day}`, day)
-    ok(await m.callsOf(ann).order(1, deadline))
-    await eventually(async () => deepStrictEqual(ok(await till.sold.read(deadline)), day + 1))
+    // A room saves the acknowledgement of a follow-up only with a later one.
+    do {
+      ok(await m.callsOf(ann).order(1, deadline))
+      orders++
+      await eventually(async () => deepStrictEqual(ok(await till.sold.read(deadline)), orders))
+    } while (newRecords.some(lacks) && orders < 100)
     deepStrictEqual([ann.notes.value.size, shop.notes.value.size], [day + 2, day + 2])
-    const lacks = ([name, prefix]) => ![...storage(name).records().keys()].some(key => key.startsWith(prefix))
-    await eventually(() => deepStrictEqual(newRecords.filter(lacks), []))
     await close()
+    deepStrictEqual(newRecords.filter(lacks), [])
   }
 }
