@@ -145,6 +145,8 @@ describe.skipIf(only !== undefined)('schedules of a whole application', () => {
     5_000_041,
     5_000_125,
     5_000_142,
+    // A room client waits for the saved report of a change that it then may not restore.
+    5_000_033,
     ...seedsFrom(firstSeedOfApps, byDepth(0, 28, 2000)),
   ])
   let result: Search

@@ -63,6 +63,7 @@ import {
   warn,
 } from './context'
 import { dotsOf, type Entry } from './entry'
+import { postAwait } from './follow'
 import { commonDots, hasDots, hasMissing } from './ledger'
 import { rebased } from './link-flights'
 import { blocked } from './link-receiving'
@@ -278,7 +279,7 @@ export function dropEntry(
   const isOnlyRoute =
     isServer(context.outbox, contactOf(context, from)) || !(settings.options.dials > 0 || hasMetServer)
   if (!(from === upstream && isOnlyRoute) && writers.some(id => replicaIdParts(id).name !== from)) return
-  const { outbox, doubtful, shown } = followerOf(context, of)
+  const { outbox, doubtful, shown, wanted } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
   const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
   // The dropped dots leave a gap, so their writer cannot continue. The sender may write nothing, so the later entries
@@ -294,6 +295,8 @@ export function dropEntry(
   setFollower(context, of, { doubtful: joinContexts(doubtful, dots) })
   settleOutbox(context, settings, of, undefined, { ...reason, dots })
   if (!isLost) return
+  // Until now, the entries themselves have asked for these reports.
+  postAwait(context, of, commonDots(wanted, dots))
   const data = namesHeld(settings[of].type, shown.state)
   const lost = commonDots(dots, lostAnywhere(ledgerIn(context, of)))
   rowsHooks(context)?.reportLost(context, of, shown, [{ ...reason, dots: lost, data }])
