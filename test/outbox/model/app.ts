@@ -123,6 +123,8 @@ export class App {
   /** Runs when the server and the network are sound again. Room clients must send without a tab that opens the room. */
   async sendInBackground(): Promise<void> {
     const { world, cluster, history } = this
+    // A storage that is still failing would not keep the decision.
+    await cluster.with('server', ({ store }) => world.until(() => store.status().storage.kind === 'open', patienceMs))
     await this.acceptLoss()
     for (const { name, hasRoomClient } of cluster.devices.values())
       await (hasRoomClient ? cluster.clients.start(`${name} 1`) : cluster.start(`${name} 1`))

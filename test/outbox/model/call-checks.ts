@@ -38,6 +38,11 @@ export function checkCalls(history: History, facts: Facts, end: ReadonlyMap<stri
 const isOver = ({ acceptedLosses }: History, lostMs: number, { atMs }: Call): boolean =>
   acceptedLosses.some(acceptedMs => lostMs <= acceptedMs && acceptedMs < atMs)
 
+/** A pause outlasts `acceptLoss` until the client has a result, and returns if a crash loses that decision. */
+const wasPaused = ({ pauses, losses }: History, { call, atMs }: ActionRun): boolean =>
+  losses.some(loss => !loss.isCrash && loss.atMs <= atMs) &&
+  pauses.some(pause => pause.user === call.instance.user && call.atMs <= pause.atMs && pause.atMs <= atMs)
+
 function checkResults(history: History, call: Call, runs: readonly ActionRun[]): void {
   const text = callText(call)
   const mayBeForgotten = isForgotten(history, call.atMs)
@@ -83,7 +88,7 @@ function checkOrder(history: History, facts: Facts, end: ReadonlyMap<string, Cou
   const { call, seen } = run
   for (const change of history.changes.filter(({ instance }) => instance === call.instance)) {
     const isEarlier = change.number <= call.changesBefore
-    if (!isEarlier && !call.isQueued) continue
+    if (!isEarlier && (!call.isQueued || wasPaused(history, run))) continue
     // The limit "A field that nobody may restore stays missing". Like a rejection, it blocks no call.
     if (isEarlier && change.isReportedLost && !facts.isAlwaysPermitted(change, call.instance.user, run.atMs)) continue
     for (const { field, token } of facts.lastingTokensOf(change, end)) {

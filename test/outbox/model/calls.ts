@@ -32,6 +32,9 @@ export class Caller {
   /** Does what an application does after a reload: it waits for the calls that its store lists. */
   listen(running: Running): void {
     const calls = callsOf<ModelActions>(running.store)
+    withActionFields(running.store).subscribeStatus(({ server }) => {
+      if (server.callsPaused) this.history.pauses.push({ user: running.instance.user, atMs: this.now() })
+    })
     for (const { operation } of calls.pending) {
       const call = this.history.calls.find(each => each.operation === operation)!
       this.watch(running, call, calls.outcome(operation))

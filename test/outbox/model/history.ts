@@ -156,6 +156,8 @@ export interface History {
   readonly losses: Loss[]
   /** The times of `acceptLoss`. */
   readonly acceptedLosses: number[]
+  /** Each status of a tab that has had `callsPaused`. */
+  readonly pauses: { readonly user: string; readonly atMs: number }[]
   /** The lost rows that `onRejected` has received, as text. */
   readonly reports: { readonly user: string; readonly text: string }[]
   readonly calls: Call[]
@@ -195,7 +197,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
-    ...{ acceptedLosses: [], reports: [], calls: [], runs: [], signOuts: [] },
+    ...{ acceptedLosses: [], pauses: [], reports: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, whole) {
