@@ -51,14 +51,29 @@ describe('the short run', () => {
   })
 })
 
+/** A replica also answers its open requests before it is killed. They would look like those of an offline one. */
+const neverOffline =
+  (makeWorld: MakeWorld): MakeWorld =>
+  async options => {
+    const world = await makeWorld(options)
+    const answers: Promise<unknown>[] = []
+    return {
+      ...world,
+      cut: () => undefined,
+      ask(region, kind, asked) {
+        const answer = world.ask(region, kind, asked)
+        answers.push(answer)
+        return answer
+      },
+      kill: region => Promise.all(answers).then(() => world.kill(region)),
+    }
+  }
+
 describe.runIf(isDeep)('the full run', () => {
   const chosen = flights.slice(0, 300)
   async function reported(isCut: boolean) {
     const sound = inProcess(regionOf)
-    const makeWorld: MakeWorld = async options => ({
-      ...(await sound(options)),
-      ...(isCut ? {} : { cut: () => undefined }),
-    })
+    const makeWorld = isCut ? sound : neverOffline(sound)
     const options = { ...defaults, tasksPerRound: 12, offlinePauseMs: isCut ? defaults.offlinePauseMs : 0 }
     const result = await run(makeWorld, tasksOf(chosen, regionOf), regionOf, options)
     return reportOf(result, chosen, regionOf).lines.join('\n')
