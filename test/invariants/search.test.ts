@@ -2,9 +2,9 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { samplesOf } from '../../src/lab/laws/invariant-inputs'
-import { modelOf, ruleOf } from '../../src/lab/laws/invariant-model'
-import { search } from '../../src/lab/laws/invariant-search'
+import { samplesOf } from '../../src/lab/laws/invariants/inputs'
+import { modelOf, ruleOf } from '../../src/lab/laws/invariants/model'
+import { search } from '../../src/lab/laws/invariants/random-search'
 import { byDepth } from '../support/depth'
 import { hardToFind } from './rules'
 

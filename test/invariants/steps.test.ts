@@ -14,7 +14,7 @@ import {
   weak,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { valuesOf } from '../../src/lab/laws/invariant-copies'
+import { valuesOf } from '../../src/lab/laws/invariants/copies'
 import {
   fillingHabits,
   type Habit,
@@ -22,10 +22,10 @@ import {
   leavesOf,
   mapLeaves,
   samplesOf,
-} from '../../src/lab/laws/invariant-inputs'
-import { atLeast, type ByField, modelOf, ruleOf } from '../../src/lab/laws/invariant-model'
-import { shortest, shrink, stepsOf } from '../../src/lab/laws/invariant-shrink'
-import { adviceText, historyText } from '../../src/lab/laws/invariant-story'
+} from '../../src/lab/laws/invariants/inputs'
+import { atLeast, type ByField, modelOf, ruleOf } from '../../src/lab/laws/invariants/model'
+import { shortest, shrink, stepsOf } from '../../src/lab/laws/invariants/shrink'
+import { adviceText, historyText } from '../../src/lab/laws/invariants/story'
 import {
   applyStep,
   expiries,
@@ -34,7 +34,7 @@ import {
   settle,
   type World,
   worldOf,
-} from '../../src/lab/laws/invariant-world'
+} from '../../src/lab/laws/invariants/world'
 import { diceOf } from '../../src/lab/simulate/keyed-random'
 import { guarantees } from './guarantee-rules'
 

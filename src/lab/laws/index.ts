@@ -43,14 +43,14 @@ export {
   type Version,
   type World,
 } from './interpret'
-export { assertInvariant, checkInvariant, type InvariantReport } from './invariant'
+export { assertInvariant, checkInvariant, type InvariantReport } from './invariants/check'
 export type {
   InvariantContext,
   InvariantEdits,
   InvariantOperation,
   InvariantOptions,
   InvariantValues,
-} from './invariant-model'
+} from './invariants/model'
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'
 export type { AnySubject, Subject, Write } from './subject'

@@ -1,16 +1,16 @@
 /** Validates the arguments of checkInvariant, and groups fields into lanes. Edits within a lane sync atomically. */
 
 import type { Arbitrary } from 'fast-check'
-import { show } from '../../core/base/error'
-import { isPlainType } from '../../guarantees/strong/register-value'
-import type { Said, WeakEdit, WeakValue } from '../../guarantees/weak/handle'
-import { type Guaranteed, guarantees } from '../../schema/catalog'
-import type { Weak } from '../../schema/fields/weak'
-import { classOf, type Schema } from '../../schema/schema'
-import { containsType } from '../../store/plan'
-import { type AnyCrdt, type Edit, shownType, type Value } from '../../types/contract'
-import { isCount, isRecord } from '../check/collections'
-import { refuse } from '../check/history'
+import { show } from '../../../core/base/error'
+import { isPlainType } from '../../../guarantees/strong/register-value'
+import type { Said, WeakEdit, WeakValue } from '../../../guarantees/weak/handle'
+import { type Guaranteed, guarantees } from '../../../schema/catalog'
+import type { Weak } from '../../../schema/fields/weak'
+import { classOf, type Schema } from '../../../schema/schema'
+import { containsType } from '../../../store/plan'
+import { type AnyCrdt, type Edit, shownType, type Value } from '../../../types/contract'
+import { isCount, isRecord } from '../../check/collections'
+import { refuse } from '../../check/history'
 
 /** The mutators of all fields of a schema, by name. */
 export type InvariantEdits<S extends Schema> = {

@@ -4,12 +4,12 @@
  * A *world* is the state of all replicas after some steps. A *model* is one choice of guarantees for the fields.
  */
 
-import { InvariantError } from '../../core/base/error'
-import { escapeControls } from '../../core/base/log-text'
-import type { Schema } from '../../schema/schema'
-import { containsType } from '../../store/plan'
-import { breachOf, errorText, mistake } from './invariant-copies'
-import { type Samples, samplesOf } from './invariant-inputs'
+import { InvariantError } from '../../../core/base/error'
+import { escapeControls } from '../../../core/base/log-text'
+import type { Schema } from '../../../schema/schema'
+import { containsType } from '../../../store/plan'
+import { breachOf, errorText, mistake } from './copies'
+import { type Samples, samplesOf } from './inputs'
 import {
   atLeast,
   type Field,
@@ -23,11 +23,11 @@ import {
   reject,
   ruleOf,
   withLevel,
-} from './invariant-model'
-import { type Finding, search } from './invariant-search'
-import { operationCount, replay, shortest, shrink, stepsOf } from './invariant-shrink'
-import { adviceText, breachText, historyText, listText } from './invariant-story'
-import { applyStep, entriesOf, siteOf, type World, worldOf } from './invariant-world'
+} from './model'
+import { type Finding, search } from './random-search'
+import { operationCount, replay, shortest, shrink, stepsOf } from './shrink'
+import { adviceText, breachText, historyText, listText } from './story'
+import { applyStep, entriesOf, siteOf, type World, worldOf } from './world'
 
 // Finds the weakest guarantees under which the search finds no violation.
 //

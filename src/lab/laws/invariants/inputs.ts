@@ -6,11 +6,11 @@
  */
 
 import * as fc from 'fast-check'
-import { isBytes } from '../../codec/byte-values'
-import { isPlainObject } from '../../codec/value'
-import { isObject, times } from '../check/collections'
-import type { Dice } from '../simulate/keyed-random'
-import type { Operation, Rule } from './invariant-model'
+import { isBytes } from '../../../codec/byte-values'
+import { isPlainObject } from '../../../codec/value'
+import { isObject, times } from '../../check/collections'
+import type { Dice } from '../../simulate/keyed-random'
+import type { Operation, Rule } from './model'
 
 export type Leaf = string | number
 

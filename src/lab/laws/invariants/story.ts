@@ -1,13 +1,13 @@
 /** Writes a history that breaks the invariant, and the remedy, as text. */
 
 import * as fc from 'fast-check'
-import { textOf } from '../../codec/plain'
-import { pathText } from '../../core/base/error'
-import { escapeControls } from '../../core/base/log-text'
-import { type Breach, errorText } from './invariant-copies'
-import { mapLeaves } from './invariant-inputs'
-import { type Field, isRegister, type Model } from './invariant-model'
-import { type Entry, entriesOf, type World } from './invariant-world'
+import { textOf } from '../../../codec/plain'
+import { pathText } from '../../../core/base/error'
+import { escapeControls } from '../../../core/base/log-text'
+import { type Breach, errorText } from './copies'
+import { mapLeaves } from './inputs'
+import { type Field, isRegister, type Model } from './model'
+import { type Entry, entriesOf, type World } from './world'
 
 /** Returns the numbered steps that lead to a violation, and the values that break the rule. */
 export function historyText(world: World): string {

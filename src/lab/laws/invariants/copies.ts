@@ -4,20 +4,20 @@
  * A *weak* field holds unsaved values that expire, such as presence.
  */
 
-import { checkValue } from '../../codec/check-value'
-import type { Json } from '../../codec/value'
-import { frozenMap } from '../../codec/value'
-import { InvariantError, show } from '../../core/base/error'
-import { escapeControls } from '../../core/base/log-text'
-import { isError, isProgramError } from '../../core/base/realms'
-import type { Delta, Replica } from '../../replica/replica'
-import { seedingOf } from '../../replica/replica'
-import { changeInScope, merge, replica } from '../../replica/verbs'
-import { refusePromise } from '../../store/context'
-import type { AnyCrdt, Scope } from '../../types/contract'
-import { view } from '../../views/view'
-import type { Field, Model } from './invariant-model'
-import { type ByField, type InvariantContext, type Operation, reject } from './invariant-model'
+import { checkValue } from '../../../codec/check-value'
+import type { Json } from '../../../codec/value'
+import { frozenMap } from '../../../codec/value'
+import { InvariantError, show } from '../../../core/base/error'
+import { escapeControls } from '../../../core/base/log-text'
+import { isError, isProgramError } from '../../../core/base/realms'
+import type { Delta, Replica } from '../../../replica/replica'
+import { seedingOf } from '../../../replica/replica'
+import { changeInScope, merge, replica } from '../../../replica/verbs'
+import { refusePromise } from '../../../store/context'
+import type { AnyCrdt, Scope } from '../../../types/contract'
+import { view } from '../../../views/view'
+import type { Field, Model } from './model'
+import { type ByField, type InvariantContext, type Operation, reject } from './model'
 
 /** The latest weak value of one writer. `content` is undefined after `leave` or expiry. */
 export interface Slot {

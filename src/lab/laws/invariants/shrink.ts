@@ -4,11 +4,11 @@
  * A *world* is the state of all replicas after some steps.
  */
 
-import { spliced } from '../../core/collections/arrays'
-import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './invariant-inputs'
-import type { Model } from './invariant-model'
-import { type Limits, search } from './invariant-search'
-import { applyStep, entriesOf, type RunStep, type Step, settle, type World, worldOf } from './invariant-world'
+import { spliced } from '../../../core/collections/arrays'
+import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './inputs'
+import type { Model } from './model'
+import { type Limits, search } from './random-search'
+import { applyStep, entriesOf, type RunStep, type Step, settle, type World, worldOf } from './world'
 
 /** The maximum number of steps that `shrink` replays, which bounds its time on very long histories. */
 const workMax = 15_000

@@ -7,11 +7,11 @@
  * A *world* is the state of all replicas after some steps.
  */
 
-import { times } from '../check/collections'
-import { type Dice, diceOf } from '../simulate/keyed-random'
-import { valuesOf } from './invariant-copies'
-import { fillingHabits, type Habit, type InputPool, inputPool, type Samples } from './invariant-inputs'
-import type { Model, Operation } from './invariant-model'
+import { times } from '../../check/collections'
+import { type Dice, diceOf } from '../../simulate/keyed-random'
+import { valuesOf } from './copies'
+import { fillingHabits, type Habit, type InputPool, inputPool, type Samples } from './inputs'
+import type { Model, Operation } from './model'
 import {
   applyStep,
   attempt,
@@ -24,7 +24,7 @@ import {
   start,
   type World,
   worldOf,
-} from './invariant-world'
+} from './world'
 
 /** The size of a search. */
 export interface Limits {

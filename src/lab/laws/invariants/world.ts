@@ -8,8 +8,8 @@
  * presence.
  */
 
-import { withItem } from '../../core/collections/arrays'
-import { times } from '../check/collections'
+import { withItem } from '../../../core/collections/arrays'
+import { times } from '../../check/collections'
 import {
   type Breach,
   breachOf,
@@ -21,8 +21,8 @@ import {
   type Slot,
   type Write,
   withWrite,
-} from './invariant-copies'
-import { type Field, isAwaited, type Model } from './invariant-model'
+} from './copies'
+import { type Field, isAwaited, type Model } from './model'
 
 /**
  * Starts an operation. With `pause`, it waits for a `resume` after that many stages of its awaited writes (those to
