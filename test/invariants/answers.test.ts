@@ -9,14 +9,15 @@ import { bailis, hardToFind, type KnownRule, type Limits, operationsIn, seats } 
 function expectAnswer({ check, needs, together = [], operations }: KnownRule, limits: Limits): void {
   const report = check(limits)
   const kind = Object.keys(needs).length === 0 ? 'holds' : 'violated'
-  const { story, cause: _, ...answer } = report
-  expect(answer, story).toEqual({ kind, needs, together, untested: [], seed: limits.seed })
+  const { story } = report
+  expect(report, story).toMatchObject({ kind, together, untested: [], seed: limits.seed })
+  expect(report.needs, story).toEqual(needs)
   if (operations !== undefined) expect(operationsIn(report), story).toBe(operations)
 }
 
 const seeds = Array.from({ length: byDepth(1, 5, 200) }, (_, i) => i + 1)
 /** At the lowest test depth, a small search must be enough. */
-const effort = byDepth<Limits>({ histories: 200 }, {}, {})
+const effort = byDepth<Limits>({ histories: 200, prefixMax: 120 }, {}, {})
 
 /** At the lowest test depth, only `search.test.ts` covers these rules. */
 const more = { 'hard to find': hardToFind }

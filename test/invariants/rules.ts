@@ -15,13 +15,13 @@ import {
   struct,
   withInitial,
 } from 'meldkit'
-import { checkInvariant, type InvariantOptions, type InvariantReport } from 'meldkit/laws'
+import { checkInvariant, type InvariantOptions, type InvariantReport, type InvariantResult } from 'meldkit/laws'
 
 export type Limits = Pick<InvariantOptions<Schema>, 'seed' | 'histories' | 'replicasMax' | 'prefixMax'>
 
 /** Runs `checkInvariant`, and keeps its arguments for tests of its parts. */
 interface Check {
-  (limits?: Limits): InvariantReport
+  (limits?: Limits): InvariantResult
   readonly schema: Schema
   readonly options: InvariantOptions<Schema>
 }
@@ -38,12 +38,15 @@ export function rule<S extends Schema, Inputs extends Record<string, unknown>>(
   schema: S,
   options: InvariantOptions<S, Inputs>,
 ): Check {
-  const check = (limits?: Limits) => checkInvariant(schema, { ...options, ...limits }) as InvariantReport
+  const check = (limits?: Limits) => checkInvariant(schema, { ...options, ...limits }) as InvariantResult
   return Object.assign(check, { schema, options: options as unknown as InvariantOptions<Schema> })
 }
 
 export const names = () => eventual(addWinsSet<string>())
-const isDistinct = (items: readonly unknown[]) => new Set(items).size === items.length
+export function must(condition: unknown): asserts condition {
+  if (!condition) throw new Error('refused')
+}
+export const isDistinct = (items: readonly unknown[]) => new Set(items).size === items.length
 
 export const seats = (limit: number): KnownRule => ({
   check: rule(
@@ -396,5 +399,7 @@ export const hardToFind: Record<string, KnownRule> = {
 }
 
 /** Counts the operations in the first history of a story. */
-export const operationsIn = ({ story }: InvariantReport): number =>
-  story.split('\n\n')[0]?.match(/ (runs|starts) /g)?.length ?? 0
+export function operationsIn({ story }: InvariantReport): number {
+  const calls = [...(story.split('\n\n')[0] as string).matchAll(/ (?:runs|starts) (?:\w+ ([\d,]+) times)?/g)]
+  return calls.reduce((sum, [, count = '1']) => sum + Number(count.replace(',', '')), 0)
+}

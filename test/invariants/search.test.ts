@@ -2,16 +2,15 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { samplesOf } from '../../src/lab/laws/invariants/inputs'
 import { modelOf, ruleOf } from '../../src/lab/laws/invariants/model'
-import { search } from '../../src/lab/laws/invariants/random-search'
+import { searcherOf } from '../../src/lab/laws/invariants/search'
 import { byDepth } from '../support/depth'
 import { hardToFind } from './rules'
 
 test.each(Object.entries(hardToFind))('every seed finds the violation: %s', (_, { check }) => {
   const missed = Array.from({ length: byDepth(4, 100, 2000) }, (_, i) => 100 + i).filter(seed => {
-    const rule = ruleOf(check.schema, { ...check.options, seed })
-    return search(modelOf(rule), samplesOf(rule), rule).world === undefined
+    const model = modelOf(ruleOf(check.schema, { ...check.options, seed }))
+    return searcherOf(model).search(model).world === undefined
   })
   expect(missed).toEqual([])
 })

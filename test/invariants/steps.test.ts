@@ -1,4 +1,4 @@
-// The parts of `checkInvariant` on hand-written histories: delivery, stories, shrinking and inputs.
+// The parts of `checkInvariant` on hand-written histories: delivery, stories and shrinking.
 
 import fc from 'fast-check'
 import {
@@ -15,14 +15,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { valuesOf } from '../../src/lab/laws/invariants/copies'
-import {
-  fillingHabits,
-  type Habit,
-  inputPool,
-  leavesOf,
-  mapLeaves,
-  samplesOf,
-} from '../../src/lab/laws/invariants/inputs'
+import { inputsOf } from '../../src/lab/laws/invariants/inputs'
 import { atLeast, type ByField, modelOf, ruleOf } from '../../src/lab/laws/invariants/model'
 import { shortest, shrink, stepsOf } from '../../src/lab/laws/invariants/shrink'
 import { adviceText, historyText } from '../../src/lab/laws/invariants/story'
@@ -30,12 +23,12 @@ import {
   applyStep,
   expiries,
   pendingAt,
+  type RunStep,
   type Step,
   settle,
   type World,
   worldOf,
 } from '../../src/lab/laws/invariants/world'
-import { diceOf } from '../../src/lab/simulate/keyed-random'
 import { guarantees } from './guarantee-rules'
 
 type Values = Readonly<Record<'x' | 'y', number>>
@@ -53,7 +46,7 @@ function setup(x: Guaranteed, y: Guaranteed, invariant = (_: Values) => true) {
   return {
     model,
     play: (...steps: readonly Step[]) => steps.reduce(applyStep, worldOf(model, 3)),
-    run(replica: number, id: number, name: keyof typeof operations, pause?: number, input = 1): Step {
+    run(replica: number, id: number, name: keyof typeof operations, pause?: number, input = 1): RunStep {
       const operation = model.rule.operations.find(each => each.name === name)!
       return { kind: 'run', replica, id, now: id, operation, input, pause }
     },
@@ -83,6 +76,18 @@ describe('delivery', () => {
   test('a causal change does not bring concurrent ones', () => {
     const { play, run } = setup(causal(lww), causal(lww))
     expect(shown(play(run(0, 1, 'x'), run(1, 2, 'y'), receive(2, 2)))).toBe('10 01 01')
+  })
+
+  test('a series brings its causes in any lane, because its state contains them', () => {
+    const { play, run } = setup(eventual(lww), eventual(lww))
+    const series = { ...run(0, 3, 'x'), series: [run(0, 2, 'x'), run(0, 3, 'x')] }
+    expect(shown(play(run(0, 1, 'xy'), series, receive(1, 3)))).toBe('31 31 00')
+  })
+
+  test('a series never shows one strong field far ahead of another', () => {
+    const { play, run } = setup(strong(register(0)), strong(register(0)), ({ x, y }) => x - y <= 1)
+    const world = play({ ...run(0, 3, 'xy', 1), series: [1, 2, 3].map(id => run(0, id, 'xy')) })
+    expect([shown(world), world.broken]).toEqual(['33 33 33', undefined])
   })
 
   test('an impossible step returns the same world', () => {
@@ -174,57 +179,8 @@ describe('shrinking', () => {
 
   test('picks the smallest failing input, and names the first replica A', () => {
     const { play, run, model } = setup(eventual(lww), eventual(lww), ({ x }) => x < 3)
-    const world = shortest(play(run(2, 1, 'x', undefined, 77)), samplesOf(model.rule), model.rule)
+    const world = shortest(play(run(2, 1, 'x', undefined, 77)), inputsOf(model.rule), model.rule)
     expect(story(world)).toEqual(['1. Replica A runs x(3).'])
-  })
-})
-
-describe('inputs', () => {
-  const operation = { name: 'pair', input: fc.tuple(fc.string(), fc.nat(9)), run() {} }
-  const samples = new Map([[operation, [['new', 1]]]])
-
-  test('leaves are the strings and numbers outside bytes and property names', () => {
-    const value = { a: ['x', true, Uint8Array.of(9)], b: new Map([['k', 2]]), c: 3 }
-    expect([leavesOf(value, 9), leavesOf(value, 2)]).toEqual([
-      ['x', 'k', 2, 3],
-      ['x', 'k'],
-    ])
-    expect(mapLeaves(value, (_, at) => at)).toEqual({ ...value, a: [0, true, Uint8Array.of(9)], c: 1 })
-  })
-
-  test.each<[Habit[], unknown, unknown]>([
-    [['sample'], ['old', 5], ['new', 1]],
-    [
-      ['same', 'sample'],
-      ['old', 5],
-      ['old', 1],
-    ],
-    [
-      ['sample', 'same'],
-      ['old', 5],
-      ['new', 5],
-    ],
-    [['same'], ['old', 10], ['old', 1]],
-    [['earlier'], [5, 'old'], ['old', 5]],
-  ])('the pattern %j after %j draws %j', (habits, kept, expected) => {
-    const pool = inputPool(samples, diceOf(1), habits)
-    expect(pool.draw(operation)).toEqual(['new', 1])
-    pool.keep(operation, kept)
-    expect(pool.draw(operation)).toEqual(expected)
-  })
-
-  test('a linked input takes a leaf from the last one, where it is valid', () => {
-    const pool = inputPool(samples, diceOf(1))
-    pool.keep(operation, 7)
-    expect(new Set(Array.from({ length: 12 }, () => String(pool.drawLinked(operation))))).toEqual(
-      new Set(['new,1', 'new,7']),
-    )
-  })
-
-  test('each of several leaves is tried as the key of a collection', () => {
-    const keys = (input: unknown) =>
-      fillingHabits(new Map([[operation, [input]]]), operation).map(each => each.indexOf('same'))
-    expect([keys('a'), keys(['a', 'b'])]).toEqual([[-1], [-1, 0, 1]])
   })
 })
 

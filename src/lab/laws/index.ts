@@ -43,7 +43,8 @@ export {
   type Version,
   type World,
 } from './interpret'
-export { assertInvariant, checkInvariant, type InvariantReport } from './invariants/check'
+export { assertInvariant, checkInvariant, type InvariantReport, type InvariantResult } from './invariants/check'
+export type { InvariantCounts } from './invariants/coverage'
 export type {
   InvariantContext,
   InvariantEdits,

@@ -9,119 +9,15 @@ import { escapeControls } from '../../../core/base/log-text'
 import type { Schema } from '../../../schema/schema'
 import { containsType } from '../../../store/plan'
 import { breachOf, errorText, mistake } from './copies'
-import { type Samples, samplesOf } from './inputs'
-import {
-  atLeast,
-  type Field,
-  type InvariantOptions,
-  isBelow,
-  keyOf,
-  type Level,
-  type Model,
-  modelOf,
-  type Rule,
-  reject,
-  ruleOf,
-  withLevel,
-} from './model'
-import { type Finding, search } from './random-search'
-import { operationCount, replay, shortest, shrink, stepsOf } from './shrink'
+import { countsOf, countsText, type InvariantCounts, rarelyEffective } from './coverage'
+import { atLeast, type InvariantOptions, type Model, modelOf, type Rule, reject, ruleOf, withLevel } from './model'
+import { type Searcher, searcherOf } from './search'
+import { operationCount, replay, shortest, stepsOf } from './shrink'
 import { adviceText, breachText, historyText, listText } from './story'
-import { applyStep, entriesOf, siteOf, type World, worldOf } from './world'
+import { type Refute, refuter, weakestModel } from './weakest'
+import { afterSetup, applyStep, siteOf, type World, worldOf } from './world'
 
-// Finds the weakest guarantees under which the search finds no violation.
-//
-// Raising a field's guarantee can also break a rule, because the field leaves its lane: the group of fields that change
-// atomically. So nothing is inferred, and the result has passed a whole search.
-
-/** Returns a world in which the invariant breaks under a model, or undefined. */
-type Refute = (model: Model) => World | undefined
-
-/** After this many failed choices for one level, fields are no longer raised one at a time. */
-const choicesMax = 500
-
-/** Returns the weakest model that keeps the rule, or undefined if there is none. */
-function weakestModel(declared: Model, refute: Refute): Model | undefined {
-  // 1. As few strong fields as possible, changed together, while all local fields are causal.
-  const strong = fewestRaised(declared, 'strong', model => refute(atLeast(model, 'causal')))
-  // 2. As few causal fields as possible, and then as few weak fields as possible that become eventual.
-  const causal = strong && fewestRaised(strong, 'causal', model => refute(atLeast(model, 'eventual')))
-  const eventual = causal && fewestRaised(causal, 'eventual', refute)
-  // 3. Strong fields change together only if they must.
-  return eventual && separated(eventual, declared, refute)
-}
-
-/** Known violations refute most models, which takes far less time than a search. */
-function refuter(broken: World, samples: Samples): Refute {
-  const known = [broken]
-  const results = new Map<string, World | undefined>([[keyOf(broken.model), broken]])
-  const refute: Refute = model => {
-    for (const world of known) {
-      const again = replay(model, world)
-      if (again.broken !== undefined) return again
-    }
-    const { world } = search(model, samples, model.rule)
-    if (world === undefined) return undefined
-    known.unshift(shrink(world))
-    return known[0]
-  }
-  return model => {
-    const key = keyOf(model)
-    if (!results.has(key)) results.set(key, refute(model))
-    return results.get(key)
-  }
-}
-
-/** Searches breadth first. A violation remains unless a field that it writes is raised, so only those are tried. */
-function fewestRaised(from: Model, level: Level, refute: Refute): Model | undefined {
-  const canRise = (field: Field): boolean =>
-    level === 'strong' ? field.lane !== level && !containsType(field.type, 'presence') : isBelow(field, level)
-  // The registers of a group move together.
-  const raised = (model: Model, fields: readonly Field[]): Model => {
-    const isMoved = (field: Field): boolean =>
-      fields.some(other => other === field || (other.level === 'strong' && other.lane === field.lane))
-    return withLevel(model, isMoved, level)
-  }
-  const queue = [from]
-  const seen = new Set<string>()
-  for (const model of queue) {
-    const world = refute(model)
-    if (world === undefined) return model
-    const unfinished = world.sites.flatMap(({ running }) => running?.writes.map(({ at }) => at) ?? [])
-    const written = new Set([...entriesOf(world).flatMap(entry => entry.written), ...unfinished])
-    const fields = model.fields.filter((field, at) => written.has(at) && canRise(field))
-    for (const some of queue.length < choicesMax ? fields.map(field => [field]) : [fields]) {
-      const next = raised(model, some)
-      const key = JSON.stringify(next.fields.map(field => field.lane))
-      if (!seen.has(key)) queue.push(next)
-      seen.add(key)
-    }
-  }
-  return undefined
-}
-
-/** Takes fields out of the shared strong lane: all of them if possible, otherwise one at a time. */
-function separated(model: Model, declared: Model, refute: Refute): Model {
-  const ownLane = (at: number): string => {
-    const field = declared.fields[at] as Field
-    return field.level === 'strong' ? field.lane : `field/${field.name}`
-  }
-  const without = (from: Model, lanes: readonly string[]): Model => ({
-    ...from,
-    fields: from.fields.map((field, at) =>
-      field.lane === 'strong' && lanes.includes(ownLane(at)) ? { ...field, lane: ownLane(at) } : field,
-    ),
-  })
-  const lanes = [...new Set(model.fields.flatMap((field, at) => (field.lane === 'strong' ? [ownLane(at)] : [])))]
-  const apart = without(model, lanes)
-  if (refute(apart) === undefined) return apart
-  return lanes.reduce((best, lane) => {
-    const next = without(best, [lane])
-    return refute(next) === undefined ? next : best
-  }, model)
-}
-
-/** The result of {@link checkInvariant}. */
+/** The verdict of {@link checkInvariant}, and its advice. */
 export interface InvariantReport<S extends Schema = Schema> {
   /** The verdict. `holds` means that the search found no violation, which is evidence and not proof. */
   readonly kind: 'holds' | 'violated'
@@ -139,6 +35,14 @@ export interface InvariantReport<S extends Schema = Schema> {
   /** The operations that never changed anything, so `holds` does not cover them. Empty after a violation. */
   readonly untested: readonly string[]
   readonly seed: number
+}
+
+/** The result of {@link checkInvariant}: its verdict, and how much the search covered. */
+export interface InvariantResult<S extends Schema = Schema> extends InvariantReport<S> {
+  /** How often each operation changed something and how often it did nothing, by name. */
+  readonly operations: { readonly [name: string]: InvariantCounts }
+  /** The gaps of the search that make `holds` weak evidence, each with a remedy. Empty after a violation. */
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -165,10 +69,14 @@ export interface InvariantReport<S extends Schema = Schema> {
 export function checkInvariant<S extends Schema, Inputs extends { readonly [name: string]: unknown }>(
   schema: S,
   options: InvariantOptions<S, Inputs>,
-): InvariantReport<S> {
+): InvariantResult<S> {
   const rule = ruleOf(schema, options as unknown as InvariantOptions<Schema>)
-  const blank = { kind: 'violated', cause: undefined, needs: {}, together: [], untested: [], seed: rule.seed }
-  return { ...blank, ...verdictOf(modelOf(rule)) } as InvariantReport<S>
+  const blank = { kind: 'violated', cause: undefined, needs: {}, together: [], untested: [], warnings: [] }
+  const model = modelOf(rule)
+  const searcher = searcherOf(model)
+  const verdict = verdictOf(model, searcher)
+  const operations = Object.fromEntries(rule.operations.map(each => [each.name, countsOf(searcher.tally, each)]))
+  return { ...blank, ...verdict, operations, seed: rule.seed } as InvariantResult<S>
 }
 
 /**
@@ -199,9 +107,9 @@ export function assertInvariant<S extends Schema, Inputs extends { readonly [nam
   throw new InvariantError('law', `The invariant ${problem} (seed ${report.seed}).\n\n${report.story}`, report)
 }
 
-type Verdict = Partial<InvariantReport> & Pick<InvariantReport, 'story'>
+type Verdict = Partial<InvariantResult> & Pick<InvariantReport, 'story'>
 
-function verdictOf(model: Model): Verdict {
+function verdictOf(model: Model, searcher: Searcher): Verdict {
   const { rule } = model
   const initial = breachOf(model, siteOf(worldOf(model, 1), 0).copies)
   if (initial?.thrown !== undefined)
@@ -210,33 +118,38 @@ function verdictOf(model: Model): Verdict {
     const remedy = 'No guarantee helps. Allow these values, or declare initial content, for example with withInitial.'
     return { cause: 'initial', story: `${breachText('Before any operation, all replicas show', initial)}\n\n${remedy}` }
   }
-  const samples = samplesOf(rule)
-  const finding = search(model, samples, rule)
-  return finding.world === undefined ? held(rule, finding) : violated(shortest(finding.world, samples, rule), samples)
+  const { world, histories } = searcher.search(model)
+  if (world === undefined) return held(rule, searcher, histories)
+  return violated(shortest(world, searcher.inputs, rule), searcher)
 }
 
-function held({ operations }: Rule, { histories, effective, errors }: Finding): Verdict {
-  const untested = operations.filter(operation => !effective.has(operation))
+function held({ operations }: Rule, { tally, gaps }: Searcher, histories: number): Verdict {
+  const untested = operations.filter(operation => countsOf(tally, operation).changed === 0)
+  const errors = untested.flatMap(operation => {
+    const refusal = tally.get(operation)?.refusal
+    return refusal === undefined ? [] : [{ operation, ...refusal }]
+  })
   const problem = `${listText(untested)} never changed anything. Check the inputs, the guards and the initial values.`
-  if (effective.size === 0) {
-    const [first] = errors
+  if (untested.length === operations.length) {
     const message = `nothing was tested, because ${problem}`
-    if (first !== undefined) throw mistake(message, first[1])
+    if (errors[0] !== undefined) throw mistake(message, errors[0].error)
     reject(message)
   }
-  const lines = [`No violation was found in ${histories} histories. This is evidence, not proof.`]
-  if (untested.length > 0) lines.push(`But ${problem}`)
-  for (const operation of untested)
-    if (errors.has(operation))
-      lines.push(`${listText([operation])} threw ${escapeControls(errorText(errors.get(operation)))}`)
-  return { kind: 'holds', untested: untested.map(({ name }) => name), story: lines.join('\n') }
+  const warnings = [...(untested.length > 0 ? [problem] : []), ...rarelyEffective(tally), ...gaps()]
+  const lines = [
+    `No violation was found in ${histories} histories. This is evidence, not proof.`,
+    ...operations.map(operation => `  ${countsText(tally, operation)}`),
+    ...warnings.map(warning => `Warning: ${warning}`),
+    ...errors.map(({ operation, error }) => `${listText([operation])} threw ${escapeControls(errorText(error))}`),
+  ]
+  return { kind: 'holds', untested: untested.map(({ name }) => name), warnings, story: lines.join('\n') }
 }
 
-function violated(world: World, samples: Samples): Verdict {
+function violated(world: World, searcher: Searcher): Verdict {
   const declared = world.model
-  const refute = refuter(world, samples)
+  const refute = refuter(world, model => searcher.search(model).world)
   const enough = weakestModel(declared, refute)
-  if (enough === undefined) return beyondGuarantees(world, samples)
+  if (enough === undefined) return beyondGuarantees(world, searcher)
   const raised = enough.fields.filter((field, at) => field.level !== declared.fields[at]?.level)
   const together = enough.fields.filter(field => field.lane === 'strong')
   // Fields that are strong already are named if grouping them is the whole remedy, so that `needs` is not empty.
@@ -245,31 +158,31 @@ function violated(world: World, samples: Samples): Verdict {
     cause: 'replication',
     needs: Object.fromEntries(named.map(({ name, level }) => [name, level])) as InvariantReport['needs'],
     together: together.map(({ name }) => name),
-    story: `${historiesText(world, refute, samples)}\n\n${adviceText(raised, together)}`,
+    story: `${historiesText(world, refute, searcher)}\n\n${adviceText(raised, together)}`,
   }
 }
 
 /** If causal order prevents the shortest history but is not the remedy, a second history shows why. */
-function historiesText(world: World, refute: Refute, samples: Samples): string {
+function historiesText(world: World, refute: Refute, { inputs }: Searcher): string {
   const causal = atLeast(world.model, 'causal')
   const found = replay(causal, world).broken === undefined ? refute(causal) : undefined
   if (found === undefined) return historyText(world)
-  const race = shortest(found, samples, causal.rule)
+  const race = shortest(found, inputs, causal.rule)
   const asDeclared = replay(world.model, race)
   if (asDeclared.broken !== undefined && operationCount(race) <= operationCount(world)) return historyText(asDeclared)
   return `${historyText(world)}\n\nCausal order is not enough:\n${historyText(race)}`
 }
 
 /** Explains a violation that no choice of guarantees prevents. */
-function beyondGuarantees(world: World, samples: Samples): Verdict {
+function beyondGuarantees(world: World, { inputs, search }: Searcher): Verdict {
   const atomic = withLevel(world.model, () => true, 'causal')
   const limits = { ...atomic.rule, replicasMax: 1 }
   const steps = stepsOf(world).map(step => ({ ...step, replica: 0 }))
-  const again = steps.reduce(applyStep, worldOf(atomic, 1))
-  const alone = again.broken === undefined ? search(atomic, samples, limits).world : again
+  const again = steps.reduce(applyStep, afterSetup(world, atomic, 1))
+  const alone = again.broken === undefined ? search(atomic, limits).world : again
   if (alone !== undefined) {
     const remedy = 'No guarantee helps: this happens even on a single replica. Fix the operations or the invariant.'
-    return { cause: 'operations', story: `${historyText(shortest(alone, samples, limits))}\n\n${remedy}` }
+    return { cause: 'operations', story: `${historyText(shortest(alone, inputs, limits))}\n\n${remedy}` }
   }
   const hint = world.model.fields.some(({ type }) => containsType(type, 'presence'))
     ? 'A presence field cannot be strong. Use strong(lwwMap()) with a key per store.'

@@ -10,12 +10,14 @@ import { frozenMap } from '../../../codec/value'
 import { InvariantError, show } from '../../../core/base/error'
 import { escapeControls } from '../../../core/base/log-text'
 import { isError, isProgramError } from '../../../core/base/realms'
+import { withItem } from '../../../core/collections/arrays'
 import type { Delta, Replica } from '../../../replica/replica'
 import { seedingOf } from '../../../replica/replica'
 import { changeInScope, merge, replica } from '../../../replica/verbs'
 import { refusePromise } from '../../../store/context'
 import type { AnyCrdt, Scope } from '../../../types/contract'
 import { view } from '../../../views/view'
+import { unique } from '../../check/collections'
 import type { Field, Model } from './model'
 import { type ByField, type InvariantContext, type Operation, reject } from './model'
 
@@ -49,6 +51,8 @@ export interface Call {
 /** The writes of a call in the order of their first edits, or the error with which it refused. */
 export interface Execution {
   readonly writes: readonly Write[]
+  /** The delta of each single edit, with the index of its field. */
+  readonly deltas: readonly (readonly [at: number, delta: unknown])[]
   readonly refusal?: { readonly error: unknown }
 }
 
@@ -89,10 +93,11 @@ export function execute(
   copies: readonly Copy[],
   call: Call,
   names: Omit<InvariantContext, 'newId'>,
+  values: ByField = valuesOf(model, copies),
 ): Execution {
   const { operation, input, now } = call
   const edits: [name: string, edit: unknown][] = []
-  const edited = new Set<number>()
+  const deltas: [at: number, delta: unknown][] = []
   const writes = new Map<number, Write>()
   const stamps = latestStamps(model, copies)
   let ids = 0
@@ -103,11 +108,11 @@ export function execute(
   const openFrom = (at: number): void => {
     const [field, copy] = [model.fields[at], copies[at]]
     if (field === undefined || copy === undefined) {
-      result = operation.run(Object.fromEntries(edits), input, valuesOf(model, copies), { ...names, newId })
+      result = operation.run(Object.fromEntries(edits), input, values, { ...names, newId })
     } else if ('id' in copy) {
       const work = (scope: Scope<unknown>): void => {
         const emit = (delta: unknown, next?: unknown): void => {
-          edited.add(at)
+          deltas.push([at, delta])
           scope.emit(delta, next)
         }
         edits.push([field.name, editOf(field, { ...scope, emit })])
@@ -120,7 +125,7 @@ export function execute(
     } else {
       const put = (content: Json | undefined): void => {
         const delta = { writer: names.replica, stamp: Math.max(now, ...copy.map(slot => slot.stamp + 1)), content }
-        edited.add(at)
+        deltas.push([at, content])
         writes.set(at, { at, delta, after: withWrite(field, copy, { delta }) })
       }
       edits.push([field.name, { set: (value: Json) => put(checkValue(value)), leave: () => put(undefined) }])
@@ -131,13 +136,36 @@ export function execute(
   try {
     openFrom(0)
   } catch (error) {
-    if (!isProgramError(error)) return { writes: [], refusal: { error } }
+    if (!isProgramError(error)) return { writes: [], deltas: [], refusal: { error } }
     const what = `the operation ${show(operation.name)} threw ${error.name} for the input ${show(input)}`
     throw mistake(`${what}. Fix it, or throw a plain Error to refuse.`, error)
   }
   if (result !== undefined)
     refusePromise(result, `checkInvariant: the operation ${show(operation.name)} must be synchronous. Remove async.`)
-  return { writes: [...edited].flatMap(at => writes.get(at) ?? []) }
+  return { writes: unique(deltas.map(([at]) => at)).flatMap(at => writes.get(at) ?? []), deltas }
+}
+
+/** Runs calls in sequence. The write to each field carries its whole state, so one merge delivers all calls. */
+export function executeSeries(
+  model: Model,
+  from: readonly Copy[],
+  calls: readonly Call[],
+  names: Omit<InvariantContext, 'newId'>,
+): Execution {
+  const latest = new Map<number, Write>()
+  let copies = from
+  for (const call of calls) {
+    const { writes } = execute(model, copies, call, names)
+    for (const write of writes) latest.set(write.at, write)
+    copies = afterWrites(copies, writes)
+  }
+  const writes = [...latest.values()].map(write => ('id' in write.after ? { ...write, delta: write.after } : write))
+  return { writes, deltas: [] }
+}
+
+/** Returns the copies of the replica that made the writes. */
+export function afterWrites(copies: readonly Copy[], writes: readonly Write[]): readonly Copy[] {
+  return writes.reduce((all, { at, after }) => withItem(all, at, after), copies)
 }
 
 /** Fields that sync together (a lane) share a clock, as in a store. So a transaction wins in all of them or in none. */

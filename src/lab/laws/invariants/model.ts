@@ -48,11 +48,11 @@ export interface InvariantOptions<S extends Schema, Inputs = { readonly [name: s
   readonly invariant: (values: InvariantValues<S>) => boolean
   /** The seed of the search, an integer of at least 0. Default: 1. */
   readonly seed?: number
-  /** The number of histories to try for each choice of guarantees. Default: 250 per operation, at least 1,000. */
+  /** The effort of the search, in histories per choice of guarantees. Default: 250 per operation, at least 1,000. */
   readonly histories?: number
   /** The maximum number of replicas in a history, from 1 to 26. Default: 5. */
   readonly replicasMax?: number
-  /** The maximum number of operations that run in sequence before the concurrent ones. Default: 120. */
+  /** The maximum number of operations before the concurrent ones. By default, each repeats up to 12,000 times. */
   readonly prefixMax?: number
 }
 
@@ -77,6 +77,8 @@ export interface Rule {
   readonly histories: number
   readonly replicasMax: number
   readonly prefixMax: number
+  /** How often an operation is repeated to reach its limit. */
+  readonly repeatsMax: number
 }
 
 /** Checks the arguments of `checkInvariant`. */
@@ -89,7 +91,7 @@ export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule 
   if (typeof options.invariant !== 'function')
     reject(`expected invariant to be a function of the values, got ${show(options.invariant)}.`)
   const operations = Object.entries(options.operations).map(([name, operation]) => operationOf(name, operation))
-  const { seed = 1, histories = 250 * Math.max(4, operations.length), replicasMax = 5, prefixMax = 120 } = options
+  const { seed = 1, histories = 250 * Math.max(4, operations.length), replicasMax = 5, prefixMax } = options
   return {
     schema,
     operations,
@@ -97,7 +99,8 @@ export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule 
     seed: checkedInteger('seed', seed, 0),
     histories: checkedInteger('histories', histories, 1),
     replicasMax: checkedInteger('replicasMax', replicasMax, 1, 26),
-    prefixMax: checkedInteger('prefixMax', prefixMax, 0),
+    prefixMax: prefixMax === undefined ? Infinity : checkedInteger('prefixMax', prefixMax, 0),
+    repeatsMax: prefixMax ?? 12_000,
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Searches for a history that breaks the invariant.
+ * Tries random histories. They find the violations that a few operations reach, on any number of replicas.
  *
  * A round grows a prefix of operations that every replica receives. From points of that prefix it runs races: a few
  * concurrent operations, with deliveries in random order. A prefix with one race counts as one history.
@@ -7,11 +7,13 @@
  * A *world* is the state of all replicas after some steps.
  */
 
-import { times } from '../../check/collections'
+import { entryOf, times } from '../../check/collections'
 import { type Dice, diceOf } from '../../simulate/keyed-random'
 import { valuesOf } from './copies'
-import { fillingHabits, type Habit, type InputPool, inputPool, type Samples } from './inputs'
+import { countCall, type Tally } from './coverage'
+import { type InputPool, type Inputs, inputPool } from './inputs'
 import type { Model, Operation } from './model'
+import { type Draw, isSameDraw } from './parts'
 import {
   applyStep,
   attempt,
@@ -36,24 +38,13 @@ export interface Limits {
   readonly operationsMax?: number
 }
 
-/** The result of a search. */
-export interface Finding {
-  /** The world in which the invariant broke, if any. */
-  readonly world: World | undefined
-  readonly histories: number
-  /** The operations that changed something at least once. */
-  readonly effective: ReadonlySet<Operation>
-  /** The first error of each operation that threw. */
-  readonly errors: ReadonlyMap<Operation, unknown>
-}
-
-interface Search {
+/** A running search under one choice of guarantees. */
+export interface Search {
   readonly model: Model
   readonly limits: Limits
-  readonly samples: Samples
+  readonly inputs: Inputs
   readonly dice: Dice
-  readonly effective: Set<Operation>
-  readonly errors: Map<Operation, unknown>
+  readonly tally: Tally
   histories: number
   pairs: number
 }
@@ -68,46 +59,31 @@ interface Round {
   calls: number
 }
 
-/** A round in which one operation runs until it refuses. It finds limits such as "100 guests". */
-interface Filling {
-  readonly operation: Operation
-  readonly habits: readonly Habit[]
-}
-
 /** Prefixes up to this length have a race at every point. */
 const shortPrefix = 12
+const longPrefix = 60
 
-export function search(model: Model, samples: Samples, limits: Limits): Finding {
-  const dice = diceOf(limits.seed)
-  const state: Search = {
-    model,
-    limits,
-    samples,
-    dice,
-    effective: new Set(),
-    errors: new Map(),
-    histories: 0,
-    pairs: 0,
-  }
-  const fillings = model.rule.operations.flatMap(operation =>
-    fillingHabits(samples, operation).map((habits): Filling => ({ operation, habits })),
-  )
-  let world: World | undefined
-  // The first four rounds are short. Then every second round is a `Filling`, until all of those have run.
-  for (let count = 0; world === undefined && state.histories < limits.histories; count++)
-    world = play(drawRound(state, count < 4, fillings[count / 2 - 2]))
-  return { ...state, world }
+export function searchOf(model: Model, inputs: Inputs, limits: Limits, tally: Tally = new Map()): Search {
+  return { model, limits, inputs, dice: diceOf(limits.seed), tally, histories: 0, pairs: 0 }
 }
 
-function drawRound(search: Search, isShort: boolean, filling: Filling | undefined): Round {
-  const { limits, samples, dice } = search
-  const isLong = filling !== undefined || (!isShort && dice.chance(6))
-  const length = isLong ? limits.prefixMax : dice.pick([0, 1, 2, 2, 3, 4, 6, isShort ? 1 : shortPrefix])
+/** Returns a world in which the invariant broke, if there is one among the random histories. */
+export function searchAtRandom(search: Search): World | undefined {
+  let world: World | undefined
+  for (let count = 0; world === undefined && search.histories < search.limits.histories; count++)
+    world = play(drawRound(search, count < 4))
+  return world
+}
+
+function drawRound(search: Search, isShort: boolean): Round {
+  const { limits, inputs, dice } = search
+  const isLong = !isShort && dice.chance(6)
+  const length = isLong ? longPrefix : dice.pick([0, 1, 2, 2, 3, 4, 6, isShort ? 1 : shortPrefix])
   const replicas = isLong ? 2 : dice.pick([2, 2, 3, 3, 3, 2 + dice.below(limits.replicasMax), limits.replicasMax])
   return {
     search,
-    pool: inputPool(samples, dice, filling?.habits),
-    operations: filling === undefined ? drawOperations(search) : [filling.operation],
+    pool: inputPool(inputs, dice),
+    operations: drawOperations(search),
     length: Math.min(length, limits.prefixMax, (limits.operationsMax ?? Infinity) - 1),
     replicas: Math.min(replicas, limits.replicasMax),
     calls: 0,
@@ -204,7 +180,7 @@ function racePair(round: Round, from: World): World {
 }
 
 /** Delivers everything. The newest change is the most likely one to lack its causes. */
-function finish(dice: Dice, from: World, isNewestFirst: boolean): World {
+export function finish(dice: Dice, from: World, isNewestFirst: boolean): World {
   // Sometimes all changes of one field arrive first, as if the other fields were delayed.
   const field = dice.chance(25) ? dice.below(from.model.fields.length) : undefined
   let world = from
@@ -226,8 +202,8 @@ function deliverAny(dice: Dice, world: World): World {
 }
 
 /** Runs one operation that has an effect. Returns the same world if all tries were refused or changed nothing. */
-function runAny(
-  round: Round,
+export function runAny(
+  round: Pick<Round, 'search' | 'pool' | 'calls'>,
   world: World,
   replica: number,
   operations: readonly Operation[],
@@ -235,21 +211,23 @@ function runAny(
 ): World {
   if (world.broken !== undefined) return world
   const { search, pool } = round
-  const { dice, errors } = search
-  const shown = (): unknown => valuesOf(world.model, siteOf(world, replica).copies)
+  const { dice, tally } = search
+  const shown = (): object => valuesOf(world.model, siteOf(world, replica).copies)
   const id = ++round.calls
+  const tried = new Map<Operation, Draw[]>()
   let operation = dice.pick(operations)
   for (let count = 0; count < tries; count++) {
     // An operation with a strict guard gets several inputs before another one has its turn.
     if (count > 0 && (count % 4 === 0 || operation.input === undefined)) operation = dice.pick(operations)
     const first = isLinked ? pool.drawLinked : pool.draw
-    const input = count === 0 ? first(operation) : pool.draw(operation, shown)
-    const step: RunStep = { kind: 'run', id, replica, operation, input, now: dice.below(1000), pause }
+    const draw = count === 0 ? first(operation) : pool.draw(operation, shown)
+    if (entryOf(tried, operation).some(other => isSameDraw(other, draw))) continue
+    entryOf(tried, operation).push(draw)
+    const step: RunStep = { kind: 'run', id, replica, operation, input: draw.input, now: dice.below(1000), pause }
     const execution = attempt(world, step)
-    if (execution.refusal !== undefined && !errors.has(operation)) errors.set(operation, execution.refusal.error)
+    countCall(tally, operation, execution)
     if (execution.writes.length === 0) continue
-    search.effective.add(operation)
-    pool.keep(operation, input)
+    pool.keep(operation, draw)
     return start(world, step, execution)
   }
   return world

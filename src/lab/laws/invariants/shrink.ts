@@ -5,40 +5,42 @@
  */
 
 import { spliced } from '../../../core/collections/arrays'
-import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './inputs'
+import { canGenerate, type Inputs, type Leaf, leavesOf, mapLeaves } from './inputs'
 import type { Model } from './model'
-import { type Limits, search } from './random-search'
-import { applyStep, entriesOf, type RunStep, type Step, settle, type World, worldOf } from './world'
+import { type Limits, searchAtRandom, searchOf } from './random-search'
+import { afterSetup, applyStep, callCount, entriesOf, type RunStep, type Step, settle, type World } from './world'
 
-/** The maximum number of steps that `shrink` replays, which bounds its time on very long histories. */
-const workMax = 15_000
+/** Bounds the time of `shrink`, in replayed steps and calls. A long setup counts too, because its state is large. */
+const workMax = 25_000
 
 export function stepsOf(world: World): readonly Step[] {
   return entriesOf(world).map(({ step }) => step)
 }
 
 export function operationCount(world: World): number {
-  return stepsOf(world).filter(isRun).length
+  return callCount([...world.setup.steps, ...stepsOf(world)])
 }
 
-/** Runs steps from the start. If nothing breaks, the replica that was broken in `like` then receives everything. */
+/** Runs steps after the setup. If nothing breaks, the replica that was broken in `like` then receives everything. */
 export function replay(model: Model, like: World, steps: readonly Step[] = stepsOf(like)): World {
-  return settle(steps.reduce(applyStep, worldOf(model, like.names.length)), [like.broken?.replica ?? 0])
+  return settle(steps.reduce(applyStep, afterSetup(like, model)), [like.broken?.replica ?? 0])
 }
 
 /** Shrinks a broken world, and searches for other violations with fewer operations. */
-export function shortest(found: World, samples: Samples, limits: Limits): World {
+export function shortest(found: World, inputs: Inputs, limits: Limits): World {
   let best = shrink(found)
   for (let count = 1; count <= 4; count++) {
     const operationsMax = operationCount(best) - 1
     if (operationsMax === 0) break
     const histories = Math.ceil(limits.histories / 4)
     const prefixMax = Math.min(limits.prefixMax, 12)
-    const { world } = search(found.model, samples, { ...limits, histories, prefixMax, operationsMax })
+    const world = searchAtRandom(searchOf(found.model, inputs, { ...limits, histories, prefixMax, operationsMax }))
     if (world === undefined) break
     best = shrink(world)
   }
-  return withPlainNames(withPlainInputs(best))
+  // The inputs of a series are too many to rename.
+  const hasSeries = [...best.setup.steps, ...stepsOf(best)].some(step => isRun(step) && step.series !== undefined)
+  return hasSeries ? best : withPlainNames(withPlainInputs(best))
 }
 
 /** Removes steps and moves operations to other replicas, as long as the invariant still breaks. */
@@ -48,7 +50,7 @@ export function shrink(found: World): World {
   let work = 0
   const improves = (candidate: readonly Step[]): boolean => {
     if (work > workMax) return false
-    work += candidate.length
+    work += candidate.length + callCount(candidate) + callCount(found.setup.steps) / 8
     const world = replay(found.model, best, candidate)
     const next = stepsOf(world)
     if (world.broken === undefined || compare(next, steps) >= 0) return false
@@ -62,6 +64,7 @@ export function shrink(found: World): World {
     const observer = best.broken?.replica ?? 0
     const other = (observer + 1) % found.names.length
     improves(steps.filter(isRun).map((run, i, all) => ({ ...run, replica: i === all.length - 1 ? other : observer })))
+    for (const missed of [1, 2]) improves(withLateFork(best, observer, other, missed))
     improves(steps.filter(isRun))
     for (const replica of found.names.keys()) improves(steps.filter(step => isRun(step) || step.replica !== replica))
     // 2. Remove ever smaller ranges of steps.
@@ -81,13 +84,25 @@ export function shrink(found: World): World {
   return best
 }
 
+/** Lets `other` run the last operation, after it has received all but the last `missed` operations of `observer`. */
+function withLateFork(world: World, observer: number, other: number, missed: number): readonly Step[] {
+  const runs = stepsOf(world).filter(isRun)
+  if (runs.some(run => run.series !== undefined)) return []
+  const first = runs.slice(0, -1).map(run => ({ ...run, replica: observer, pause: undefined }))
+  const effective = stepsOf(replay(world.model, world, first)).filter(isRun)
+  const fields = [...world.model.fields.keys()]
+  const receipts = effective.slice(0, -missed).map(({ id }): Step => ({ kind: 'receive', replica: other, id, fields }))
+  return [...effective, ...receipts, ...runs.slice(-1).map(run => ({ ...run, replica: other }))]
+}
+
 /** Orders histories by their operations, then by their steps, changes of replica and pauses. */
 function compare(a: readonly Step[], b: readonly Step[]): number {
   const sizes = (steps: readonly Step[]): readonly number[] => [
-    steps.filter(isRun).length,
+    callCount(steps),
     steps.length,
     steps.filter(isRun).filter((run, i, all) => run.replica !== all[i - 1]?.replica).length,
     steps.filter(step => isRun(step) && step.pause !== undefined).length,
+    steps.filter((step, i) => step.replica !== steps[i - 1]?.replica).length,
   ]
   const [ofA, ofB] = [sizes(a), sizes(b)]
   return ofA.map((size, i) => size - (ofB[i] as number)).find(difference => difference !== 0) ?? 0

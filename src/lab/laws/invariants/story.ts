@@ -4,16 +4,20 @@ import * as fc from 'fast-check'
 import { textOf } from '../../../codec/plain'
 import { pathText } from '../../../core/base/error'
 import { escapeControls } from '../../../core/base/log-text'
+import { groupBy } from '../../check/collections'
+import { countText } from '../../check/report-text'
 import { type Breach, errorText } from './copies'
+import { sizeOf } from './features'
 import { mapLeaves } from './inputs'
 import { type Field, isRegister, type Model } from './model'
-import { type Entry, entriesOf, type World } from './world'
+import { type Entry, entriesOf, type RunStep, type World } from './world'
 
 /** Returns the numbered steps that lead to a violation, and the values that break the rule. */
 export function historyText(world: World): string {
   const entries = entriesOf(world)
   const lineOfCall = new Map<number, number>()
-  const lines: string[] = []
+  const lines = world.setup.steps.map(step => `Replica ${world.names[step.replica]} runs ${callText(step)}`)
+  if (lines.length > 0) lines.push('All replicas receive these changes')
   entries.forEach((entry, i) => {
     const { step } = entry
     if (step.kind === 'run') lineOfCall.set(step.id, lines.length + 1)
@@ -34,7 +38,7 @@ export function historyText(world: World): string {
 export function breachText(subject: string, { values, thrown }: Breach): string {
   return [
     `${subject} values that break the invariant:`,
-    ...Object.entries(values).map(([name, value]) => `  ${nameText(name)}: ${escapeControls(textOf(value))}`),
+    ...Object.entries(values).map(([name, value]) => `  ${nameText(name)}: ${escapeControls(valueText(value))}`),
     ...(thrown === undefined ? [] : [`The invariant threw ${escapeControls(errorText(thrown.error))}`]),
   ].join('\n')
 }
@@ -46,9 +50,26 @@ function actionText({ model, names }: World, { step, written, isWaiting }: Entry
     return `${who} loses the value of ${step.writer} in ${fieldsText(model, [step.field])}, because it expires`
   if (step.kind !== 'run')
     return `${who} ${isWaiting ? 'continues' : 'finishes'} its operation${fields && ` and writes ${fields}`}`
-  const call = `${nameText(step.operation.name)}(${step.operation.input === undefined ? '' : inputText(step.input)})`
+  const call = callText(step)
   if (!isWaiting) return `${who} runs ${call}`
   return `${who} starts ${call} and has ${fields === '' ? 'only read' : `sent its write to ${fields}`} so far`
+}
+
+function callText({ operation, input, series }: RunStep): string {
+  const call = `${nameText(operation.name)}(${operation.input === undefined ? '' : inputText(input)})`
+  if (series === undefined) return call
+  const counts = [...groupBy(series, each => each.operation)].map(
+    ([{ name }, calls]) => `${nameText(name)} ${countText(calls.length, 'time')}`,
+  )
+  const summary = counts.length === 1 ? counts.join() : `${counts.join(' and ')} in turn`
+  return operation.input === undefined ? summary : `${summary}, ending with ${call}`
+}
+
+function valueText(value: unknown): string {
+  const text = textOf(value)
+  if (text.length <= 2000) return text
+  const size = sizeOf(value)
+  return `${text.slice(0, 200)}… (${size === undefined ? 'shortened' : `size ${size}`})`
 }
 
 /** Names the fields of a change only if its operation has written other fields too. */
@@ -98,6 +119,6 @@ function nameText(name: string): string {
 }
 
 /** Inputs need not be JSON. Records lose the `__proto__: null` that fast-check gives to some of them. */
-function inputText(input: unknown): string {
+export function inputText(input: unknown): string {
   return fc.stringify(mapLeaves(input, leaf => leaf))
 }

@@ -9,20 +9,23 @@
  */
 
 import { withItem } from '../../../core/collections/arrays'
+import { containsType } from '../../../store/plan'
 import { times } from '../../check/collections'
 import {
+  afterWrites,
   type Breach,
   breachOf,
   type Call,
   type Copy,
   type Execution,
   execute,
+  executeSeries,
   firstCopy,
   type Slot,
   type Write,
   withWrite,
 } from './copies'
-import { type Field, isAwaited, type Model } from './model'
+import { type Field, type InvariantContext, isAwaited, type Model } from './model'
 
 /**
  * Starts an operation. With `pause`, it waits for a `resume` after that many stages of its awaited writes (those to
@@ -32,6 +35,8 @@ export interface RunStep extends Call {
   readonly kind: 'run'
   readonly replica: number
   readonly pause?: number | undefined
+  /** Many calls that end with this one. They run without a pause, and the rule is checked after the last one. */
+  readonly series?: readonly Call[]
 }
 
 /** A step of a history. Replicas and fields are indexes. */
@@ -48,6 +53,8 @@ interface Change {
   readonly writes: readonly Write[]
   /** The changes that its author had not received. All other earlier changes are its causes. */
   readonly missed: readonly Change[]
+  /** True if it arrives after its causes. A series does in any lane, because its state contains them. */
+  readonly isOrdered: boolean
 }
 
 /** An operation that has started and has writes left. */
@@ -86,6 +93,8 @@ export interface World {
   readonly model: Model
   readonly names: readonly string[]
   readonly sites: readonly Site[]
+  /** Many operations that all replicas received before the first entry, and the replicas at that time. */
+  readonly setup: { readonly steps: readonly RunStep[]; readonly sites: readonly Site[] }
   readonly last: Entry | undefined
   /** The first violation. No step has an effect after it. */
   readonly broken?: (Breach & { readonly replica: number }) | undefined
@@ -95,7 +104,40 @@ export interface World {
 export function worldOf(model: Model, count: number): World {
   const names = Object.freeze(times(count, i => String.fromCharCode(65 + i)))
   const sites = names.map(name => ({ copies: model.fields.map(field => firstCopy(field, name)), inbox: [], weak: [] }))
-  return { model, names, sites, last: undefined }
+  return { model, names, sites, setup: { steps: [], sites }, last: undefined }
+}
+
+/** Runs a step and delivers it to all replicas. After a series, all steps so far become the setup. */
+export function runEverywhere(world: World, step: RunStep): World {
+  const next = settle(applyStep(world, { ...step, replica: step.replica % world.names.length }))
+  if (step.series === undefined || next.broken !== undefined) return next
+  const runs = entriesOf(next).flatMap(entry => (entry.step.kind === 'run' ? [entry.step] : []))
+  return { ...next, setup: { steps: [...next.setup.steps, ...runs], sites: next.sites }, last: undefined }
+}
+
+/** Returns the world after only the setup of `like`, under the guarantees of `model`. */
+export function afterSetup(like: World, model: Model, count = like.names.length): World {
+  const { steps } = like.setup
+  // Running thousands of operations again is slow, and most states do not depend on the guarantee.
+  const fits = ({ level, type }: Field, at: number): boolean =>
+    level === model.fields[at]?.level ||
+    (level !== 'weak' &&
+      level !== 'strong' &&
+      model.fields[at]?.level !== 'weak' &&
+      !containsType(type, 'boundedCounter'))
+  if (steps.length === 0 || count !== like.names.length || !like.model.fields.every(fits))
+    return steps.reduce(runEverywhere, worldOf(model, count))
+  const [first] = like.setup.sites as [Site]
+  const sites = like.setup.sites.map(site => ({
+    ...site,
+    copies: model.fields.map(({ level }, at) => (level === 'strong' ? first : site).copies[at] as Copy),
+  }))
+  return { model, names: like.names, sites, setup: { steps, sites }, last: undefined }
+}
+
+/** Returns the number of operations that the steps run. */
+export function callCount(steps: readonly Step[]): number {
+  return steps.reduce((sum, step) => sum + (step.kind === 'run' ? (step.series?.length ?? 1) : 0), 0)
 }
 
 /** Returns the steps that had an effect, in order. */
@@ -161,14 +203,21 @@ export function settle(world: World, replicas: readonly number[] = world.sites.m
 
 /** Runs an operation on the current copies of its replica, without applying its writes. */
 export function attempt(world: World, step: RunStep, copies = siteOf(world, step.replica).copies): Execution {
-  return execute(world.model, copies, step, { replica: world.names[step.replica] as string, replicas: world.names })
+  const { model } = world
+  const names = namesAt(world, step.replica)
+  return step.series ? executeSeries(model, copies, step.series, names) : execute(model, copies, step, names)
+}
+
+/** Returns the ids that an operation on a replica sees. */
+export function namesAt({ names }: World, replica: number): Omit<InvariantContext, 'newId'> {
+  return { replica: names[replica] as string, replicas: names }
 }
 
 /** Starts to apply the writes of `attempt`, on a replica without a running operation. */
 export function start(world: World, step: RunStep, { writes }: Execution): World {
   if (writes.length === 0) return world
   const running = { step, copies: siteOf(world, step.replica).copies, writes, lanesDone: [] }
-  const waits = world.model.fields.some(isAwaited)
+  const waits = step.series === undefined && world.model.fields.some(isAwaited)
   return advance(withSite(world, step.replica, { running }), step, (waits ? step.pause : undefined) ?? Infinity)
 }
 
@@ -176,14 +225,17 @@ export function start(world: World, step: RunStep, { writes }: Execution): World
 function advance(world: World, step: Step, stages: number): World {
   const { replica } = step
   const written: number[] = []
+  // The stages of a series are no real states: its calls would take turns between the lanes.
+  const isSeries = step.kind === 'run' && step.series !== undefined
   let next = world
   for (let count = 0; count < stages && next.broken === undefined; count++) {
     const { running } = siteOf(next, replica)
     if (running === undefined) break
     const [after, writes] = stage(next, running)
     written.push(...writes.map(({ at }) => at))
-    next = checked(after, next, replica)
+    next = isSeries ? after : checked(after, next, replica)
   }
+  if (isSeries) next = checked(next, world, replica)
   const { running } = siteOf(next, replica)
   return { ...next, last: { step, written, isWaiting: running !== undefined, previous: world.last } }
 }
@@ -226,35 +278,31 @@ function stage(world: World, running: Running): readonly [World, readonly Write[
   const isCurrent = copies.every((copy, at) => copy === running.copies[at])
   const { writes } = isCurrent ? running : attempt(world, step, copies)
   const agreed = writes.filter(write => fieldOf(write).lane === awaited.lane)
-  const sites = world.sites.map(site => ({
-    ...site,
-    copies: agreed.reduce((all, { at, after }) => withItem(all, at, after), site.copies),
-  }))
+  const sites = world.sites.map(site => ({ ...site, copies: afterWrites(site.copies, agreed) }))
   return [proceed({ ...world, sites }, { step, copies, writes, lanesDone: done }), agreed]
 }
 
 /** Applies an operation's writes in one lane to its replica, and puts them into the inboxes of the other replicas. */
 function send(world: World, running: Running, lane: Field): readonly [World, Change] {
   const { model } = world
-  const { replica, id } = running.step
+  const { replica, id, series } = running.step
   const writes = running.writes.filter(({ at }) => model.fields[at]?.lane === lane.lane)
-  const change: Change = { id, lane, writes, missed: siteOf(world, replica).inbox }
+  const isOrdered = lane.level === 'causal' || series !== undefined
+  const change: Change = { id, lane, writes, missed: siteOf(world, replica).inbox, isOrdered }
   const sites = world.sites.map((site, i) => {
     if (i !== replica) return { ...site, inbox: [...site.inbox, change] }
     const isCurrent = writes.every(({ at }) => site.copies[at] === running.copies[at])
-    const copies = isCurrent
-      ? writes.reduce((all, { at, after }) => withItem(all, at, after), site.copies)
-      : merged(model, site.copies, change)
+    const copies = isCurrent ? afterWrites(site.copies, writes) : merged(model, site.copies, change)
     return { ...site, copies }
   })
   return [{ ...world, sites }, change]
 }
 
-/** Delivers a change. In a causal lane, its missing causes arrive first. */
+/** Delivers a change. If it is ordered, its missing causes arrive first. */
 function receive(world: World, replica: number, change: Change): World {
   const { inbox } = siteOf(world, replica)
-  const { lane, level } = change.lane
-  const earlier = level === 'causal' ? inbox.slice(0, inbox.indexOf(change)) : []
+  const { lane } = change.lane
+  const earlier = change.isOrdered ? inbox.slice(0, inbox.indexOf(change)) : []
   const causes = earlier.filter(other => other.lane.lane === lane && !change.missed.includes(other))
   return [...causes, change].reduce((next, each) => deliver(next, replica, each), world)
 }
@@ -304,10 +352,14 @@ function logged(world: World, replica: number, site: Site, step: Step): World {
 
 /** Checks the invariant on each replica whose copies have changed, beginning with `first`. */
 function checked(world: World, before: World, first: number): World {
+  let passed: readonly Copy[] = []
   for (let i = 0; i < world.sites.length; i++) {
     const replica = (first + i) % world.sites.length
     const { copies } = siteOf(world, replica)
-    const breach = copies === siteOf(before, replica).copies ? undefined : breachOf(world.model, copies)
+    // Replicas with only strong fields have the same copies, and a rule over a large state is slow.
+    if (copies === siteOf(before, replica).copies || copies.every((copy, at) => copy === passed[at])) continue
+    const breach = breachOf(world.model, copies)
+    passed = copies
     if (breach !== undefined) return { ...world, broken: { ...breach, replica } }
   }
   return world

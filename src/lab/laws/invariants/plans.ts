@@ -1,0 +1,94 @@
+/** Lists the cycles that may drive an operation to a limit. Each list has one plan per choice of renewed slots. */
+
+import { spliced } from '../../../core/collections/arrays'
+import { type Plan, startOf } from './climb'
+import { runMoves, slotsOf } from './cycles'
+import { type Choice, isEnum, sampleOf } from './parts'
+import { inputText } from './story'
+import { ancestorsOf, copiesAt, type Move, movesBetween, type Point, type Survey, tryMove } from './survey'
+
+/** Returns a text that is equal for inputs that differ only in ids, free text and numbers. */
+export function variantOf({ inputs }: Survey, { operation, draw }: Move): string {
+  const { common } = inputs.seeds
+  const { input } = inputs.draw(operation, draw.seed, (part, at) => {
+    const choice = draw.choices[at]
+    return isEnum(part) && typeof choice?.value !== 'number' ? choice : { seed: common[at] }
+  })
+  return inputText(input)
+}
+
+/** Returns the plans that repeat a move alone. */
+export function singlePlans(survey: Survey, from: Point, move: Move): readonly (readonly Plan[])[] {
+  const canVary = ({ part }: Choice): boolean => part.traits().variety > 1
+  return withExtremes(survey, from, move).map(each => plansOf(from, [each], slotsOf([each], canVary)))
+}
+
+/** Returns the plans that repeat a move with moves that prepare it, as `pay` needs `create`. Short ones come first. */
+export function preparedPlans(survey: Survey, point: Point, move: Move): readonly (readonly Plan[])[] {
+  const needed = preparationOf(survey, point, move)
+  const isId = ({ part }: Choice): boolean => !isEnum(part)
+  const valuesOf = (moves: readonly Move[]): unknown[] =>
+    moves.flatMap(({ id, draw }) => [`id-${id}`, ...draw.choices.filter(isId).map(({ value }) => value)])
+  const lists = needed.flatMap((first, at) => {
+    const known = valuesOf(needed.slice(0, at))
+    const own = valuesOf([first]).filter(value => !known.includes(value))
+    const later = needed.slice(at)
+    // To fill one event with new users, `register` must repeat without the `create` that came after it.
+    const related = later.filter(each => valuesOf([each]).some(value => own.includes(value)))
+    return (related.length < later.length ? [related, later] : [later]).map(before => {
+      const moves = [...before, move]
+      return plansOf(
+        point,
+        moves,
+        slotsOf(moves, choice => isId(choice) && !known.includes(choice.value)),
+      )
+    })
+  })
+  return lists.sort(([a], [b]) => (a as Plan).moves.length - (b as Plan).moves.length)
+}
+
+/** Returns the moves since the last series that `move` needs, or none if they take several replicas. */
+function preparationOf(survey: Survey, point: Point, move: Move): readonly Move[] {
+  const from = ancestorsOf(point).find(each => each.from === undefined || each.from.move.series !== undefined) as Point
+  let needed = movesBetween(from, point)
+  if (needed.some(({ replica }) => replica !== move.replica)) return []
+  const start = startOf({ from, moves: [move], renewed: [] })
+  for (let at = needed.length - 1; at >= 0; at--) {
+    const fewer = spliced(needed, at, at + 1, [])
+    if (runMoves(survey, start, [...fewer, move]) !== undefined) needed = fewer
+  }
+  return needed
+}
+
+/**
+ * Renews no slot, each single one, all but each single one, and all. The fewer are new, the more limits apply: one event
+ * fills up only if its id stays the same.
+ */
+function plansOf(from: Point, moves: readonly Move[], slots: readonly unknown[]): readonly Plan[] {
+  const first = slots.slice(0, 6)
+  const singles = slots.length > 1 ? first.map(slot => [slot]) : []
+  const allButOne = slots.length > 2 ? first.map(slot => slots.filter(other => other !== slot)) : []
+  return [[], ...singles, ...allButOne, ...(slots.length > 0 ? [slots] : [])].map(renewed => ({ from, moves, renewed }))
+}
+
+/** Returns the move with the largest numbers that its guard allows, and with the smallest if they are negative. */
+function withExtremes(survey: Survey, point: Point, move: Move): readonly Move[] {
+  const { inputs } = survey
+  const extreme = (sign: number): Move =>
+    move.draw.choices.reduce((best, { part, value }, position) => {
+      if (typeof value !== 'number') return best
+      const candidates = inputs.seeds.common
+        .slice(0, 32)
+        .map(seed => sampleOf(part, seed))
+        .filter(choice => sign * Number(choice.value) > Math.max(0, sign * value))
+        .sort((a, b) => sign * (Number(b.value) - Number(a.value)))
+        .map(choice =>
+          inputs.draw(move.operation, move.draw.seed, (_, at) => (at === position ? choice : best.draw.choices[at])),
+        )
+        .map(draw => ({ ...move, draw, input: draw.input }))
+      return candidates.find(each => tryMove(survey, copiesAt(point, move.replica), each).writes.length > 0) ?? best
+    }, move)
+  const [largest, smallest] = [1, -1].map(extreme) as [Move, Move]
+  const isNegative = smallest.draw.choices.some(({ value }) => typeof value === 'number' && value < 0)
+  return isNegative && smallest !== largest ? [largest, smallest] : [largest]
+}
