@@ -167,7 +167,8 @@ describe('options', () => {
   test('--initial is the value at the start', async () => {
     expect((await meldkit('check stale.jsonl --initial 1')).code).toBe(1)
     const read = { zero: lines(operation('bob', 'read', 0, { output: 0 })) }
-    expect((await meldkit('check zero', read)).code).toBe(1)
+    expect((await meldkit('check zero', read)).err).toContain('--initial')
+    expect((await meldkit('check zero --model register', read)).code).toBe(1)
     expect((await meldkit('check zero --initial 0', read)).code).toBe(0)
     expect((await meldkit('check zero --initial 0 --guarantee causal', read)).code).toBe(0)
     expect((await meldkit('check zero --initial 0 --guarantee register', read)).code).toBe(0)
@@ -201,7 +202,7 @@ describe('options', () => {
 
   test('--model overrides the detected model', async () => {
     const odd = { odd: lines(operation('bob', 'read', 0, { output: [] })) }
-    expect((await meldkit('check odd', odd)).out).toContain('as register')
+    expect((await meldkit('check odd --initial []', odd)).out).toContain('as register')
     expect((await meldkit('check odd --model set', odd)).code).toBe(0)
     expect((await meldkit('check odd --model list-append', odd)).code).toBe(0)
     const queue = { queue: lines(operation('bob', 'dequeue', 0, { output: 3 })) }
@@ -216,12 +217,12 @@ describe('Jepsen and Porcupine formats', () => {
     expect(code).toBe(0)
   })
 
-  test('a compare-and-set that failed has seen another value', async () => {
-    expect((await meldkit('check cas.log')).code).toBe(1)
-    expect((await meldkit('check cas.log --initial 1')).code).toBe(0)
+  test('with --strict-cas, a compare-and-set that failed has seen another value', async () => {
+    expect((await meldkit('check cas.log --strict-cas')).code).toBe(1)
+    expect((await meldkit('check cas.log --strict-cas --initial 1')).code).toBe(0)
     // A cas that failed with an error has observed nothing.
     for (const file of ['refused.log', 'history.edn'])
-      expect((await meldkit(`check ${file}`)).out).toContain('nothing to check')
+      expect((await meldkit(`check ${file} --strict-cas`)).out).toContain('nothing to check')
   })
 
   test('comments in JSON lines', async () => {

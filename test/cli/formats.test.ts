@@ -18,12 +18,25 @@ test.each([
   ['{:a 1 [2] {}}', { ':a': 1, '[2]': {} }],
   ['"a\\n\\"]\\\\"', 'a\n"]\\'],
   ['"nil"', 'nil'],
+  ['#{10 2 1}', [1, 2, 10]],
+  ['[1;one\n#_2 #_ #_ [3] 4 5 #_6]', [1, 5]],
+  [
+    '[#inst "2030" #my.Record{:a 1} #:ns{:b 2} #object[Foo 0x1f "]"]]',
+    ['2030', { ':a': 1 }, { ':b': 2 }, ['Foo', '0x1f', ']']],
+  ],
+  ['[\\] \\" \\newline 1/2 ##Inf #"a]"]', ['\\]', '\\"', '\\newline', '1/2', '##Inf', '#"a]"']],
+  ['"\\u00e9\\\\u00e9"', 'é\\u00e9'],
+  ['[9007199254740993 9007199254740992N]', ['9007199254740993N', '9007199254740992N']],
 ])('parses the EDN value %j', (edn, value) => {
   expect(inputOf(edn)).toEqual(value)
 })
 
 test.each(['{:a}', '[1)', '"open', '#{1'])('rejects the EDN value %s with its line', edn => {
   expect(() => inputOf(edn)).toThrow('h:1:')
+})
+
+test.each(['[', '#_', '[#_', '{:a #tag '])('rejects %s nested 100,000 times', open => {
+  expect(() => inputOf(open.repeat(100_000))).toThrow('h:1:')
 })
 
 test('durations round up, and show hours only when needed', () => {

@@ -126,7 +126,7 @@ export const idle = { name: 'idle', protocol: () => ({ initial: 0, step }) }
 
 test('reads a history from standard input, and writes its HTML report', async () => {
   const read = { process: 'bob', key: 'x', name: 'read', output: 2, outcome: 'ok', call: 0, return: 1 }
-  const { code, out } = await meldkit(['check', '-', '--out', 'pages'], JSON.stringify(read))
+  const { code, out } = await meldkit(['check', '-', '--initial', '0', '--out', 'pages'], JSON.stringify(read))
   expect(code).toBe(1)
   expect(out).toContain('linearizability: violated')
   expect(existsSync(join(folder, 'pages', 'stdin.html'))).toBe(true)

@@ -13,7 +13,11 @@ const hasHistories = existsSync(folder)
 if (!hasHistories) console.log(`Skipped: there are no recorded histories at ${folder}; set MELDKIT_HISTORIES.`)
 const linearizable = ['002.log', '005.log', '007.log', '018.log', '025.log', '-ok.txt']
 
-test.skipIf(!hasHistories)('every recorded file gets its verdict', async () => {
+// Porcupine published its verdicts for the strict reading of a failed cas, and Knossos for the default one.
+test.skipIf(!hasHistories).each([
+  [['etcd', 'kv', 'knossos/good', 'knossos/bad'], []],
+  [['etcd'], ['--strict-cas']],
+])('every file of %j gets its verdict with the options %j', async (kinds, options) => {
   const output = { out: '', pages: 0 }
   const shell = {
     ...nodeShell(),
@@ -24,9 +28,13 @@ test.skipIf(!hasHistories)('every recorded file gets its verdict', async () => {
       output.pages++
     },
   }
-  const paths = ['etcd', 'kv'].flatMap(kind => readdirSync(join(folder, kind)).map(name => join(folder, kind, name)))
-  const files = paths.map(path => ({ path, isLinearizable: linearizable.some(end => path.endsWith(end)) }))
-  expect(await command(['check', '--json', ...files.map(({ path }) => path)], shell, () => '')).toBe(1)
+  const files = kinds.flatMap(kind =>
+    readdirSync(join(folder, kind)).map(name => ({
+      path: join(folder, kind, name),
+      isLinearizable: kind === 'knossos/good' || linearizable.some(end => name.endsWith(end)),
+    })),
+  )
+  expect(await command(['check', '--json', ...options, ...files.map(({ path }) => path)], shell, () => '')).toBe(1)
   const verdicts = JSON.parse(output.out).files.map(
     (file: { readonly verdict: { readonly kind: string } }) => file.verdict.kind,
   )

@@ -147,7 +147,7 @@ export function setModel(): Model<readonly unknown[]> {
     initial: [],
     step(elements, operation) {
       const answer = isRead(operation) ? resultOf(operation) : answerOf(operation)
-      if (isRead(operation)) return answer === undefined || hasSameElements(elements, answer) ? elements : illegal
+      if (isRead(operation)) return answer === undefined || hasSameElements(elements, answer ?? []) ? elements : illegal
       if (operation.name !== 'add' && operation.name !== 'remove')
         return unsupported('set', 'add, remove and read', operation)
       const text = valueText(inputOf(operation))
@@ -228,7 +228,7 @@ export function listAppendModel(): Model<readonly unknown[]> {
       if (operation.name === 'append') return [...list, inputOf(operation)]
       if (!isRead(operation)) return unsupported('list', 'append and read', operation)
       const answer = resultOf(operation)
-      return answer === undefined || valueText(answer) === valueText(list) ? list : illegal
+      return answer === undefined || valueText(answer ?? []) === valueText(list) ? list : illegal
     },
     stateKey: valueText,
     isRead,

@@ -3,8 +3,9 @@
 import { jsonText } from '../../codec/byte-values'
 import { DecodeError } from '../../codec/format'
 import { isPlainObject, valuesEqual } from '../../codec/value'
-import { defined, isCount } from './collections'
+import { defined, isCount, isPair } from './collections'
 import type { History, Operation } from './history'
+import { bare, eventName, eventTypes, eventValue, isMismatch, mismatch } from './jepsen-events'
 import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './validation'
 
 /** One JSON record. `refuse` throws an error with its line number. */
@@ -56,9 +57,9 @@ function textOf(line: Line, field: string, value: unknown): string {
   return typeof value === 'string' ? value : line.refuse(`a string as ${field}`, value)
 }
 
-/** Normalizes the case and whitespace of a string. */
+/** Normalizes the case and whitespace of a string, and strips the colon of a keyword. */
 function wordOf(value: unknown): unknown {
-  return typeof value === 'string' ? value.trim().toLowerCase() : value
+  return typeof value === 'string' ? value.trim().toLowerCase().replace(/^:/, '') : value
 }
 
 /** Rejects unsafe integers, because rounding may have changed their order. */
@@ -90,10 +91,6 @@ function isVector(value: unknown): boolean {
   return isPlainObject(value) && Object.values(value as object).every(isCount)
 }
 
-function isPair(value: unknown): value is readonly [unknown, unknown] {
-  return Array.isArray(value) && value.length === 2
-}
-
 /**
  * Serializes a history as JSON lines for {@link parseHistory}. Bytes are written as `{ $bytes }` objects and stay
  * objects when parsed.
@@ -116,6 +113,15 @@ function withNull(operation: Operation): Operation {
   return isEmpty ? { ...operation, output: operation.output ?? null } : operation
 }
 
+/** Options of {@link parseHistory}. */
+export interface ParseHistoryOptions {
+  /**
+   * Reads the `fail` event of a `cas` as the result false, if it repeats the input and has no `error`. The register
+   * must then have held another value. Default: false, so `fail` means only that the operation had no effect.
+   */
+  readonly strictCas?: boolean
+}
+
 /**
  * Parses a history from JSON lines, a JSON array or consecutive JSON objects. The text holds either operations or
  * events.
@@ -127,12 +133,12 @@ function withNull(operation: Operation): Operation {
  * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}`, followed later by an `ok`, `fail` or
  * `info` event of the same process:
  *
- * - `process` is a string or an integer. `f` is an alias of `name`, as in Jepsen.
+ * - `process` and `key` are strings or integers. `f` is an alias of `name`, as in Jepsen. Transactions need no name.
  * - `value` is the input of an `invoke`; null counts only for a write. It is the output of an `ok`.
  * If it repeats the input, a `cas` has returned true and a write has no output.
  * - Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
  * - `time` is on all lines or on none. Default: the line number.
- * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped.
+ * - A process cannot call again after `info`. An `info` without a call is skipped, and so is the process `nemesis`.
  *   A call without an outcome is `unknown`.
  *
  * @throws DecodeError `malformed` for invalid JSON or fields, with an `offset` such as `line 3`. The checkers validate
@@ -148,11 +154,16 @@ function withNull(operation: Operation): Operation {
  * history[0].outcome // => 'unknown'
  * ```
  */
-export function parseHistory(text: string): History {
+export function parseHistory(text: string): History
+/** Parses a history with options, such as `{ strictCas: true }`. */
+export function parseHistory(text: string, options: ParseHistoryOptions | undefined): History
+// With one signature, `texts.map(parseHistory)` would not compile.
+export function parseHistory(text: string, options?: ParseHistoryOptions): History {
   const lines = linesOf(text)
   const [first] = lines
   if (first === undefined || !('type' in first.fields) || 'outcome' in first.fields) return lines.map(operationOf)
-  return pairEvents(lines, first.fields.time !== undefined)
+  const events = lines.filter(({ fields }) => wordOf(fields.process) !== 'nemesis')
+  return pairEvents(events, options?.strictCas === true)
 }
 
 function linesOf(text: string): readonly Line[] {
@@ -214,7 +225,8 @@ function checkedFields(line: Line, others: object, fields: Parameters<typeof nor
 }
 
 /** Pairs each invoke event with its outcome. A call without one stays unknown. */
-function pairEvents(lines: readonly Line[], hasTimes: boolean): History {
+function pairEvents(lines: readonly Line[], strictCas: boolean): History {
+  const hasTimes = lines[0]?.fields.time !== undefined
   const operations: Operation[] = []
   // By process: the index of its open operation, and the line of the `info` after which it must not call again.
   const open = new Map<string, number>()
@@ -222,10 +234,12 @@ function pairEvents(lines: readonly Line[], hasTimes: boolean): History {
   let time = 0
   for (const line of lines) {
     const { refuse, fields, number } = line
-    const { key = '', name, f = name, value, ...others } = fields
+    const { key = '', name, f: given = name, value, ...others } = fields
+    // A colon is part of the name, unless the type shows that keywords have kept theirs.
+    const f = eventName(bare(fields.type) === fields.type ? given : bare(given), value)
     const type = wordOf(fields.type)
     if (!eventTypes.includes(type)) refuse('the type invoke, ok, fail or info', fields.type)
-    const client = processOf(line)
+    const client = idOf(line, 'process', fields.process)
     if (!hasTimes && fields.time !== undefined) refuse('no time, as on the first line', fields.time)
     // Without times, the line number is the time. It must still increase if one line holds several events.
     time = hasTimes ? timeOf(line, 'time', fields.time) : Math.max(time + 1, number)
@@ -234,32 +248,31 @@ function pairEvents(lines: readonly Line[], hasTimes: boolean): History {
       if (at !== undefined) refuse('the outcome of the previous call of this process', fields)
       if (retired.has(client)) refuse(`another process, as this one had an info on line ${retired.get(client)}`, client)
       open.set(client, operations.length)
-      const { input = isWriteName(f) ? value : (value ?? undefined) } = fields
-      const request = { process: client, key: textOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
+      const { input = isWriteName(f) ? value : (eventValue(f, value) ?? undefined) } = fields
+      const request = { process: client, key: idOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
       operations.push(checkedFields(line, others, { ...request, outcome: 'unknown', call: time }))
     } else if (at !== undefined) {
       const called = operations[at] as Operation
       if (time < called.call) refuse(`a time of ${called.call} or later, when it was called`, time)
       open.delete(client)
       const result = { outcome: outcomes.get(type), return: time, ...(type === 'ok' && answerOf(line, called)) }
+      const error = fields.error ?? fields.exception
+      const isFalse = strictCas && type === 'fail' && isMismatch(called.name, value ?? fields.input, error)
       if (type === 'info') retired.set(client, number)
-      else operations[at] = checkedFields(line, others, { ...called, ...result })
+      else operations[at] = checkedFields(line, others, { ...called, ...result, ...(isFalse && mismatch) })
     } else if (type !== 'info') refuse('an earlier invoke by this process', fields)
   }
   return operations
 }
 
-export const eventTypes: readonly unknown[] = ['invoke', 'ok', 'fail', 'info']
-
-function processOf(line: Line): string {
-  const { process: client } = line.fields
-  if (Number.isSafeInteger(client)) return String(client)
-  return typeof client === 'string' ? client : line.refuse('a string or an integer as process', client)
+function idOf(line: Line, field: string, value: unknown): string {
+  if (Number.isSafeInteger(value)) return String(value)
+  return typeof value === 'string' ? value : line.refuse(`a string or an integer as ${field}`, value)
 }
 
 /** Reads the result of an `ok` event. Jepsen repeats the input of a write, and of a `cas` that swapped. */
 function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
-  const { value } = line.fields
+  const value = eventValue(name, line.fields.value)
   const isRepeated = name !== 'txn' && !isReadName(name) && input !== undefined && valuesEqual(input, value)
   const { output = !isRepeated ? value : name === 'cas' ? true : undefined } = line.fields
   return { output, ...whiteBoxOf(line) }

@@ -5,6 +5,7 @@ import { messageOf } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import { byKey, byProcess, type History, type Operation, operationText } from '../check/history'
 import { historyHtml } from '../check/history-html'
+import { splitKeys } from '../check/independent-keys'
 import { stepsMaxDefault } from '../check/linear-search'
 import { countText, numberText } from '../check/report-text'
 import { isReadName } from '../check/validation'
@@ -13,15 +14,16 @@ import { oneOf, optional, parseCommand, wholeNumber } from './arguments'
 import {
   type CheckerOptions,
   checkers,
-  fittingModel,
   type GuaranteeName,
   guaranteeNames,
+  ignoresOrder,
   type ModelName,
   modelNames,
   modelOf,
   searches,
   usualGuarantee,
 } from './checkers'
+import { askForModel, fittingModel, hasIndependentKeys, requirePlainReads } from './detect-workload'
 import { historyFormats, readHistory } from './read-history'
 import type { Shell } from './shell'
 import { type ExitCode, exitCode, isUsersFault, usageError, worst } from './shell'
@@ -36,7 +38,7 @@ export async function checkCommand(args: readonly string[], shell: Shell): Promi
   const guarantees = new Set<GuaranteeName>()
   for (const file of files) {
     try {
-      const history = readHistory(file, await shell.read(file), options.format)
+      const history = historyOf(file, await shell.read(file), options)
       const guarantee = options.guarantee ?? usualGuarantee(history)
       const checked = await checkFile(file, history, guarantee, options, shell)
       if (!json) shell.out(files.length === 1 ? checkedText(checked, history) : checkedLine(checked))
@@ -57,17 +59,33 @@ export async function checkCommand(args: readonly string[], shell: Shell): Promi
   return worst(codes)
 }
 
+type CheckOptions = ReturnType<typeof checkOptions>
+
+function historyOf(file: string, text: string, { format, strictCas, guarantee, independent }: CheckOptions): History {
+  const history = readHistory(file, text, format, { strictCas, ignoresOrder: ignoresOrder(guarantee) })
+  const hasKeys = independent === 'auto' ? hasIndependentKeys(history) : independent === 'yes'
+  return hasKeys ? splitKeys(history) : history
+}
+
 async function checkFile(
   file: string,
   history: History,
   guarantee: GuaranteeName,
-  options: ReturnType<typeof checkOptions>,
+  options: CheckOptions,
   shell: Shell,
 ): Promise<CheckedFile> {
   const operations = history.length
-  const model = searches(guarantee) ? (options.model ?? fittingModel(history)) : undefined
-  const withModel = { ...options, model: () => modelOf(model as ModelName, history, options.initial) }
-  let verdict = await decide(file, history, guarantee, withModel, shell)
+  const model = searches(guarantee) ? (options.model ?? fittingModel(history, options.initial)) : undefined
+  const decideAs = (name: ModelName): Promise<Verdict> =>
+    decide(file, history, guarantee, { ...options, model: () => modelOf(name, history, options.initial) }, shell)
+  let verdict = await decideAs(model as ModelName)
+  // A detected model may report only a violation that the other readings of the history share.
+  if (verdict.kind === 'violation' && searches(guarantee) && options.model === undefined) {
+    requirePlainReads(history)
+    if (model === 'queue' && (await decideAs('unordered-queue')).kind !== 'violation') {
+      askForModel(history, 'values are not dequeued in order, which some queues allow')
+    }
+  }
   if (verdict.kind === 'ok' && !history.some(hasResult)) {
     const reason = operations === 0 ? emptyText : 'There is nothing to check: no operation returned a result.'
     verdict = undecided(verdict.guarantee, 0, reason)
@@ -83,6 +101,7 @@ async function checkFile(
 function hasResult({ name, outcome, output, seen, version }: Operation): boolean {
   if (outcome !== 'ok') return false
   if (isReadName(name) || (seen ?? version) !== undefined) return true
+  if (name === 'acquire' || name === 'release') return output !== false
   if (name === 'txn') return Array.isArray(output) && output.some(([step]) => step === 'r')
   return typeof output === 'boolean' && ['cas', 'add', 'remove'].includes(name)
 }
@@ -98,10 +117,10 @@ function refusal(file: string, error: unknown): string {
   return message.startsWith(file) ? message : `${file}: ${message}`
 }
 
-const optionNames = ['guarantee', 'model', 'initial', 'steps', 'format', 'out'] as const
+const optionNames = ['guarantee', 'model', 'initial', 'steps', 'format', 'independent', 'out'] as const
 
 function checkOptions(args: readonly string[]) {
-  const [values, files] = parseCommand('check', args, optionNames)
+  const [values, files] = parseCommand('check', args, optionNames, ['strict-cas'])
   if (files.length === 0) {
     usageError('meldkit check needs at least one file, or - for standard input. Run `npx meldkit help check`.')
   }
@@ -112,6 +131,8 @@ function checkOptions(args: readonly string[]) {
     initial: optional(values.initial, jsonValue),
     stepsMax: optional(values.steps, text => wholeNumber('steps', text, 1)) ?? stepsMaxDefault,
     format: oneOf('format', values.format ?? 'auto', ['auto', ...historyFormats] as const),
+    independent: oneOf('independent', values.independent ?? 'auto', ['auto', 'yes', 'no'] as const),
+    strictCas: values['strict-cas'] === true,
     out: values.out ?? 'meldkit-report',
     json: values.json,
   }

@@ -19,6 +19,7 @@ import { checkSessionVersions } from '../check/session-versions'
 import { checkSessions, type SessionGuarantee } from '../check/sessions'
 import { checkTransactions, type IsolationLevel } from '../check/transactions'
 import type { Verdict } from '../check/verdict'
+import { bankModel, counterModel, mutexModel, unorderedQueueModel } from './jepsen-models'
 import { usageError } from './shell'
 
 export const models = {
@@ -32,33 +33,20 @@ export const models = {
     keyValueModel,
   ],
   'list-append': ['append of a value, and read of the whole list', ['append', 'read'], listAppendModel],
+  counter: ['add of a whole number, and read of the sum', ['add', 'read'], counterModel],
+  bank: ['transfer with from, to and amount, and read of all balances', ['transfer', 'read'], bankModel],
+  mutex: ['acquire and release, by any process', ['acquire', 'release'], mutexModel],
+  'unordered-queue': ['enqueue, and dequeue of any value', ['enqueue', 'dequeue'], unorderedQueueModel],
 } satisfies Readonly<Record<string, readonly [help: string, operations: readonly string[], create: () => unknown]>>
 
 export type ModelName = keyof typeof models
 
 export const modelNames = Object.keys(models) as readonly ModelName[]
 
-/** Returns the first model that supports all operations. Smaller models are listed first. */
-export function fittingModel(history: History): ModelName {
-  const names = [...new Set(history.map(({ name }) => name))]
-  const fitting = modelNames.find(model => names.every(name => models[model][1].includes(name)))
-  if (fitting !== undefined) return fitting
-  if (names.includes('txn')) {
-    usageError(
-      'transactions are checked with --guarantee strict-serializable, ' +
-        'serializable, snapshot-isolation or read-committed.',
-    )
-  }
-  usageError(
-    `no model has the operations ${names.join(', ')} together. Rename them to match one model ` +
-      '(`npx meldkit help check` lists them), or check the history in code with your own model.',
-  )
-}
-
 export function modelOf(name: ModelName, history: History, initial?: unknown): Model<unknown> {
-  const [, operations, create] = models[name]
-  if (initial !== undefined && !operations.includes('write')) {
-    usageError(`--initial is for registers; the model ${name} starts empty. Remove --initial.`)
+  const [, , create] = models[name]
+  if (initial !== undefined && !['register', 'cas', 'counter', 'bank'].includes(name)) {
+    usageError(`--initial is for registers, counters and banks; the model ${name} starts empty. Remove --initial.`)
   }
   const odd =
     name === 'kv' ? history.find(({ input = '', output = '' }) => !isText(input) || !isText(output)) : undefined
@@ -137,6 +125,10 @@ export const checkers = {
 
 /** True if the checker needs a model and can run out of steps. */
 export const searches = (name: GuaranteeName): boolean => name === 'linearizable' || name === 'sequential'
+
+/** True if the checker uses neither times nor the order of a process. */
+export const ignoresOrder = (name: GuaranteeName | undefined): boolean =>
+  name === 'serializable' || name === 'snapshot-isolation' || name === 'read-committed'
 
 /** Throws if no operation has the metadata that the checker needs, because everything would pass. */
 function withMetadata(history: History, fields: readonly ('dot' | 'seen' | 'version')[]): History {

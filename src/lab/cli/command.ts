@@ -65,8 +65,10 @@ Checks each history against a guarantee; \`-\` is standard input. For each viola
 browser.
 
   --guarantee G    guarantee to check (default: linearizable; strict-serializable for transactions)
-  --model M        model of the objects (default: detected from the operation names)
-  --initial JSON   initial value of registers (default: null)
+  --model M        model of the objects (default: detected, if the operations leave no doubt)
+  --initial JSON   initial value of registers (default: null), counters (default: 0) or a bank's balances
+  --independent I  auto, yes, no: values are [key value] pairs, as in Jepsen's independent keys (default: auto)
+  --strict-cas     a cas that fails without an error has seen another value (default: it only had no effect)
   --steps N        step limit of the search (default: 20000000)
   --format F       auto, jsonl, jepsen, porcupine (default: auto)
   --out FOLDER     output folder (default: meldkit-report)
@@ -81,7 +83,7 @@ Transactions are operations called txn: a list of steps ["append", key, value] a
 
 Formats
   jsonl      JSON objects, one per line or in an array: process, key, name, input, output, outcome, call, return
-  jepsen     Jepsen's log, or EDN maps as in its history.edn
+  jepsen     jepsen.log, history.txt or history.edn, also from Knossos, Elle and Maelstrom
   porcupine  EDN maps with :process, :type, :f, :key and :value
 
 ${exits}`
