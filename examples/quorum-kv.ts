@@ -1,4 +1,4 @@
-// The first example of docs/quorums.md, its retry and its repair.
+// The first example of docs/quorums.md, its retry, its listing and its repair.
 
 // #region first
 import { memoryBackend, quorumKv } from 'meldkit/quorum'
@@ -19,8 +19,22 @@ if (outcome.kind === 'unknown') outcome = await kv.update('visits', add, { opera
 // #endregion
 outcome.kind === 'ok' && outcome.value // => 43
 
+// #region list
+for (const name of ['ann', 'bob', 'eve']) await kv.put(`score:${name}`, 0)
+
+const keys: string[] = []
+let cursor: string | undefined
+do {
+  const page = await kv.list({ prefix: 'score:', limit: 2, cursor })
+  if (page.kind !== 'ok') throw new Error(page.reason)
+  keys.push(...page.value.keys)
+  cursor = page.value.cursor
+} while (cursor !== undefined)
+keys // => ['score:ann', 'score:bob', 'score:eve']
+// #endregion
+
 // #region repair
-const repaired = await kv.repair(['visits'])
+const repaired = await kv.repair()
 // The value has the names of the restored servers.
 repaired.kind === 'ok' && repaired.value // => []
 // #endregion

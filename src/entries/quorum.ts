@@ -68,8 +68,8 @@ export {
   staleReadProbability,
   type WarsLatencies,
 } from '../quorum/estimates/staleness'
-export { type KvBackend, memoryBackend } from '../quorum/kv/backend'
-export type { KvCallOptions, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
+export { type KvBackend, type KvPage, memoryBackend } from '../quorum/kv/backend'
+export type { KvCallOptions, KvListOptions, ListableQuorumKv, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
 export {
   type PlannedQuorum,
   type PlanQuorumOptions,
@@ -79,7 +79,8 @@ export {
 } from '../quorum/kv/plan-quorum'
 export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
 export { quorumKv } from '../quorum/kv/shell/quorum-kv'
-export { type RedisBackendClient, redisBackend } from '../quorum/kv/shell/redis-backend'
+export { redisBackend } from '../quorum/kv/shell/redis-backend'
+export type { RedisBackendClient, RedisBackendCluster } from '../quorum/kv/shell/redis-driver'
 export type { AbdOptions, AbdState } from '../quorum/protocols/abd'
 export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/protocols/abd'
 export {

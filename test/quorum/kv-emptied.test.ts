@@ -2,7 +2,7 @@
 
 import { quorumKv } from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
-import { decodeMarker } from '../../src/quorum/kv/markers'
+import { decodeMarker } from '../../src/quorum/kv/server-records'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { type Backends, delayed, emptiable, faulty, never, okValue, routed, seeded, upTo, without } from './support/kv'
 import { survivesEmptying } from './support/kv-contract'
@@ -207,6 +207,21 @@ describe('a late request', () => {
       isCut = false
       late.release()
       expect(okValue(await time.wait(slow))).toBe('old;kept;slow;')
+    }),
+  )
+
+  test(
+    'cannot use a forgotten promise on a new key that the repair did not find',
+    inVirtualTime(async time => {
+      const { servers, empty } = await joined(time)
+      const late = holding(without(servers, 'c'), (server, stores) => server === 'b' && stores !== undefined)
+      const slow = quorumKv<string>(late.backends, { newId: () => 'z' }).update('k', (old = '') => `${old}slow;`)
+      await time.pass(1)
+      empty('a')
+      expect(okValue(await quorumKv(servers).repair())).toEqual(['a'])
+      okValue(await quorumKv(without(servers, 'b'), { newId: () => 'y' }).put('k', 'kept;'))
+      late.release()
+      expect(okValue(await time.wait(slow))).toBe('kept;slow;')
     }),
   )
 

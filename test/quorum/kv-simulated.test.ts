@@ -1,7 +1,7 @@
 // `quorumKv` in virtual time with seeded faults: linearizable histories, exact counters, and no starvation.
 
 import { verdictText } from 'meldkit/check'
-import { type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
+import { type ListableQuorumKv, type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
 import { expect, test } from 'vitest'
 import { byDepth, slow } from '../support/depth'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
@@ -32,6 +32,7 @@ async function simulate(
   servers: Backends,
   options: QuorumKvOptions = {},
   keys = ['x'],
+  listings = 0,
 ) {
   const random = seeded(seed)
   const names = Object.keys(servers)
@@ -46,9 +47,17 @@ async function simulate(
     const kv = client<string>(time, routed(crashing, faulty(random, 0.015)), random, { ...options, now })
     return ['p', 'q'].map(name => work.run(kv, `${name}${number}`, calls => calls === 10))
   })
-  await time.wait(Promise.all(callers))
+  let listed = 0
+  async function list() {
+    for (const _ of upTo(listings)) {
+      await wait(random() * 300)
+      const kv = client<string>(time, routed(crashing, faulty(random, 0.005)), random, options)
+      if (await work.list(kv, 'lister')) listed++
+    }
+  }
+  await time.wait(Promise.all([...callers, list()]))
   await time.pass(500)
-  return work
+  return { ...work, listed }
 }
 
 test.each([
@@ -95,6 +104,7 @@ async function whileEmptying<Result>(
   { servers, empty }: ReturnType<typeof emptiable>,
   options: { readonly read: number; readonly write: number },
   work: () => Promise<Result>,
+  repair = (kv: ListableQuorumKv<unknown>) => kv.repair(['x', 'y', 'n']),
 ): Promise<Result> {
   const [random, names] = [seeded(seed + 1e6), Object.keys(servers)]
   okValue(await time.wait(client(time, servers, random, options).get('first use')))
@@ -105,7 +115,7 @@ async function whileEmptying<Result>(
       empty(names[(first + Math.floor(random() * (options.write - 1))) % names.length]!)
       if (seed % 2 === 1 || random() < 0.5) continue
       const operator = client(time, routed(servers, faulty(random, 0.005)), random, { ...options, deadline: 600 })
-      if ((await operator.repair(['x', 'y', 'n'])).kind === 'ok') first++
+      if ((await repair(operator)).kind === 'ok') first++
     }
   }
   const running = emptying()
@@ -135,6 +145,39 @@ test.each([
       oks += work.counts.ok
     }
     expect(oks).toBeGreaterThan(10 * seeds.length)
+  }),
+)
+
+test.each([
+  [3, 2, 2],
+  [5, 3, 3],
+  [5, 4, 2],
+])(
+  'listings and repairs without keys miss no write, with %i backends, read %i and write %i',
+  inVirtualTime(async (time, n, read, write) => {
+    const total = { listed: 0, restored: 0 }
+    async function repair(kv: ListableQuorumKv<unknown>) {
+      const outcome = await kv.repair()
+      if (outcome.kind === 'ok') total.restored += outcome.value.length
+      return outcome
+    }
+    for (let seed = 2; seed <= byDepth(total.listed * total.restored > 0 ? 2 : 30, 20, 600); seed += 2) {
+      const cluster = emptiable(n)
+      const run = () => simulate(time, seed, cluster.servers, { read, write }, [...'stuvwxyz'], 8)
+      const work = await whileEmptying(time, seed, cluster, { read, write }, run, repair)
+      expect(verdictText(work.verdict()), `seed ${seed}`).toBe('linearizability: ok')
+      total.listed += work.listed
+    }
+    expect(Math.min(total.listed, total.restored)).toBeGreaterThan(0)
+  }),
+)
+
+test(
+  'the check catches scans that omit keys',
+  inVirtualTime(async time => {
+    const scanKeys = async () => ({ keys: ['~server', 'x'] })
+    const entries = Object.entries(inMemory()).map(([name, backend]) => [name, { ...backend, scanKeys }])
+    expect((await simulate(time, 1, Object.fromEntries(entries), {}, [...'xyz'], 8)).verdict().kind).toBe('violation')
   }),
 )
 

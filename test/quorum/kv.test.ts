@@ -123,7 +123,8 @@ describe('with failing backends', () => {
       okValue(await time.wait(kv.put('k', 1)))
       await time.pass(3000)
       for (const _ of upTo(1500)) okValue(await kv.get('k'))
-      expect(hung).toBe(129)
+      // The limit, and the probes while the first use waited.
+      expect(hung).toBe(128 + 7)
       isBack = true
       await time.pass(3000)
       await kv.put('k', 2)
@@ -232,6 +233,7 @@ describe('bad input', () => {
     ['Wrap a client in redisBackend', () => quorumKv({ a: { get: one.get } as KvBackend })],
     ['the deadline', () => quorumKv(inMemory(), { deadline: 0 })],
     ['observer must be an object', () => quorumKv(inMemory(), { observer: never as never })],
+    ['formerNames must be an array', () => quorumKv(inMemory(), { formerNames: 'a' as never })],
     ['the plan needs 5 backends, got 3', () => quorumKv(inMemory(), { n: 5, read: 3, write: 3 })],
     ['a well-formed string', () => quorumKv(inMemory()).get('\ud800')],
     ['a well-formed string', () => quorumKv(inMemory()).get(1 as never)],

@@ -13,7 +13,14 @@ import { startPostgres } from '../../scripts/servers/postgres'
 import type { ServerNode } from '../../scripts/servers/process'
 import { haveServers } from '../../scripts/servers/programs'
 import { type Backends, increment, okValue, routed, seeded, upTo, wait, workload } from '../quorum/support/kv'
-import { comparesAndSets, keepsKeysAndValues, survivesEmptying } from '../quorum/support/kv-contract'
+import {
+  comparesAndSets,
+  copies,
+  keepsKeysAndValues,
+  listsKeys,
+  scansInPages,
+  survivesEmptying,
+} from '../quorum/support/kv-contract'
 
 const closing: (() => unknown)[] = []
 const ignore = () => {}
@@ -198,7 +205,18 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
       const backend = postgresBackend(each, { table: 'My "table"; $1.é' })
       await comparesAndSets(backend)
       await keepsKeysAndValues({ backend })
+      await listsKeys({ backend: postgresBackend(each, { table: 'listed' }) })
     }
+  })
+
+  test('a scan has pages', () => scansInPages(postgresBackend(poolOf(servers[0]!), { table: 'paged' }), 1100))
+
+  test('the copy of the guide goes from one server to three, after the edited list was refused', async () => {
+    const on = (table: string, count: number) =>
+      named(servers.slice(0, count).map(server => postgresBackend(poolOf(server), { table })))
+    okValue(await quorumKv(on('before', 1)).get('1'))
+    expect(await quorumKv(on('before', 3)).get('1')).toMatchObject({ reason: expect.stringContaining('has changed') })
+    await copies(on('before', 1), on('after', 3))
   })
 
   test('many sessions create one table at once', async () => {

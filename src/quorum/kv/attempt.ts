@@ -13,9 +13,10 @@ import { counts } from '../systems/standard'
 import { deferred, type KvBackend } from './backend'
 import { type BackendQueue, inspectMs, type Session, SkippedRequest } from './backend-queue'
 import { type Cluster, pause } from './cluster'
-import { type Markers, TooFewMarkers } from './markers'
+import type { Markers } from './markers'
+import { BlockedByOthers } from './members'
 import { isConfirmed, type KvRecord, type Register, turnKey } from './record'
-import { type KeyServer, keyServer, type Seen } from './server'
+import { type Holders, type KeyServer, keyServer, type Seen } from './server'
 
 /** Why an attempt did not succeed. */
 export type Setback = 'conflict' | 'unreachable' | 'timeout'
@@ -99,6 +100,18 @@ export function startAttempt(
   const touched = new Map<string, string | undefined>()
   /** The result of each server's latest request. The next one starts from it, which saves a read. */
   const latest = new Map<string, Promise<Seen | undefined>>()
+  const holding = new Set<string>()
+  const [isHeld, decideHeld] = deferred<boolean>()
+  const holders: Holders = {
+    add(server) {
+      if (holding.add(server).size >= needed) decideHeld(true)
+    },
+    async quorum(server) {
+      silent.delete(server)
+      if (!(await isHeld)) throw new BlockedByOthers('Too few other backends stored the key.')
+      silent.add(server)
+    },
+  }
 
   const isUnreachable = (): boolean => failed.size > 0 && backends.size - new Set([...failed, ...emptied]).size < needed
   const wait = (ms: number, until: Promise<unknown> = cancelled): Promise<void> => pause(cluster, ms, until, cancelled)
@@ -138,7 +151,7 @@ export function startAttempt(
     server: string,
     request: (to: KeyServer, seen: Seen) => Promise<Result>,
   ): Promise<Result> {
-    const to = keyServer(server, sessionOf(server), markers, key)
+    const to = keyServer(server, sessionOf(server), markers, key, holders)
     const note = (seen: Seen): Seen => {
       listener.onRecord(seen.record)
       return seen
@@ -156,7 +169,7 @@ export function startAttempt(
         return next
       } catch (error) {
         failed.add(server)
-        if (!(error instanceof TooFewMarkers || error instanceof SkippedRequest)) listener.onError(server, error)
+        if (!(error instanceof BlockedByOthers || error instanceof SkippedRequest)) listener.onError(server, error)
         throw error
       } finally {
         silent.delete(server)
@@ -173,6 +186,7 @@ export function startAttempt(
     backendOf: sessionOf,
     waitFor,
     close() {
+      decideHeld(false)
       for (const session of sessions.values()) session.close()
     },
     pause: wait,

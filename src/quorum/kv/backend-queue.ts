@@ -4,7 +4,7 @@
  * A request counts until it is answered, even if its call has ended. Time alone never shows that it is lost: the
  * backend must have answered a later request. A silent backend gets an occasional read as a probe for that.
  */
-import type { KvBackend } from './backend'
+import type { KeyMethod, KvBackend } from './backend'
 import { markerKey } from './record'
 import { requestLimit } from './request-limit'
 
@@ -51,7 +51,7 @@ interface Sender {
 
 interface Request {
   readonly sender: Sender
-  readonly method: keyof KvBackend
+  readonly method: KeyMethod
   readonly run: () => Promise<unknown>
   readonly resolve: (answer: never) => void
   readonly reject: (error: unknown) => void
@@ -93,7 +93,7 @@ export function backendQueue(backend: KvBackend, now: () => number, onRoom: () =
   let probedMs = -Infinity
   let isFailing = false
 
-  const overdueMsOf = (method: keyof KvBackend): number => 2 * Math.max(inspectMs, slowestMs.get, slowestMs[method])
+  const overdueMsOf = (method: KeyMethod): number => 2 * Math.max(inspectMs, slowestMs.get, slowestMs[method])
 
   /** Returns the number of waiting requests up to this order. */
   function countUpTo(order: number): number {
@@ -169,7 +169,7 @@ export function backendQueue(backend: KvBackend, now: () => number, onRoom: () =
       })
   }
 
-  function submit<Answer>(sender: Sender, method: keyof KvBackend, run: () => Promise<Answer>): Promise<Answer> {
+  function submit<Answer>(sender: Sender, method: KeyMethod, run: () => Promise<Answer>): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const mustWait = waiting.length > 0 || inFlight.size >= limit()
       const at = countUpTo(sender.order)

@@ -1,5 +1,6 @@
 /** The servers of a `quorumKv`: the contract of one backend, its check, and a backend in memory. */
 
+import { isWellFormed } from '../../clocks/replica-id'
 import { show } from '../../core/base/error'
 
 /**
@@ -12,7 +13,20 @@ export interface KvBackend {
   readonly get: (key: string) => Promise<string | undefined>
   /** Atomically stores `next` if the key holds `expected`, and resolves to true once that is durable. */
   readonly compareAndSet: (key: string, expected: string | undefined, next: string) => Promise<boolean>
+  /** Resolves to a page of the keys that start with `prefix`, in any order. Only `list` and `repair()` need it. */
+  readonly scanKeys?: (prefix: string, cursor?: string) => Promise<KvPage>
 }
+
+/** One page of keys. */
+export interface KvPage {
+  /** The keys of this page. There may be none, even if more pages follow. */
+  readonly keys: readonly string[]
+  /** Continues with the next page. It is `undefined` on the last one. */
+  readonly cursor?: string | undefined
+}
+
+export type ScanKeys = NonNullable<KvBackend['scanKeys']>
+export type KeyMethod = 'get' | 'compareAndSet'
 
 /**
  * Creates a `quorumKv` backend that keeps its data in memory, for tests and examples.
@@ -37,6 +51,7 @@ export function memoryBackend(): KvBackend {
       texts.set(key, next)
       return true
     },
+    scanKeys: async prefix => ({ keys: [...texts.keys()].filter(key => key.startsWith(prefix)) }),
   }
 }
 
@@ -53,6 +68,18 @@ export function checkedBackend(backend: KvBackend): KvBackend {
       if (typeof isSet === 'boolean') return isSet
       throw new Error(`The backend's compareAndSet must resolve to true or false, got ${show(isSet)}.`)
     },
+  }
+}
+
+/** Rejects pages of the wrong type, and a cursor that would repeat a page forever. */
+export function checkedScan(backend: KvBackend): ScanKeys {
+  return async (prefix, before) => {
+    const page: unknown = await backend.scanKeys?.(prefix, before)
+    const { keys, cursor = null } = Object(page) as Readonly<Record<string, unknown>>
+    const hasKeys = Array.isArray(keys) && keys.every(key => typeof key === 'string')
+    if (hasKeys && (cursor === null || (typeof cursor === 'string' && cursor !== before)))
+      return { keys: keys.filter(key => isWellFormed(key)), cursor: cursor ?? undefined }
+    throw new Error(`The backend's scanKeys must resolve to { keys, cursor } with a new cursor, got ${show(page)}.`)
   }
 }
 

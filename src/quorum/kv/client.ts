@@ -1,7 +1,4 @@
-/**
- * The methods of `quorumKv`: argument checks, deadlines, outcomes, retries of `unknown` calls, and the repair of
- * servers that lost their data.
- */
+/** The methods of `quorumKv`: argument checks, deadlines, outcomes, and retries of `unknown` calls. */
 
 import { isWellFormed } from '../../clocks/replica-id'
 import type { Json } from '../../codec/value'
@@ -14,71 +11,16 @@ import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/
 import { checkThat, checkWhole } from '../systems/checks'
 import { quorumMembersMax } from '../systems/quorums'
 import { majorityOf } from '../systems/standard'
-import { deferred, type KvBackend, timeoutError } from './backend'
+import { deferred, type KvBackend, type KvPage } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
-import { type Cluster, newCluster, pause } from './cluster'
+import { type Cluster, newCluster } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
-import { type Markers, markersOf } from './markers'
+import { type KvRange, listOf } from './list'
+import { markersOf } from './markers'
 import { decodeValue, encodeValue } from './record'
-
-/** The steps of a repair. Each has its own deadline. */
-export interface RepairSteps {
-  /** Restores (heals) a key on a server that lost its data. Resolves to true if that succeeded. */
-  readonly heal: (key: string, server: string) => Promise<RunOutcome<boolean>>
-  /** Runs a request to one server. */
-  readonly ask: <Value>(server: string, request: () => Promise<Value>) => Promise<RunOutcome<Value>>
-}
-
-/** The number of keys that are healed at a time. */
-const keysMax = 32
-/** A write of another client can interrupt the healing of a key. */
-const triesMax = 10
-
-async function repair(
-  servers: Iterable<string>,
-  markers: Markers,
-  keys: Iterable<string> | AsyncIterable<string>,
-  { heal, ask }: RepairSteps,
-): Promise<RunOutcome<readonly string[]>> {
-  // 1. Read each server's marker, the record that shows whether it lost its data. Step 3 then notices a server that is
-  //    emptied again meanwhile.
-  const emptied = new Map<string, string>()
-  for (const server of servers) {
-    const marker = await ask(server, () => markers.check(server))
-    if (marker.kind !== 'ok') return marker
-    if (marker.value.state === 'emptied') emptied.set(server, marker.value.id)
-  }
-  if (emptied.size === 0) return ok([])
-
-  // 2. Heal every key.
-  let failure: RunOutcome<never> | undefined
-  async function healKey(key: string): Promise<void> {
-    for (const server of emptied.keys()) {
-      let outcome = await heal(key, server)
-      for (let tries = 1; outcome.kind === 'ok' && !outcome.value; tries++) {
-        const { errors } = outcome
-        const reason = 'A key could not be stored on an emptied backend. Call repair again.'
-        outcome = tries < triesMax ? await heal(key, server) : { ...failed(reason), ...(errors && { errors }) }
-      }
-      if (outcome.kind !== 'ok') failure ??= outcome
-    }
-  }
-  const batch: string[] = []
-  for await (const key of keys) {
-    if (batch.push(key) === keysMax) await Promise.all(batch.splice(0).map(healKey))
-    if (failure !== undefined) break
-  }
-  await Promise.all(batch.map(healKey))
-  if (failure !== undefined) return failure
-
-  // 3. From now on, a missing record on these servers means again that they never voted on the key.
-  for (const [server, id] of emptied) {
-    const restored = await ask(server, () => markers.restore(server, id))
-    if (restored.kind !== 'ok') return restored
-    if (!restored.value) return failed('A backend was emptied again during the repair. Call repair again.')
-  }
-  return ok([...emptied.keys()])
-}
+import { repair } from './repair'
+import { checkScannable, scanOf } from './scan'
+import { abortedReason, messageOf, reasonOf, type StepLimits } from './steps'
 
 /** Options of `quorumKv`. All clients of the same servers must use the same `read` and `write`. */
 export interface QuorumKvOptions {
@@ -88,6 +30,8 @@ export interface QuorumKvOptions {
   readonly write?: number
   /** The expected number of backends, as in a result of `planQuorum`. Any other number is an error. */
   readonly n?: number
+  /** The old names of servers that were replaced or renamed under an earlier release, if a failure asks for them. */
+  readonly formerNames?: readonly string[]
   /** The time limit of each call. Default: `'10s'`. */
   readonly deadline?: Duration
   /** Receives the numbers of waiting and refused calls. Pass `telemetry()` to export them as metrics. */
@@ -143,6 +87,30 @@ export interface QuorumKv<Value = Json> {
   ) => Promise<RunOutcome<readonly string[]>>
 }
 
+/** Options of `list`. The deadline applies to each request and key, not to the whole page. */
+export interface KvListOptions extends KvRange, Omit<KvCallOptions, 'operation'> {}
+
+/** The store that `quorumKv` returns: a `QuorumKv` that also finds its own keys. */
+export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
+  /**
+   * Lists one page of the keys that have a value, in ascending order.
+   *
+   * @see docs/quorums.md#listing-keys
+   */
+  readonly list: (options?: KvListOptions) => Promise<RunOutcome<KvPage>>
+  /**
+   * Copies all keys to the servers that were emptied or replaced. The outcome has their names.
+   *
+   * All servers must be up, and the deadline is per key. Pass the keys only if your backends have no `scanKeys`.
+   *
+   * @see docs/quorums.md#a-server-that-lost-its-data
+   */
+  readonly repair: (
+    keysOrOptions?: Iterable<string> | AsyncIterable<string> | Omit<KvCallOptions, 'operation'>,
+    options?: Omit<KvCallOptions, 'operation'>,
+  ) => Promise<RunOutcome<readonly string[]>>
+}
+
 /** The clock, timers and randomness of the platform. */
 export type KvPlatform = Required<Pick<QuorumKvOptions, 'now' | 'random' | 'sleep' | 'newId'>>
 
@@ -160,13 +128,12 @@ interface Call extends QueuedCall {
 
 /** The number of `unknown` calls that a client can resume. */
 const resumableMax = 10_000
-const abortedReason = 'The call was aborted.'
 
 export function kvClient<Value>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions,
   defaults: KvPlatform,
-): QuorumKv<Value> {
+): ListableQuorumKv<Value> {
   const cluster = clusterOf(backends, options, defaults)
   const defaultDeadlineMs = deadlineOf(options.deadline ?? '10s')
   const queues = new Map<string, KeyQueue>()
@@ -174,6 +141,12 @@ export function kvClient<Value>(
   const markers = markersOf(cluster)
   /** The keys and servers that are being healed in the background. */
   const healing = new Set<string>()
+  const scan = scanOf(cluster, markers)
+  const list = listOf(cluster, scan, hasValue)
+
+  function limitsOf({ deadline = defaultDeadlineMs, signal }: KvCallOptions = {}): StepLimits {
+    return { deadlineMs: deadlineOf(deadline), signal }
+  }
 
   function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {
     const call: Call = {
@@ -196,12 +169,12 @@ export function kvClient<Value>(
         queues.get(key)?.remove(call)
         call.running?.end(call.final)
       },
-      giveUp(cause) {
+      giveUp(given) {
         const isInDoubt = queues.get(key)?.remove(call) === true
-        const outcome = described(isInDoubt ? unknown(call.id, cause) : failed(cause), bare => {
-          const errors = [...call.errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`)
-          return withErrors({ ...bare, reason: escapeControls(cause + errors.join(';')) }, call.errors)
-        })
+        const cause = given === abortedReason ? given : (markers.members.refusal() ?? given)
+        const outcome = described(isInDoubt ? unknown(call.id, cause) : failed(cause), bare =>
+          withErrors({ ...bare, reason: reasonOf(cause, call.errors) }, call.errors),
+        )
         call.running?.end(outcome)
       },
     }
@@ -230,7 +203,7 @@ export function kvClient<Value>(
     }
   }
 
-  function start(call: Call, deadlineMs: number, signal: AbortSignalLike | undefined): Promise<RunOutcome<unknown>> {
+  function start(call: Call, { deadlineMs, signal }: StepLimits): Promise<RunOutcome<unknown>> {
     const { key } = call
     const [outcome, resolve] = deferred<RunOutcome<unknown>>()
     const [over, onOver] = deferred()
@@ -255,6 +228,7 @@ export function kvClient<Value>(
       queues.set(key, queue)
       const expire = (): unknown => call.running === running && queue.expire(call, deadlineMs)
       cluster.sleep(deadlineMs, over).then(expire, expire)
+      markers.members.onCall(deadlineMs)
       queue.add(call)
     }
     return outcome
@@ -268,49 +242,32 @@ export function kvClient<Value>(
         if (healing.has(name)) return
         healing.add(name)
         // If this fails, the next call on the key starts it again.
-        void heal(key, server, defaultDeadlineMs).then(() => healing.delete(name))
+        void heal(key, server, limitsOf()).then(() => healing.delete(name))
       },
     })
   }
 
-  function heal(key: string, server: string, deadlineMs: number, signal?: AbortSignalLike) {
+  function heal(key: string, server: string, limits: StepLimits): Promise<RunOutcome<boolean>> {
     const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server)
-    return start(call, deadlineMs, signal) as Promise<RunOutcome<boolean>>
+    return start(call, limits) as Promise<RunOutcome<boolean>>
   }
 
-  async function askOne<Result>(
-    server: string,
-    request: () => Promise<Result>,
-    deadlineMs: number,
-    signal: AbortSignalLike | undefined,
-  ): Promise<RunOutcome<Result>> {
-    const [aborted, abort] = deferred()
-    let error: unknown = timeoutError()
-    let outcome: RunOutcome<Result> | undefined
-    if (!signal?.aborted) {
-      signal?.addEventListener('abort', abort)
-      const answered = request().then(
-        result => (outcome = ok(result)),
-        cause => (error = cause),
-      )
-      await pause(cluster, deadlineMs, answered, aborted)
-      signal?.removeEventListener('abort', abort)
-    }
-    if (signal?.aborted) return failed(abortedReason)
-    const reason = escapeControls(`A repair needs all backends. ${server}: ${messageOf(error)}`)
-    return outcome ?? { ...failed(reason), errors: { [server]: error } }
+  function hasValue(key: string, limits: StepLimits): Promise<RunOutcome<boolean>> {
+    const call = newCall('get', key, json => ({ json, result: json !== undefined }))
+    return start(call, limits) as Promise<RunOutcome<boolean>>
   }
 
   async function run<Result>(
     method: Method,
     key: string,
-    { deadline = defaultDeadlineMs, signal, operation }: KvCallOptions = {},
+    options: KvCallOptions | undefined,
     change: BatchCall['change'],
   ): Promise<RunOutcome<Result>> {
     checkKey(key)
-    const deadlineMs = deadlineOf(deadline)
+    const limits = limitsOf(options)
+    const operation = options?.operation
     const call = operation === undefined ? newCall(method, key, change) : resumedCall(method, key, operation)
-    return (call.final ?? call.running?.outcome ?? start(call, deadlineMs, signal)) as Promise<RunOutcome<Result>>
+    return (call.final ?? call.running?.outcome ?? start(call, limits)) as Promise<RunOutcome<Result>>
   }
 
   return {
@@ -329,18 +286,28 @@ export function kvClient<Value>(
         return { json, result: decodeValue(json) }
       })
     },
-    async repair(keys, { deadline = defaultDeadlineMs, signal } = {}) {
-      const isList =
-        typeof keys === 'object' && (Symbol.iterator in Object(keys) || Symbol.asyncIterator in Object(keys))
-      checkThat(isList, 'quorumKv: repair needs an array or iterator of all keys', keys)
-      const deadlineMs = deadlineOf(deadline)
-      return repair(cluster.backends.keys(), markers, keys, {
-        heal: (key, server) => heal(key, server, deadlineMs, signal),
-        ask: (server, request) => askOne(server, request, deadlineMs, signal),
-      })
+    async list(options = {}) {
+      const isValid = hasOnly(options, ['prefix', 'limit', 'cursor', 'deadline', 'signal'])
+      checkThat(isValid, 'quorumKv: list takes { prefix, limit, cursor, deadline, signal }', options)
+      return list(options, limitsOf(options))
+    },
+    async repair(first = {}, options = {}) {
+      const parts = { cluster, markers, scan, heal }
+      if (isIterable(first)) return repair(parts, first, limitsOf(options))
+      const isValid = hasOnly(first, ['deadline', 'signal'])
+      checkThat(isValid, 'quorumKv: repair needs an array or iterator of all keys, or only its options', first)
+      checkScannable(cluster, 'repair without keys', 'Add it, or pass all keys to repair.')
+      return repair(parts, undefined, limitsOf({ ...first, ...options }))
     },
   }
 }
+
+const isIterable = (value: unknown): value is Iterable<string> | AsyncIterable<string> =>
+  typeof value === 'object' && (Symbol.iterator in Object(value) || Symbol.asyncIterator in Object(value))
+
+/** A misspelled `prefix` would list all keys, and a misspelled `cursor` would repeat the first page forever. */
+const hasOnly = (options: unknown, names: readonly string[]): boolean =>
+  typeof options === 'object' && options !== null && Object.keys(options).every(name => names.includes(name))
 
 /** Adds the errors of the servers to an outcome. Should that throw, the call still ends with its true outcome. */
 function described<Bare extends RunOutcome<unknown>>(
@@ -388,11 +355,22 @@ function clusterOf(
     return `quorumKv: read + write must exceed the ${n} backends, or a read can miss an acknowledged write. ${remedy}`
   })
   const { now = defaults.now, random = defaults.random, sleep = defaults.sleep, newId = defaults.newId } = options
-  const { observer } = options
+  const { observer, formerNames = [] } = options
+  const areNames = Array.isArray(formerNames) && formerNames.every(name => typeof name === 'string')
+  checkThat(areNames, 'quorumKv: formerNames must be an array of strings', formerNames)
   checkThat(observer === undefined || typeof observer === 'object', 'quorumKv: observer must be an object', observer)
   const writer = newId()
   operationId(writer, 1)
-  return newCluster(entries, { write, needed: Math.max(read, write), writer, observer, now, random, sleep })
+  return newCluster(entries, {
+    write,
+    needed: Math.max(read, write),
+    formerNames,
+    writer,
+    observer,
+    now,
+    random,
+    sleep,
+  })
 }
 
 function deadlineOf(deadline: Duration): number {
@@ -404,10 +382,4 @@ function outcomeOf(call: Call, verdict: Verdict, by: readonly string[]): RunOutc
   if (verdict.kind === 'threw') return failed(escapeControls(`The update failed: ${messageOf(verdict.error)}`))
   const reason = `${writersMax} other clients have written the key since this call may have. Read the key to find out.`
   return unknown(call.id, reason)
-}
-
-/** Node reports a refused connection to several addresses with a code and an empty message. */
-function messageOf(error: unknown): string {
-  const { message, code, name } = Object(error) as Readonly<Record<string, unknown>>
-  return [error, message, code, name].find(text => typeof text === 'string' && text !== '')?.toString() ?? show(error)
 }

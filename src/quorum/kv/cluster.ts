@@ -2,7 +2,7 @@
 
 import type { AdmissionObserver } from '../../core/base/admission'
 import type { RunOptions } from '../protocols/run-operation'
-import { checkedBackend, deferred, type KvBackend } from './backend'
+import { checkedBackend, checkedScan, deferred, type KvBackend, type ScanKeys } from './backend'
 import { type BackendQueue, backendQueue } from './backend-queue'
 import { type Gate, gateOf } from './gate'
 
@@ -11,12 +11,15 @@ interface ClusterOptions extends Pick<RunOptions<never, never, never>, 'now' | '
   readonly write: number
   /** The number of servers that an operation needs: the larger of the two quorums. */
   readonly needed: number
+  readonly formerNames: readonly string[]
   readonly writer: string
   readonly observer: AdmissionObserver | undefined
 }
 
 export interface Cluster extends ClusterOptions {
   readonly backends: ReadonlyMap<string, BackendQueue>
+  /** The backends that can list keys. Scans bypass the queues, whose limits follow the times of single keys. */
+  readonly scanners: ReadonlyMap<string, ScanKeys>
   readonly gate: Gate
   /** Returns a time that never goes back. Pass a time that a timer has reached, in case the wall clock stands still. */
   readonly monotonicMs: (reachedMs?: number) => number
@@ -30,8 +33,10 @@ export function newCluster(given: readonly (readonly [string, KvBackend])[], opt
   const gate = gateOf(backends, options.needed, monotonicMs)
   for (const [name, backend] of given)
     backends.set(name, backendQueue(checkedBackend(backend), monotonicMs, gate.advance))
+  const scannable = given.filter(([, backend]) => typeof backend.scanKeys === 'function')
+  const scanners = new Map(scannable.map(([name, backend]) => [name, checkedScan(backend)]))
   let number = 0
-  return { ...options, backends, gate, monotonicMs, nextNumber: () => ++number }
+  return { ...options, backends, scanners, gate, monotonicMs, nextNumber: () => ++number }
 }
 
 function monotonicClock(now: () => number): Cluster['monotonicMs'] {
@@ -62,4 +67,21 @@ export function notify({ observer }: Cluster, report: (observer: AdmissionObserv
 export async function pause({ sleep }: Cluster, ms: number, ...until: readonly Promise<unknown>[]): Promise<void> {
   const [over, end] = deferred()
   await Promise.race([sleep(ms, over), ...until]).finally(end)
+}
+
+/** Calls share a task for this long. After that it may be stuck on a lost request, and another one starts. */
+const sharedMs = 500
+
+/** Lets concurrent calls for one server share a run of the task. */
+export function shared(now: () => number, task: (server: string) => Promise<unknown>): typeof task {
+  const runs = new Map<string, { readonly sinceMs: number; readonly result: Promise<unknown> }>()
+  return server => {
+    const run = runs.get(server)
+    if (run !== undefined && now() - run.sinceMs < sharedMs) return run.result
+    const result: Promise<unknown> = task(server).finally(
+      () => runs.get(server)?.result === result && runs.delete(server),
+    )
+    runs.set(server, { sinceMs: now(), result })
+    return result
+  }
 }

@@ -8,20 +8,14 @@
 import { show } from '../../core/base/error'
 import { deferred, type KvBackend } from './backend'
 import type { BackendQueue } from './backend-queue'
-import { type Cluster, pause } from './cluster'
-import { foreignDataError, markerKey } from './record'
-
-/** A marker starts as `undecided`, and becomes `original` or `emptied`. `repair` turns `emptied` into `restored`. */
-const states = ['undecided', 'original', 'emptied', 'restored'] as const
-
-export interface Marker {
-  /** Unique. Once the marker is decided, it changes only when the server is emptied. */
-  readonly id: string
-  readonly state: (typeof states)[number]
-  readonly joined: readonly string[]
-}
+import { type Cluster, pause, shared } from './cluster'
+import { BlockedByOthers, type Members, membersOf } from './members'
+import { markerKey } from './record'
+import { decodeMarker, encodeMarker, type Marker } from './server-records'
 
 export interface Markers {
+  /** The check of the list of servers, which comes before all work on a marker. */
+  readonly members: Members
   /** Reads a server's marker, which is never `undecided`. The server joins first if it has to. */
   readonly check: (server: string, through?: KvBackend) => Promise<Marker>
   /** Returns the id of the last `restored` marker that was read from a server. */
@@ -34,36 +28,14 @@ export interface Markers {
   readonly isWaiting: (server: string) => boolean
 }
 
-/** Thrown when a server cannot join through no fault of its own. */
-export class TooFewMarkers extends Error {}
-
-const prefix = 'meldkit-server-1 '
 /** How long to wait for the last servers before a server is taken for new. One of them might list it. */
 const graceMs = 200
-/** Calls share a task for this long. After that it may be stuck on a lost request, and another one starts. */
-const sharedMs = 500
 /** A marker changes only a few times, so a working backend never loses this many compare-and-sets. */
 const swapsMax = 32
 
-const encodeMarker = ({ id, state, joined }: Marker): string => prefix + JSON.stringify([id, state, ...joined])
-
-/** Reads what a backend holds under `markerKey`. Throws for any other data, which is therefore never overwritten. */
-export function decodeMarker(text: string): Marker {
-  try {
-    const parts: unknown = text.startsWith(prefix) && JSON.parse(text.slice(prefix.length))
-    if (Array.isArray(parts) && parts.every(part => typeof part === 'string')) {
-      const [id = '', name, ...joined] = parts
-      const state = states.find(each => each === name)
-      if (state !== undefined) return { id, state, joined }
-    }
-  } catch {
-    // Reported below.
-  }
-  throw foreignDataError(markerKey, 'Use another prefix or table.')
-}
-
 export function markersOf(cluster: Cluster): Markers {
   const { backends, needed, monotonicMs: now } = cluster
+  const members = membersOf(cluster)
   /** For each server that has joined, the servers whose markers were seen to list it. */
   const listedBy = new Map<string, Set<string>>()
   const restoredIds = new Map<string, string>()
@@ -79,6 +51,7 @@ export function markersOf(cluster: Cluster): Markers {
 
   /** Atomically changes a marker, and adds all servers that are known to have joined. Creates it if it is missing. */
   async function update(server: string, change = (marker: Marker): Marker => marker): Promise<Marker> {
+    await members.admit(server)
     const backend = backendOf(server)
     for (let swaps = 0; swaps < swapsMax; swaps++) {
       const text = await backend.get(markerKey)
@@ -114,7 +87,7 @@ export function markersOf(cluster: Cluster): Markers {
     const isDone = await decided
     if (isDone && isNew(server)) await pause(cluster, graceMs, Promise.all(updates))
     waiting.delete(server)
-    if (!isDone) throw new TooFewMarkers('Too few other backends answered.')
+    if (!isDone) throw new BlockedByOthers('Too few other backends answered.')
   }
 
   // The marker exists before the lists are read, and only that marker receives the verdict. So a request that arrives
@@ -145,9 +118,11 @@ export function markersOf(cluster: Cluster): Markers {
   }
 
   return {
+    members,
     restoredId: server => restoredIds.get(server),
-    isWaiting: server => waiting.has(server),
+    isWaiting: server => waiting.has(server) || members.isWaiting(server),
     async check(server, through = backendOf(server)) {
+      await members.admit(server)
       const read = () => readJoined(server, through)
       const marker = (await read()) ?? (await join(server).then(read))
       if (marker === undefined) throw new Error(`The backend has lost the key ${show(markerKey)} again.`)
@@ -162,19 +137,5 @@ export function markersOf(cluster: Cluster): Markers {
       const marker = await update(server, found => (found.id === id ? { ...found, state: 'restored' } : found))
       return marker.id === id
     },
-  }
-}
-
-/** Lets concurrent calls for one server share a run of the task. */
-function shared(now: () => number, task: (server: string) => Promise<unknown>): typeof task {
-  const runs = new Map<string, { readonly sinceMs: number; readonly result: Promise<unknown> }>()
-  return server => {
-    const run = runs.get(server)
-    if (run !== undefined && now() - run.sinceMs < sharedMs) return run.result
-    const result: Promise<unknown> = task(server).finally(
-      () => runs.get(server)?.result === result && runs.delete(server),
-    )
-    runs.set(server, { sinceMs: now(), result })
-    return result
   }
 }

@@ -24,8 +24,17 @@ export const isConfirmed = (text: string | undefined): boolean => text?.startsWi
 /** The backend key of a server's marker, which shows whether the server has lost its data. See `markers.ts`. */
 export const markerKey = '~server'
 
-/** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey` and `markerKey`. */
+/** The backend key of the list of servers that the data was written with. See `members.ts`. */
+export const membersKey = '~members'
+
+/** Returns the backend key of a user's key. Keys with one leading `~` are internal. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
+
+/** Returns the user's key of a backend key, or nothing for an internal one. */
+export function userKey(stored: string): string | undefined {
+  if (!stored.startsWith('~')) return stored
+  return stored.startsWith('~~') ? stored.slice(1) : undefined
+}
 
 /** Returns the backend key of the ticket with which clients take turns on a user's key. See `key-queue.ts`. */
 export const turnKey = (key: string): string => `~turn:${key}`

@@ -4,10 +4,10 @@
  * Single answers vary too much, so a round is one window of answers, with their mean time and mean load.
  */
 import { afterRound, allowedMs, newPace, type Pace } from '../../core/base/admission'
-import type { KvBackend } from './backend'
+import type { KeyMethod } from './backend'
 
 export interface MeasuredRequest {
-  readonly method: keyof KvBackend
+  readonly method: KeyMethod
   readonly tookMs: number
   /** The number of requests in flight when it was sent, including itself. */
   readonly load: number

@@ -43,11 +43,29 @@ export interface KeyServer {
 const swapsMax = 4
 const refusal: AcceptorAnswer<Register> = { kind: 'refused', ballot: noBallot }
 
-export function keyServer(server: string, backend: KvBackend, markers: Markers, key: string): KeyServer {
+/** Counts the servers that have a record of the key, during one attempt. */
+export interface Holders {
+  readonly add: (server: string) => void
+  /** Lets a server wait until a quorum has a record. */
+  readonly quorum: (server: string) => Promise<void>
+}
+
+export function keyServer(
+  server: string,
+  backend: KvBackend,
+  markers: Markers,
+  key: string,
+  holders: Holders,
+): KeyServer {
   async function load(): Promise<Seen> {
     const restoredId = markers.restoredId(server)
+    const admitted = markers.members.admit(server)
+    // The read may fail first, and then its error is reported.
+    admitted?.catch(() => {})
     const text = await backend.get(recordKey(key))
+    if (admitted !== undefined) await admitted
     const record = decodeRecord(key, text)
+    if (text !== undefined) holders.add(server)
     if (isConfirmed(text)) return { text, record, counts: true }
     const { id, state } = await markers.check(server, backend)
     if (state === 'emptied') return { text, record, counts: false }
@@ -65,6 +83,9 @@ export function keyServer(server: string, backend: KvBackend, markers: Markers, 
     }
     const ownSince = seen.ownSince ?? text
     if (confirms) return { text, record, counts: true, ownSince }
+    holders.add(server)
+    // A repair heals only the keys that a scan finds. So a vote counts only if it still exists when a scan would.
+    if (seen.counts) await holders.quorum(server)
     const counts = seen.counts && (await markers.check(server, backend)).id === seen.markerId
     return { text, record, counts, markerId: seen.markerId, ownSince }
   }

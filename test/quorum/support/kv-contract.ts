@@ -2,7 +2,8 @@
 
 import { type KvBackend, quorumKv } from 'meldkit/quorum'
 import { expect } from 'vitest'
-import { type Backends, okValue, seeded, upTo, without } from './kv'
+import { copy } from '../../../examples/quorum-servers/copy'
+import { allKeys, type Backends, okValue, seeded, upTo, without } from './kv'
 
 export async function comparesAndSets({ get, compareAndSet }: KvBackend): Promise<void> {
   expect([await get('cas'), await compareAndSet('cas', '', 'x')]).toEqual([undefined, false])
@@ -57,7 +58,57 @@ export async function survivesEmptying(backends: readonly KvBackend[], emptyFirs
   await expect.poll(() => kv('b').get('read')).toMatchObject({ value: 'kept' })
 
   expect(await kv('b').put('new', 1)).toMatchObject({ kind: 'failed' })
-  expect(okValue(await kv().repair(['read', 'unread']))).toEqual(['a'])
+  expect(okValue(await kv().repair())).toEqual(['a'])
   expect(okValue(await kv('b').get('unread'))).toBe('kept')
   okValue(await kv('b').put('new', 1))
+}
+
+export async function listsKeys(backends: Backends): Promise<void> {
+  const starts = [
+    '',
+    'a',
+    'A',
+    'a*',
+    'a?',
+    'a[b]',
+    'a\\',
+    'a%',
+    'a_',
+    "a'",
+    'a\0',
+    '{a}',
+    '~',
+    '~~',
+    'é',
+    '🔑',
+    '\ufeff',
+  ]
+  const keys = [...starts, ...starts.map(start => `${start}b`), '~server', '~members', '~prefix', '~turn:a'].sort()
+  const kv = quorumKv(backends)
+  for (const outcome of await Promise.all([...keys, 'a deleted'].map(key => kv.put(key, null)))) okValue(outcome)
+  okValue(await kv.delete('a deleted'))
+  for (const prefix of [...starts, 'none'])
+    expect(okValue(await allKeys(kv, { prefix, limit: 7 })), prefix).toEqual(keys.filter(key => key.startsWith(prefix)))
+}
+
+export async function scansInPages({ compareAndSet, scanKeys }: KvBackend, count: number): Promise<void> {
+  const keys = upTo(count).map(number => `paged${number}`)
+  await Promise.all(keys.map(key => compareAndSet(key, undefined, '')))
+  const pages = [await scanKeys!('paged')]
+  for (const { cursor } of pages) if (cursor !== undefined) pages.push(await scanKeys!('paged', cursor))
+  expect(pages.length).toBeGreaterThan(1)
+  expect([...new Set(pages.flatMap(page => page.keys))].sort()).toEqual(keys.sort())
+}
+
+/** Runs the copy of the guide, over more than one page. */
+export async function copies(before: Backends, after: Backends): Promise<void> {
+  const from = quorumKv<unknown>(before)
+  const keys = ['', '~server', ...upTo(105).map(String)].sort()
+  const values = keys.map((key, at) => [null, false, new Date(at), Uint8Array.of(at), { key }][at % 5])
+  await Promise.all([...keys.map((key, at) => from.put(key, values[at])), from.put('deleted', 1)])
+  await from.delete('deleted')
+  await copy(from, quorumKv<unknown>(after))
+  const to = quorumKv(after)
+  expect(okValue(await allKeys(to))).toEqual(keys)
+  expect((await Promise.all(keys.map(key => to.get(key)))).map(okValue)).toEqual(values)
 }

@@ -2,7 +2,15 @@
 
 import type { Outcome } from 'meldkit'
 import { checkLinearizable, type History, historyRecorder, illegal, type Model, type Verdict } from 'meldkit/check'
-import { type KvBackend, memoryBackend, type QuorumKv, randomFraction, randomFrom } from 'meldkit/quorum'
+import {
+  type KvBackend,
+  type KvListOptions,
+  type ListableQuorumKv,
+  memoryBackend,
+  type QuorumKv,
+  randomFraction,
+  randomFrom,
+} from 'meldkit/quorum'
 
 export type Backends = Readonly<Record<string, KvBackend>>
 
@@ -29,6 +37,7 @@ export function routed(backends: Backends, route: Route): Backends {
   const wrap = (backend: KvBackend, server: string): KvBackend => ({
     get: key => route(() => backend.get(key), server),
     compareAndSet: (key, expected, next) => route(() => backend.compareAndSet(key, expected, next), server, next),
+    ...(backend.scanKeys && { scanKeys: (prefix, cursor) => route(() => backend.scanKeys!(prefix, cursor), server) }),
   })
   return Object.fromEntries(Object.entries(backends).map(([server, backend]) => [server, wrap(backend, server)]))
 }
@@ -64,13 +73,19 @@ export function emptiable(count = 3, { keepsMarker = false } = {}) {
   const backendOf = (texts: Map<string, string>): KvBackend => ({
     get: async key => texts.get(key),
     compareAndSet: async (key, expected, next) => texts.get(key) === expected && Boolean(texts.set(key, next)),
+    // Small pages that overlap, as those of Redis may.
+    async scanKeys(prefix, cursor = '0') {
+      const keys = [...texts.keys()].slice(Number(cursor), Number(cursor) + 5)
+      const next = keys.length === 5 ? `${Number(cursor) + 4}` : undefined
+      return { keys: keys.filter(key => key.startsWith(prefix)), cursor: next }
+    },
   })
   const servers: Backends = Object.fromEntries([...held].map(([name, texts]) => [name, backendOf(texts)]))
   function empty(server: string): void {
     const texts = held.get(server)!
     for (const key of texts.keys()) if (!keepsMarker || key !== '~server') texts.delete(key)
   }
-  return { servers, empty }
+  return { servers, empty, held }
 }
 
 /** Returns backends of which those named in `down` reject every request. */
@@ -88,12 +103,29 @@ export function okValue<Value>(outcome: Outcome<Value>): Value {
   return outcome.value
 }
 
+/** Lists all pages. */
+export async function allKeys(
+  kv: Pick<ListableQuorumKv, 'list'>,
+  options: KvListOptions = {},
+): Promise<Outcome<string[]>> {
+  const keys: string[] = []
+  for (let cursor: string | undefined; ; ) {
+    const page = await kv.list({ ...options, cursor })
+    if (page.kind !== 'ok') return page
+    if (page.value.keys.length > (options.limit ?? 1000)) throw new Error('The page is too long.')
+    keys.push(...page.value.keys)
+    cursor = page.value.cursor
+    if (cursor === undefined) return { ...page, value: keys }
+  }
+}
+
 /** One key that holds a text. `update` appends to it, so a lost or doubled update is visible. */
 const model: Model<string | null> = {
   name: 'quorumKv',
   initial: null,
-  isRead: ({ name }) => name === 'get',
+  isRead: ({ name }) => name === 'get' || name === 'list',
   step(text, { name, input, output, outcome }) {
+    if (name === 'list') return outcome !== 'ok' || output === (text !== null) ? text : illegal
     const steps: Record<string, string | null> = { get: text, put: `${input}`, update: `${text ?? ''}${input}` }
     const next = steps[name] ?? null
     return outcome !== 'ok' || output === (name === 'delete' ? text !== null : next) ? next : illegal
@@ -105,6 +137,8 @@ export interface Workload {
   readonly counts: Record<Outcome<unknown>['kind'] | 'resumed', number>
   /** Makes random calls one after another, and resumes most `unknown` ones. */
   readonly run: (kv: QuorumKv<string>, name: string, isOver: (calls: number) => boolean) => Promise<void>
+  /** Lists all keys, which counts as a read of each key's presence. Resolves to true if that succeeded. */
+  readonly list: (kv: ListableQuorumKv<string>, name: string) => Promise<boolean>
   readonly history: () => History
   readonly verdict: () => Verdict
 }
@@ -117,6 +151,15 @@ export function workload(random: () => number, keys: readonly string[], sleep = 
     counts,
     history: recorder.history,
     verdict: () => checkLinearizable(model, recorder.history()),
+    async list(kv, who) {
+      const calls = keys.map(key => ({ key, call: recorder.invoke(`${who}.${key}`, { name: 'list', key }) }))
+      const outcome = await allKeys(kv, { limit: 2, deadline: 600 })
+      for (const { key, call } of calls) {
+        if (outcome.kind === 'ok') recorder.ok(call, { output: outcome.value.includes(key) })
+        else recorder.failed(call)
+      }
+      return outcome.kind === 'ok'
+    },
     async run(kv, who, isOver) {
       for (let calls = 0; !isOver(calls); calls++) {
         const name = pick(['get', 'get', 'put', 'delete', 'update', 'update', 'update'] as const)

@@ -16,6 +16,7 @@ export type PostgresBackendClient =
   | { query(text: string, values: Uint8Array[]): Promise<{ readonly rows: readonly unknown[] }> }
   | { unsafe(text: string, values: Uint8Array[]): PromiseLike<readonly unknown[]> }
 
+const scanRows = 1000
 const undefinedTable = '42P01'
 const serializationFailure = '40001'
 /** The errors of `CREATE TABLE IF NOT EXISTS` when another session has just created the table. */
@@ -79,8 +80,16 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
   const insert = `INSERT INTO ${name} (hash, key, record) VALUES (sha256($1), $1, $2)
     ON CONFLICT DO NOTHING RETURNING 1`
   const update = `UPDATE ${name} SET record = $2 WHERE hash = sha256($1) AND record = $3 RETURNING 1`
+  // The limit comes before the filter, so a rare prefix cannot make one query read the whole table.
+  const scan = `SELECT encode(hash, 'hex') AS cursor, CASE WHEN position($1::bytea IN key) = 1 THEN key END AS key
+    FROM ${name} WHERE hash > decode(encode($2::bytea, 'escape'), 'hex') ORDER BY hash LIMIT ${scanRows}`
 
   return {
+    async scanKeys(prefix, cursor = '') {
+      const rows = (await query(scan, prefix, cursor)) as readonly { cursor: string; key: Uint8Array | null }[]
+      const keys = rows.flatMap(({ key }) => (key === null ? [] : [decodeUtf8(key)]))
+      return { keys, cursor: rows[scanRows - 1]?.cursor }
+    },
     async get(key) {
       const [row] = (await query(select, key)) as readonly { readonly record: Uint8Array }[]
       return row && decodeUtf8(row.record)

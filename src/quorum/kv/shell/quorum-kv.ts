@@ -2,7 +2,8 @@
 import { toBase64Url } from '../../../codec/byte-values'
 import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
-import { kvClient, type QuorumKv, type QuorumKvOptions } from '../client'
+import { kvClient, type ListableQuorumKv, type QuorumKvOptions } from '../client'
+import { linkPrefixChoices } from './key-prefix'
 
 /** The main entry point imports this file, and compiles without the types of browsers and Node. */
 interface Globals {
@@ -31,9 +32,9 @@ interface Globals {
 export function quorumKv<Value = Json>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions = {},
-): QuorumKv<Value> {
+): ListableQuorumKv<Value> {
   const here = globalThis as unknown as Globals
-  return kvClient(backends, options, {
+  const kv = kvClient<Value>(backends, options, {
     now: () => Date.now(),
     random: () => Math.random(),
     newId: () => toBase64Url(here.crypto.getRandomValues(new Uint8Array(12))),
@@ -43,4 +44,6 @@ export function quorumKv<Value = Json>(
         void over.then(() => here.clearTimeout(timer))
       }),
   })
+  linkPrefixChoices(Object.values(backends))
+  return kv
 }

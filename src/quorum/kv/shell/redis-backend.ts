@@ -1,14 +1,12 @@
-/** One Redis server as a backend of `quorumKv`, through the application's own client. */
+/** One Redis server or Redis Cluster as a backend of `quorumKv`, through the application's own client. */
 
 import { isWellFormed } from '../../../clocks/replica-id'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
 import type { KvBackend } from '../backend'
-
-/** The part of an ioredis or node-redis client that `redisBackend` uses. */
-export type RedisBackendClient =
-  | { call(command: string, ...args: string[]): Promise<unknown> }
-  | { sendCommand(args: string[]): Promise<unknown> }
+import { markerKey } from '../record'
+import { choiceKey, prefixChoice } from './key-prefix'
+import { getText, type RedisBackendClient, type RedisBackendCluster, scanPage, send } from './redis-driver'
 
 /** Redis runs a script atomically. GET returns false for a missing key, which is expected if there is no ARGV[2]. */
 const swapScript = `if redis.call('GET', KEYS[1]) ~= (ARGV[2] or false) then return 0 end
@@ -16,9 +14,9 @@ redis.call('SET', KEYS[1], ARGV[1])
 return 1`
 
 /**
- * Creates a `quorumKv` backend from an ioredis or node-redis client, whose server needs `appendfsync always`.
+ * Creates a `quorumKv` backend from an ioredis or node-redis client or cluster, which needs `appendfsync always`.
  *
- * @param options.prefix Put before every key. Default: `'meldkit:kv:'`.
+ * @param options.prefix Put before every key, after the client's `keyPrefix`. Default: `'meldkit:kv:'`.
  *
  * @example
  * ```ts
@@ -30,23 +28,31 @@ return 1`
  *
  * @see docs/quorums.md#backends
  */
-export function redisBackend(client: RedisBackendClient, options: { readonly prefix?: string } = {}): KvBackend {
+export function redisBackend(
+  client: RedisBackendClient | RedisBackendCluster,
+  options: { readonly prefix?: string } = {},
+): KvBackend {
   const { prefix = 'meldkit:kv:' } = options
   invariant('call' in Object(client) || 'sendCommand' in Object(client), 'argument', () => {
     return `redisBackend: expected an ioredis or node-redis client, got ${kindOf(client)}.`
   })
   checkThat(typeof prefix === 'string' && isWellFormed(prefix), 'redisBackend: the prefix must be a string', prefix)
-  // ioredis also has a `sendCommand`, with other arguments. Raw commands bypass the client-side cache of node-redis.
-  const send = (command: string, ...args: string[]): Promise<unknown> =>
-    'call' in client ? client.call(command, ...args) : client.sendCommand([command, ...args])
+  const choice = prefixChoice(client, prefix)
+  const baseOf = (): Promise<string> | string => choice?.base() ?? prefix
   return {
+    ...(choice && { [choiceKey]: choice }),
     async get(key) {
-      const reply = await send('get', prefix + key)
-      return reply === null ? undefined : String(reply)
+      const base = await baseOf()
+      const text = await getText(client, base + key)
+      if (text !== undefined || key !== markerKey || choice === undefined) return text
+      const renewed = await choice.renew()
+      return renewed === base ? undefined : getText(client, renewed + key)
     },
     async compareAndSet(key, expected, next) {
+      const stored = (await baseOf()) + key
       const texts = expected === undefined ? [next] : [next, expected]
-      return Number(await send('eval', swapScript, '1', prefix + key, ...texts)) === 1
+      return Number(await send(client, stored, 'eval', swapScript, '1', stored, ...texts)) === 1
     },
+    scanKeys: async (start, cursor) => scanPage(client, await baseOf(), start, cursor),
   }
 }

@@ -1,0 +1,72 @@
+/** The steps of `list` and `repair`. Their number grows with the data, so each has its own deadline. */
+
+import { show } from '../../core/base/error'
+import { escapeControls } from '../../core/base/log-text'
+import { failed } from '../../core/base/outcome'
+import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/run-operation'
+import { deferred, timeoutError } from './backend'
+import { type Cluster, pause } from './cluster'
+import { BlockedByOthers, type Members } from './members'
+
+export interface Steps {
+  /** Runs a request. Rejects at the deadline, when the call is aborted, and after `end`. */
+  readonly ask: <Value>(request: () => Promise<Value>) => Promise<Value>
+  /** Returns the outcome of a call whose requests were rejected. */
+  readonly failure: (cause: string, errors?: ReadonlyMap<string, unknown>) => RunOutcome<never>
+  /** Stops waiting for the open requests. */
+  readonly end: () => void
+}
+
+export interface StepLimits {
+  readonly deadlineMs: number
+  readonly signal: AbortSignalLike | undefined
+}
+
+/** The number of keys that one call reads or heals at a time. */
+export const keysMax = 32
+export const abortedReason = 'The call was aborted.'
+
+export function stepsOf(cluster: Cluster, members: Members, { deadlineMs, signal }: StepLimits): Steps {
+  const open = new Set<() => void>()
+  let isEnded = false
+  members.onCall(deadlineMs)
+  return {
+    async ask(request) {
+      if (isEnded || signal?.aborted) throw timeoutError()
+      const [stopped, stop] = deferred()
+      const answer = request()
+      let isAnswered = false
+      const answered = answer.then(() => (isAnswered = true))
+      open.add(stop)
+      signal?.addEventListener('abort', stop)
+      try {
+        await pause(cluster, deadlineMs, answered, stopped)
+      } finally {
+        open.delete(stop)
+        signal?.removeEventListener('abort', stop)
+      }
+      if (!isAnswered) throw timeoutError()
+      return answer
+    },
+    failure(cause, all = new Map()) {
+      if (signal?.aborted) return failed(abortedReason)
+      const refusal = members.refusal()
+      const errors = new Map([...all].filter(([, error]) => !(refusal && error instanceof BlockedByOthers)))
+      return withErrors(failed(reasonOf(refusal ?? cause, errors)), errors)
+    },
+    end() {
+      isEnded = true
+      for (const stop of open) stop()
+    },
+  }
+}
+
+/** Appends the error of each server to a cause. */
+export const reasonOf = (cause: string, errors: ReadonlyMap<string, unknown>): string =>
+  escapeControls(cause + [...errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`).join(';'))
+
+/** Node reports a refused connection to several addresses with a code and an empty message. */
+export function messageOf(error: unknown): string {
+  const { message, code, name } = Object(error) as Readonly<Record<string, unknown>>
+  return [error, message, code, name].find(text => typeof text === 'string' && text !== '')?.toString() ?? show(error)
+}
