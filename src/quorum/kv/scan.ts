@@ -24,7 +24,7 @@ export interface KeyWindow {
 export type Scan = (prefix: string, after: string | undefined, limits: StepLimits) => Promise<RunOutcome<KeyWindow>>
 
 const windowMax = 50_000
-/** The number of scans that a client runs at a time. The deadlines of the others bound their queue. */
+/** The number of scans that a client runs at a time. Deadlines bound the queue of waiting scans. */
 const scansMax = 8
 
 /** Throws unless a quorum of the backends can list keys. */

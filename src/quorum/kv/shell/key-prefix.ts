@@ -51,7 +51,7 @@ function vote(own: Evidence, peers: readonly PrefixChoice[], spare: number): Pro
   const [decided, decide] = deferred<boolean | undefined>()
   const found = [own]
   function count(): void {
-    // A pin says something about data without the prefix only if its server has such data too.
+    // A pin is evidence against data without the prefix only if its server has such data too.
     const pinned = found.filter(each => each.isPinned && (each.hasBare || !own.hasBare)).length
     const bare = found.filter(each => each.hasBare && !each.isPinned).length
     const missing = peers.length + 1 - found.length
@@ -87,7 +87,7 @@ export function prefixChoice(client: AnyRedisClient, prefix: string): PrefixChoi
     hasWarned = true
     const { console } = globalThis as unknown as { readonly console: { warn(text: string): void } }
     console.warn(
-      `redisBackend: ignoring the keyPrefix ${show(keyPrefix)}, because data without it exists under ${show(prefix)}. ` +
+      `redisBackend: ignoring the keyPrefix ${show(keyPrefix)}, because unprefixed data is under ${show(prefix)}. ` +
         'Clients with another keyPrefix share that data. To separate them, see docs/quorums.md#key-prefixes.',
     )
   }

@@ -81,7 +81,7 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
     ON CONFLICT DO NOTHING RETURNING 1`
   const update = `UPDATE ${name} SET record = $2 WHERE hash = sha256($1) AND record = $3 RETURNING 1`
   // The limit comes before the filter, so a rare prefix cannot make one query read the whole table.
-  const scan = `SELECT encode(hash, 'hex') AS cursor, CASE WHEN position($1::bytea IN key) = 1 THEN key END AS key
+  const scan = `SELECT encode(hash, 'hex') AS cursor, (CASE WHEN position($1::bytea IN key) = 1 THEN key END) AS key
     FROM ${name} WHERE hash > decode(encode($2::bytea, 'escape'), 'hex') ORDER BY hash LIMIT ${scanRows}`
 
   return {
