@@ -8,7 +8,7 @@ import type { ServerGroup } from '../../scripts/servers/group'
 import { freePorts } from '../../scripts/servers/ports'
 import { haveServers } from '../../scripts/servers/programs'
 import { startRedis } from '../../scripts/servers/redis'
-import { allKeys, type Backends, okValue } from '../quorum/support/kv'
+import { allKeys, type Backends, never, okValue } from '../quorum/support/kv'
 import { comparesAndSets, copies, listsKeys, scansInPages, survivesEmptying } from '../quorum/support/kv-contract'
 
 function warnings() {
@@ -17,19 +17,19 @@ function warnings() {
   return warn.mock.calls
 }
 
-const nodeRedisClients = new Map<string, { destroy(): void }>()
+const nodeRedisClients = new Map<string, unknown>()
 
-/** Shares the clients of node-redis between tests, because each takes long to create. */
-async function connected<Client extends { connect(): Promise<unknown>; destroy(): void }>(
+/** Reuses node-redis clients, which take long to create. Disconnecting ends the background work of a test. */
+async function connected<Client extends { isOpen: boolean; connect(): Promise<unknown>; destroy(): void }>(
   name: string,
   create: () => Client,
 ): Promise<Client> {
-  if (!nodeRedisClients.has(name)) {
-    const client = create()
-    nodeRedisClients.set(name, client)
-    await client.connect()
-  }
-  return nodeRedisClients.get(name) as Client
+  const client = (nodeRedisClients.get(name) as Client | undefined) ?? create()
+  nodeRedisClients.set(name, client)
+  if (client.isOpen) return client
+  await client.connect()
+  onTestFinished(() => client.destroy())
+  return client
 }
 
 function closing<Client extends Redis | Cluster>(client: Client): Client {
@@ -50,8 +50,6 @@ function serversOf(start: () => Promise<readonly ServerGroup[]>) {
   })
   beforeEach(flush)
   afterAll(async () => {
-    for (const client of nodeRedisClients.values()) client.destroy()
-    nodeRedisClients.clear()
     for (const admin of admins) admin.disconnect()
     await Promise.all(groups.map(group => group.stop()))
   })
@@ -111,6 +109,13 @@ describe.skipIf(!haveServers('redis'))('a keyPrefix', () => {
     expect(await admins[0]!.exists('live:meldkit:kv:k', 'live:meldkit:kv:~prefix')).toBe(2)
     expect([await (await kvOf('live:')).get('k'), await bare.get('k')].map(okValue)).toEqual(['of live:', 'of '])
     expect(warned).toEqual([])
+  })
+
+  test.each(['', 'live:'])('is chosen while a server hangs, for data under "%s"', async keyPrefix => {
+    warnings()
+    await filled(keyPrefix)
+    const c = redisBackend({ sendCommand: never, ...{ options: { keyPrefix: 'live:' } } })
+    expect(okValue(await allKeys(quorumKv({ ...(await backendsOf('live:')), c })))).toEqual(['k'])
   })
 
   test('does not hide the old data from the check of a longer list', async () => {
