@@ -243,7 +243,11 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'lab/check': { holds: 'history checkers and models', mayImport: toCodec },
   'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
-  'lab/laws': { holds: 'laws and their runners', mayImport: toLab, packages: { 'fast-check': 'lab/laws' } },
+  'lab/laws': {
+    holds: 'laws and their runners',
+    mayImport: [...toLab, 'schema/initial'],
+    packages: { 'fast-check': 'lab/laws' },
+  },
   'lab/cli': { holds: 'the command line', mayImport: [...toLab, 'lab/laws', 'guarantees/planner'], impure: true },
 }
 

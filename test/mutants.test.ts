@@ -1,14 +1,16 @@
 // The laws catch every deliberately broken type or operation, and each law catches at least one.
 // @module-tag slow
 
-import { checkLaws, type Law, laws } from 'meldkit/laws'
+import { checkLaws, laws as defaultLaws, type Law } from 'meldkit/laws'
 import { afterAll, describe, expect, test } from 'vitest'
+import { immutability } from '../src/lab/laws/immutability-laws'
 import { mutants } from './mutants'
 import { textOf } from './mutants/sequences'
 import { fugueRules, treeText } from './mutants/tree-text'
 import { byDepth } from './support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
+const laws = [...defaultLaws, ...immutability]
 const caught = new Map<string, readonly string[]>()
 type Subject = (typeof mutants)[number]['subject']
 

@@ -1,8 +1,7 @@
 /**
  * Helpers for `Uint8Array` values: base64url, copying, comparison and JSON.
  *
- * Bytes are copied when they enter a replica, but cannot be frozen. A view returns the state's own array, so callers
- * must not modify it.
+ * Bytes are copied when they enter a replica, but cannot be frozen. `read-only.ts` keeps readers away from them.
  */
 
 import { decodeUtf8 } from './utf8'
@@ -53,10 +52,12 @@ export function isBytes(value: unknown): value is Uint8Array {
  * Copies bytes into a plain `Uint8Array` that `JSON.stringify` writes as base64url. All empty copies are one object.
  */
 export function copyBytes(of: Uint8Array): Uint8Array {
-  return of.length === 0 ? noBytes : withJson(new Uint8Array(of))
+  return of.length === 0 ? noBytes : ownBytes(of)
 }
 
-const withJson = (of: Uint8Array): Uint8Array => Object.defineProperty(of, 'toJSON', asJson)
+/** Like `copyBytes`, but always returns a new array. */
+export const ownBytes = (of: ArrayLike<number>): Uint8Array =>
+  Object.defineProperty(new Uint8Array(of), 'toJSON', asJson)
 
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   let at = a.length === b.length ? 0 : -1
@@ -107,4 +108,4 @@ const asJson: PropertyDescriptor & ThisType<Uint8Array> = {
 }
 
 /** Shared, because an empty array takes two bytes in a message but about 250 in memory. */
-const noBytes = /* @__PURE__ */ withJson(new Uint8Array(0))
+const noBytes = /* @__PURE__ */ Object.freeze(/* @__PURE__ */ ownBytes([]))

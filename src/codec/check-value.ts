@@ -10,7 +10,16 @@ import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError, kindOf, pathText, show } from '../core/base/error'
 import { copyBytes, isBytes } from './byte-values'
 import { fromCaller } from './caller-stack'
-import { frozenDate, isDate, isPlainObject, isScalar, recordOf, valueDepthMax, valueSizeMax } from './value'
+import {
+  frozenArray,
+  frozenDate,
+  isDate,
+  isPlainObject,
+  isScalar,
+  recordOf,
+  valueDepthMax,
+  valueSizeMax,
+} from './value'
 
 /**
  * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain
@@ -49,7 +58,7 @@ function copy(value: unknown, depthLeft: number, whole: Check): unknown {
     return isBytes(value) ? copyBytes(value) : isValidDate(value) ? frozenDate(+value) : refuseValue(whole)
   if (depthLeft === 0 || --whole.left < 0) refuseValue(whole)
   // `slice` drops the spare capacity.
-  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)).slice())
+  if (isArray) return frozenArray(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)).slice())
   const record = value as Record<string, unknown>
   const keys = Object.keys(record).sort()
   return recordOf(

@@ -41,13 +41,18 @@ export type Plain<T> = 0 extends 1 & T
  * @see docs/types/README.md#views-in-other-tools
  */
 export function toPlain<T>(value: T): Plain<T> {
+  return plainCopy(value) as Plain<T>
+}
+
+/** Like `toPlain`, but the objects in `kept` are not copied. */
+export function plainCopy(value: unknown, kept?: WeakSet<object>): unknown {
   // Only a cycle reuses a copy. Rows can share a default value, and an edit of one copy must not change the rest.
   const ancestors = new Map<object, object>()
   // A tree can be too deep for recursion.
   const tasks: (() => void)[] = []
 
   function copyOf(part: unknown): unknown {
-    if (!isObject(part)) return part
+    if (!isObject(part) || kept?.has(part)) return part
     if (isBytes(part)) return new Uint8Array(part)
     if (isDate(part)) return new Date(+part)
     if (ancestors.has(part)) return ancestors.get(part)
@@ -63,11 +68,11 @@ export function toPlain<T>(value: T): Plain<T> {
 
   const result = copyOf(value)
   while (tasks.length > 0) tasks.pop()?.()
-  return result as Plain<T>
+  return result
 }
 
 /** Returns undefined for an instance of an unknown class. */
-function shallowCopy(value: object): object | undefined {
+export function shallowCopy(value: object): object | undefined {
   if (Symbol.iterator in value) {
     const items = value as Iterable<never>
     // The second case is the result of `sortBy`.
@@ -77,7 +82,8 @@ function shallowCopy(value: object): object | undefined {
   return isPlainObject(value) ? mapFields(value, item => item) : undefined
 }
 
-function replaceItems(copy: object, replace: (item: unknown) => unknown): void {
+/** Replaces the items of a result of `shallowCopy` in place. */
+export function replaceItems(copy: object, replace: (item: unknown) => unknown): void {
   if (Array.isArray(copy)) for (let i = 0; i < copy.length; i++) copy[i] = replace(copy[i])
   else if (copy instanceof Map) for (const [key, item] of copy) copy.set(key, replace(item))
   else if (copy instanceof Set) {

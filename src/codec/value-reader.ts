@@ -5,7 +5,7 @@ import { indexOfKey, isObject } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { longMin, mediumMin, packMin, sharedPrefix, shortMin, unzigzag } from './byte-format'
 import { checkKeyOrder, type Packer, type Reader, sharedPrefixMax } from './format'
-import { recordOf } from './value'
+import { frozenArray, recordOf } from './value'
 
 /** The input. Each read advances its position. */
 export interface PartSource extends Pick<Reader, 'uint' | 'memory' | 'refuse'> {
@@ -149,7 +149,7 @@ export function valueReader(
         return size < 128 ? reader.refuse('a short text in its short form', size, 'non-canonical') : text(size)
       }
       case 7:
-        return nested(() => Object.freeze(items(value)))
+        return nested(() => frozenArray(items(value)))
       case 8:
         return nested(record)
       case 12:

@@ -6,7 +6,7 @@
 import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError } from '../core/base/error'
 import { hasClass } from '../core/base/heap-size'
-import { compactObject } from '../core/base/objects'
+import { compactObject, isObject } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
 
@@ -23,14 +23,14 @@ export function isDate(value: unknown): value is Date {
 /** Returns a read-only `Date` for a time in milliseconds. */
 export function frozenDate(time: number): Date {
   const date = new Date(+time)
-  for (const name of setters) Object.defineProperty(date, name, refusal)
+  for (const name of setters) Object.defineProperty(date, name, dateRefusal)
   return Object.freeze(date)
 }
 
 const setters: readonly string[] = /* @__PURE__ */ (() =>
   Object.getOwnPropertyNames(Object.getPrototypeOf(new Date(+0))).filter(name => name.startsWith('set')))()
 
-const refusal: PropertyDescriptor = {
+const dateRefusal: PropertyDescriptor = {
   value() {
     throw new InvariantError('argument', 'A stored Date is read-only. Change a copy: new Date(date).')
   },
@@ -54,8 +54,22 @@ export const bytesLookalikes: WeakSet<object> = /* @__PURE__ */ new WeakSet()
 export function recordOf(keys: readonly string[], values: readonly unknown[]): object {
   const record = compactObject(keys, values)
   if (keys[0] === '$bytes' || values[1] === 'Buffer') bytesLookalikes.add(record)
-  return Object.freeze(record)
+  return frozen(record, values)
 }
+
+/** Freezes an array of stored values. */
+export const frozenArray = <Items extends readonly unknown[]>(items: Items): Items => frozen(items, items)
+
+/** Freezes an array or object, and notes if its parts have bytes. */
+export function frozen<Whole extends object>(whole: Whole, parts: readonly unknown[]): Whole {
+  if (parts.some(containsBytes)) holders.add(whole)
+  return Object.freeze(whole)
+}
+
+const holders = /* @__PURE__ */ new WeakSet<object>()
+
+/** Returns true for a stored value with bytes at any depth, in O(1). See `read-only.ts`. */
+export const containsBytes = (stored: unknown): boolean => isObject(stored) && (isBytes(stored) || holders.has(stored))
 
 /** Compares values deeply, ignoring key order. `known` must have passed `checkValue`, or be undefined. */
 export function valuesEqual(known: unknown, other: unknown): boolean {
@@ -100,12 +114,28 @@ export function isScalar(value: unknown): value is Scalar {
   return Number.isFinite(value) || typeof value === 'boolean' || value === null
 }
 
-/** Creates a frozen native Map that `JSON.stringify` writes as an object. */
+/** Makes methods throw. The new ones are not enumerable, so the object still deep-equals an ordinary one. */
+export function refusing<T extends object>(value: T, methods: readonly string[]): T {
+  for (const name of methods) if (name in value) Object.defineProperty(value, name, refusal)
+  return value
+}
+
+const refusal: PropertyDescriptor = {
+  value() {
+    throw new TypeError('This value is read-only. Edit it in a draft, or copy it with toPlain(value).')
+  },
+}
+
+/** Freezes a native map or set, and makes its mutators throw. */
+export function frozenCollection<T extends object>(collection: T): T {
+  return Object.freeze(refusing(collection, ['add', 'clear', 'delete', 'getOrInsert', 'getOrInsertComputed', 'set']))
+}
+
+/** Creates a read-only native Map that `JSON.stringify` writes as an object. */
 export function frozenMap<Key extends string, Value>(
   entries: Iterable<readonly [Key, Value]>,
 ): ReadonlyMap<Key, Value> {
-  // `toJSON` is not enumerable, so the result deep-equals an ordinary Map.
-  return Object.freeze(Object.defineProperty(new Map(entries), 'toJSON', toJson))
+  return frozenCollection(Object.defineProperty(new Map(entries), 'toJSON', toJson))
 }
 
 const toJson: PropertyDescriptor & ThisType<ReadonlyMap<string, unknown>> = {

@@ -9,10 +9,9 @@
 import { copyBytes, isBytes } from '../codec/byte-values'
 import { fromCaller } from '../codec/caller-stack'
 import type { DotWithStamp, Reader, Writer } from '../codec/format'
-import { frozenDate, isDate } from '../codec/value'
+import { frozenArray, frozenDate, isDate, recordOf } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import { mapFields } from '../core/base/objects'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { AnyCrdt } from '../types/contract'
 
@@ -82,12 +81,12 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
     if (Object(value) !== value) return value
     if (isBytes(value)) return copyBytes(value)
     if (isDate(value)) return frozenDate(+value)
-    if (Array.isArray(value)) return Object.freeze(value.map(stored))
+    if (Array.isArray(value)) return frozenArray(value.map(stored))
     // After JSON, this may have been bytes or a record of the application.
     const [first = '0'] = Object.keys(value as object)
     if (!('keepsBytes' in { ...holder.origin }) && first === (typeof holder.origin === 'object' ? '0' : '$bytes'))
       refuse()
-    return Object.freeze(mapFields(value as object, stored))
+    return recordOf(Object.keys(value as object), Object.values(value as object).map(stored))
   }
   const nextValue = (): unknown => stored(next())
   const writer: Writer = {

@@ -6,9 +6,11 @@
  * slots.
  */
 
+import { isBytes } from '../codec/byte-values'
 import { arrayIndex } from '../core/base/objects'
 import { countLeading } from '../core/collections/arrays'
 import type { Piece, PieceTable, Trace } from '../types/sequences/list/list-pieces'
+import { originalOfBytes } from './draft-bytes'
 import {
   checkOpen,
   immerState,
@@ -165,6 +167,13 @@ const shifting: Readonly<Record<string, (part: ArrayPart, args: Items) => unknow
   },
 }
 
+/** Runs a search by identity, in which the draft of bytes counts as its original. */
+function search(part: ArrayPart, name: 'includes' | 'indexOf' | 'lastIndexOf', [sought, ...from]: Items): unknown {
+  if (!isBytes(sought)) return Reflect.apply([][name], part.draft, [sought, ...from])
+  const items = Array.from({ length: part.length }, (_, i) => originalOfBytes(peek(part, i)))
+  return Reflect.apply([][name], items, [originalOfBytes(sought), ...from])
+}
+
 /** An array up to this length is cheaper to copy than to read through a proxy. */
 const copiedMax = 32
 
@@ -178,6 +187,8 @@ const methods: Methods<ArrayPart> = {
     const index = arrayIndex(key)
     if (index >= 0) return index < this.length ? read(this, index) : undefined
     if (key === 'sort' || key === 'reverse') this.isReordered = true
+    if (key === 'includes' || key === 'indexOf' || key === 'lastIndexOf')
+      return (...args: Items) => search(this, key, args)
     const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
     return method ? (...args: Items) => method(this, args) : Reflect.get(Array.prototype, key, this.draft)
   },

@@ -8,6 +8,7 @@
 import { copyFields, withPrototype } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { sourceOf, withSource } from '../types/carried'
+import { draftNode, isTreeView } from './draft-tree'
 
 /** Immer recognizes its drafts by this property. */
 export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')
@@ -37,6 +38,8 @@ export interface Part<View = object> {
   draft: object
   /** True if the recipe has written to this part or a descendant. */
   isModified: boolean
+  /** The drafts of bytes in this part. `isModified` lacks their edits until `detectEdits` has run. */
+  leaves?: Part[]
   /**
    * Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the
    * stack.
@@ -124,9 +127,12 @@ const methods: Methods<ObjectPart> = {
     const fields = latest(this)
     if (key === immerState) return this.session.stateForImmer?.(this)
     if (key === 'toJSON') this.isPrinted = true
+    const { view } = this
+    if (key === 'get' && isTreeView(view))
+      return (id: never) => draftNode(view, this.draft as typeof view, id, this.isModified)
     if (!Object.hasOwn(fields, key)) return Reflect.get(fields, key, this.draft)
     const value = fields[key]
-    const child = this.session.open(this, key, value, this.view[key])
+    const child = this.session.open(this, key, value, view[key])
     if (!Object.is(child, value)) copyOf(this)[key] = child
     return child
   },

@@ -8,6 +8,7 @@
  */
 
 import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
+import { isBytes } from '../codec/byte-values'
 import { callSite, withCaller } from '../codec/caller-stack'
 import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
@@ -18,6 +19,7 @@ import { type AnyCrdt, shownState, type Value } from '../types/contract'
 import type { ChangeOptions } from './change'
 import { usable } from './copies'
 import { arrayPart, traceIn } from './draft-array'
+import { bytesPart, detectEdits } from './draft-bytes'
 import { isKeyedView, keyedPart } from './draft-keyed'
 import {
   immerState,
@@ -150,7 +152,7 @@ export function draftView<Result>(
           'The recipe of a draft must be synchronous, but it returned a promise. Await first, then draft.',
         )
       next = result === undefined ? given : result === nothing ? undefined : result
-      if (next === given || !root?.isModified) return undefined
+      if (root === undefined || !detectEdits(root) || next === given) return undefined
       // Immer throws if a recipe both mutates its draft and returns another value.
       own.isModified = true
       return {}
@@ -186,7 +188,8 @@ function partOf(view: unknown, origin: Origin): Part | undefined {
   if (!isObject(view)) return undefined
   if (Array.isArray(view)) return arrayPart(view, origin)
   if (isKeyedView(view)) return keyedPart(view, origin)
-  return isDraftable(view) ? objectPart(view, origin) : undefined
+  if (isDraftable(view)) return objectPart(view, origin)
+  return isBytes(view) ? bytesPart(view, origin) : undefined
 }
 
 /** A value that the recipe has assigned gets no draft, unless it is the original value. */
@@ -276,7 +279,8 @@ function hintsOf(session: Run): ReconcileHints {
  * Some builds of Immer shorten the names of these fields. So they are recognized by their values in a true draft of the
  * same kind.
  */
-function stateForImmer({ draft, view, isModified }: Part): object {
+function stateForImmer(part: Part): object {
+  const { draft, view } = part
   const [empty, before, after] = sampleOf(
     Array.isArray(draft) ? Array : draft instanceof Map ? Map : draft instanceof Set ? Set : Object,
   )
@@ -284,7 +288,7 @@ function stateForImmer({ draft, view, isModified }: Part): object {
     get(_, name) {
       const value = after[name]
       if (value === empty) return baseOf(view)
-      return value === before[name] ? value : value === true ? isModified : draft
+      return value === before[name] ? value : value === true ? detectEdits(part) : draft
     },
   })
 }

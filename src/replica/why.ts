@@ -1,9 +1,10 @@
 /** Explains a value by the writes that won and lost. */
 
+import { forReaders } from '../codec/read-only'
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Explanation } from '../types/contract'
-import { shownState, shownType } from '../types/contract'
+import { type Contribution, shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
@@ -14,7 +15,13 @@ export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonl
     const [parent, state] = at
     at = reasonsOf(parent).part?.(state as never, step) ?? refusePath(parent, path, i)
   })
-  return reasonsOf(at[0]).why(at[1] as never)
+  const found = reasonsOf(at[0]).why(at[1] as never)
+  return { ...found, winners: found.winners.map(shownWrite), losers: found.losers.map(shownWrite) }
+}
+
+function shownWrite(write: Contribution): Contribution {
+  const value = forReaders(write.value)
+  return value === write.value ? write : { ...write, value }
 }
 
 function refusePath(parent: AnyCrdt, path: readonly Scalar[], i: number): never {

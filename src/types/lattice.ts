@@ -7,8 +7,18 @@
  * Source: Baquero, Almeida, Cunha & Ferreira, "Composition in state-based CRDTs" (Bulletin of EATCS 123, 2017).
  */
 
+import { isBytes } from '../codec/byte-values'
 import { checkValue } from '../codec/check-value'
-import { isPlainObject, recordFrom, type Storable, valuesEqual } from '../codec/value'
+import { forReaders } from '../codec/read-only'
+import {
+  containsBytes,
+  frozenArray,
+  isDate,
+  isPlainObject,
+  recordFrom,
+  type Storable,
+  valuesEqual,
+} from '../codec/value'
 import { show } from '../core/base/error'
 import { isObject } from '../core/base/objects'
 import { compareKeys, type Scalar } from '../core/collections/key'
@@ -217,7 +227,7 @@ export function latticeRegister<S extends Storable>(lattice: Lattice<S>): Lattic
   return {
     ...latticeParts(`latticeRegister:${lattice.name}`, bottom),
     join,
-    view: state => state,
+    view: forReaders,
     edit: scope => ({ join: state => raise(scope, check(state)) }),
     alive: state => state !== bottom,
     since: (newer, older) => (leq(newer, older) ? bottom : newer),
@@ -241,16 +251,23 @@ export function latticeRegister<S extends Storable>(lattice: Lattice<S>): Lattic
   }
 }
 
-/** Returns a value with sorted keys, as a decoded one has them. Copies only if needed. */
+/** Returns a value in stored form: frozen, and with sorted keys. Parts that have this form keep their identity. */
 function canonical<S>(value: S): S {
-  return hasSortedKeys(value) ? value : checkValue(value)
-}
-
-function hasSortedKeys(value: unknown): boolean {
-  if (Array.isArray(value)) return value.every(hasSortedKeys)
-  if (!isPlainObject(value)) return true
-  const entries = Object.entries(value as object)
-  return entries.every(([key, part], i) => (i === 0 || (entries[i - 1]?.[0] as string) < key) && hasSortedKeys(part))
+  if (isBytes(value)) return Object.hasOwn(value, 'toJSON') && Object.isExtensible(value) ? value : checkValue(value)
+  const isArray = Array.isArray(value)
+  if (!isArray && !isPlainObject(value))
+    return isDate(value) && !Object.hasOwn(value, 'setTime') ? checkValue(value) : value
+  const keys = isArray ? [] : Object.keys(value as object)
+  const given: readonly unknown[] = isArray ? value : Object.values(value as object)
+  const parts = given.some(isObject) ? given.map(canonical) : given
+  const isStored =
+    Object.isFrozen(value) &&
+    keys.every((key, i) => i === 0 || (keys[i - 1] as string) < key) &&
+    (parts === given ||
+      (parts.every((part, i) => part === given[i]) && containsBytes(value) === parts.some(containsBytes)))
+  if (isStored) return value
+  if (isArray) return frozenArray([...parts]) as S
+  return recordFrom(keys.map((key, i) => [key, parts[i]] as const).sort(([a], [b]) => (a < b ? -1 : 1))) as S
 }
 
 function isScalar(value: unknown): value is Scalar {

@@ -2,6 +2,7 @@
 
 import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
+import { forWriter } from '../codec/read-only'
 import type { Json, Storable } from '../codec/value'
 import { once } from '../core/base/memo'
 import { champGet, champSingle, champUpdate } from '../core/collections/champ'
@@ -139,18 +140,15 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   const rule = valueRule<T>(options?.schema)
   const cell = { ...cellType<T>(rule), schema: options?.schema }
   const parts = textMapParts(cell)
-  const shows = (state: Cell<T>): boolean => cell.view(state) !== undefined
+  const shows = (state: Cell<T>): boolean => latestEntry(shown(state, rule))?.value !== undefined
   const type: LwwMap<T> = {
     ...keyedType('lwwMap', parts),
     // A deleted key still has an entry, which must not count.
     alive: state => someValue(state, shows),
     view: mapView<string, Cell<T>, T>({ shows, value: state => cell.view(state) as T }),
     edit(scope) {
-      const get = (key: string): T | undefined => {
-        const now = champGet(scope.peek(), checkKey(key))
-        return now && cell.view(now)
-      }
-      const has = (key: string): boolean => get(key) !== undefined
+      const at = (key: string): Cell<T> => champGet(scope.peek(), checkKey(key)) ?? cell.bottom
+      const has = (key: string): boolean => shows(at(key))
       const write = lwwWriter<T>(scope)
       return withSize(() => type.view(scope.read()).size, {
         set: (key, value) => write(checkKey(key), rule.store(value)),
@@ -160,7 +158,7 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
         clear() {
           for (const key of type.view(scope.read()).keys()) write(key, undefined)
         },
-        get,
+        get: key => forWriter(cell.view(at(key))),
         has,
       })
     },

@@ -1,6 +1,7 @@
 /** A register in which the last write wins. Timestamps only decide between concurrent writes. */
 import { type CausalContext, hasSeen } from '../clocks/causal-context'
 import { checkValue } from '../codec/check-value'
+import { forReaders } from '../codec/read-only'
 import type { Storable } from '../codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite, plainValues } from './dot-fun'
@@ -49,7 +50,7 @@ export function lwwRegister(initial: Uint8Array): LwwRegister<Uint8Array>
 export function lwwRegister<T extends Storable>(initial: T): LwwRegister<T>
 export function lwwRegister<T>(initial: NoInfer<T>, options: SchemaOptions<T>): LwwRegister<T>
 export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegister<T> {
-  const first = checkValue(initial)
+  const first = forReaders(checkValue(initial))
   const rule = valueRule<T>(options?.schema)
   const type = dotFunType<T, T, LwwRegisterEdit<T>>({
     tag: 'lwwRegister',

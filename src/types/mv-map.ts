@@ -1,5 +1,6 @@
 /** A map from strings to plain values that keeps all concurrent writes of a key. */
 
+import { forWriter } from '../codec/read-only'
 import type { Json, Storable } from '../codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
@@ -71,7 +72,7 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
         clear: () => emitClear(scope, parts),
         get(key) {
           const values = cell.view(at(key).peek())
-          return values.length > 0 ? values : undefined
+          return values.length > 0 ? forWriter(values) : undefined
         },
         has: key => cell.view(at(key).peek()).length > 0,
       })

@@ -3,6 +3,7 @@
  */
 
 import type { Json, Storable } from '../codec/value'
+import { frozenArray } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite, plainValues } from './dot-fun'
@@ -46,7 +47,7 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
   const type = dotFunType<T, readonly T[], MvRegisterEdit<T>>({
     tag: 'mvRegister',
     view: memoByIdentity((state: MvRegisterState<T>) =>
-      Object.freeze(liveEntries(state).filter(rule.shows).map(rule.read)),
+      frozenArray(liveEntries(state).filter(rule.shows).map(rule.read)),
     ),
     edit: scope => ({ set: value => overwrite(scope, rule.store(value), 0) }),
     stamped: false,

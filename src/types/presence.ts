@@ -3,6 +3,7 @@
 import { hlcTick, type Stamp, stamp } from '../clocks/hlc'
 import type { ReplicaId } from '../clocks/replica-id'
 import { checkValue } from '../codec/check-value'
+import { forReaders } from '../codec/read-only'
 import type { Json, Storable } from '../codec/value'
 import { frozenMap } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
@@ -60,7 +61,7 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
 export function presence<T extends Storable = Json>(): Presence<T> {
   const type: Presence<T> = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
     tag: 'presence',
-    view: slots,
+    view: memoByIdentity(slots),
     edit(scope) {
       const own = ownSlot(scope)
       return {
@@ -79,12 +80,10 @@ export function presence<T extends Storable = Json>(): Presence<T> {
   return { ...type, join: joinLongDotFuns, hasSlots: true }
 }
 
-const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
-  <T>(state: PresenceState<T>) => {
-    // Entries ascend by id and counter, so each replica's newest entry overwrites its older ones.
-    return frozenMap(liveEntries(state).map(entry => [entry.id, entry.value as T]))
-  },
-)
+function slots<T>(state: PresenceState<T>): ReadonlyMap<ReplicaId, T> {
+  // Entries ascend by id and counter, so each replica's newest entry overwrites its older ones.
+  return frozenMap(liveEntries(state).map(entry => [entry.id, forReaders(entry.value as T)]))
+}
 
 /** Returns the first hybrid logical timestamp of a millisecond. */
 export function firstStamp(ms: number): Stamp {

@@ -7,6 +7,7 @@
 import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
 import { checkValue } from '../codec/check-value'
+import { forReaders } from '../codec/read-only'
 import type { Storable } from '../codec/value'
 import { type Crdt, latticeParts, type Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
@@ -57,7 +58,7 @@ export function register(initial: Uint8Array): Register<Uint8Array>
 export function register<T extends Storable>(initial: T): Register<T>
 export function register<T>(initial: NoInfer<T>, options: SchemaOptions<T>): Register<T>
 export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T> {
-  const first = checkValue(initial)
+  const first = forReaders(checkValue(initial))
   const rule = valueRule<T>(options?.schema)
   const bottom = emptyDotFun<T>()
   const type: Register<T> = {

@@ -8,6 +8,7 @@
 
 import { copyBytes, isBytes } from '../codec/byte-values'
 import { checkValue } from '../codec/check-value'
+import { forReaders } from '../codec/read-only'
 import { isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
@@ -64,7 +65,7 @@ interface Write {
 /** Without a schema, every storable value is valid. */
 export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
   if (schema !== undefined) return ruleOf(schema) as ValueRule<T>
-  return { store: value => checkValue(value), shows: () => true, read: entry => entry.value as T }
+  return { store: value => checkValue(value), shows: () => true, read: entry => forReaders(entry.value as T) }
 }
 
 /** All users of a validator share its results, so that a view and `why` return the same objects. */
@@ -83,7 +84,7 @@ const ruleOf = /* @__PURE__ */ memoByIdentity((schema: StandardSchema): ValueRul
     shows: entry => formOf(entry) !== undefined,
     read(entry) {
       const form = formOf(entry)
-      return form === undefined ? entry.value : form
+      return forReaders(form === undefined ? entry.value : form)
     },
   }
 })
@@ -97,7 +98,7 @@ function visibleForm(schema: StandardSchema, stored: unknown): unknown {
     if (result.issues !== undefined) return undefined
     isValid = true
     if (valuesEqual(stored, result.value)) return stored
-    const output = storable(result.value)
+    const output = forReaders(storable(result.value))
     // A transform such as `n * 100` has already run when the value was written, and must not run twice.
     if (!valuesEqual(output, storable(accepted(schema, output)))) return stored
     if (isObject(output)) storedForms.set(output, stored)

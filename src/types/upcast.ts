@@ -5,9 +5,13 @@
  * change.
  */
 
-import { valuesEqual } from '../codec/value'
+import { isBytes } from '../codec/byte-values'
+import { forReaders } from '../codec/read-only'
+import { replaceItems, shallowCopy } from '../codec/to-plain'
+import { frozen, frozenCollection, frozenDate, isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import { isObject } from '../core/base/objects'
+import { getOrAdd, isObject } from '../core/base/objects'
+import { tagKey } from '../core/collections/lazy-array'
 import { hiddenIn, mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
 
@@ -40,9 +44,10 @@ export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Ed
 export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value<T>) => Next): Upcast<T, Next> {
   /** Maps each result to its original view, because only that links to the fields of other schema versions. */
   const originals = new WeakMap<object, unknown>()
+  const copies = new WeakMap<object, object>()
   const compute = (state: State<T>): Next => {
     const original = type.view(state) as Value<T>
-    const value = upcaster(original)
+    const value = readOnlyCopy(upcaster(original), copies) as Next
     if (isObject(value) && mayCarry(type)) originals.set(value, original)
     return value
   }
@@ -66,4 +71,23 @@ export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value
       }
     },
   } as Upcast<T, Next>
+}
+
+/**
+ * Copies and freezes the mutable parts of a result, which all readers share. Frozen parts and instances of the
+ * application's classes stay as they are. With `copies`, a part that the upcaster reuses keeps one identity.
+ */
+function readOnlyCopy(value: unknown, copies: WeakMap<object, object>): unknown {
+  if (isBytes(value)) return forReaders(value)
+  // `isFrozen` would load all items of a list's value.
+  if (!isObject(value) || (value as { [tagKey]?: unknown })[tagKey] || Object.isFrozen(value)) return value
+  if (isDate(value)) return getOrAdd(copies, value, () => frozenDate(+value))
+  if (copies.has(value)) return copies.get(value)
+  const { name } = Object(value.constructor) as { readonly name?: string }
+  const isCollection = !isPlainObject(value) && (name === 'Map' || name === 'Set')
+  const copy = isCollection || name === 'Array' || isPlainObject(value) ? shallowCopy(value) : undefined
+  if (copy === undefined) return value
+  copies.set(value, copy)
+  replaceItems(copy, item => readOnlyCopy(item, copies))
+  return isCollection ? frozenCollection(copy) : frozen(copy, Object.values(copy))
 }

@@ -39,8 +39,9 @@ export function fixture<T extends AnyCrdt, Op>(parts: Omit<Fixture<T, Op>, 'orac
   return { reconciles: () => true, undoes: () => true, ...parts, oracle: parts.model.value }
 }
 
-/** Maps a generated number to the value to write. One of them is binary. */
-export const writtenFor = (n: number): Json => (n === 3 ? Uint8Array.of(0, n) : n)
+/** Maps a generated number to the value to write. One is binary, and one has bytes inside. */
+export const writtenFor = (n: number): Json =>
+  n === 3 ? Uint8Array.of(0, n) : n === 2 ? { of: [Uint8Array.of(n)] } : n
 
 /** The edits that did something when they were made. */
 export function acting<Op>(model: Pick<Model<Op>, 'acts'>, writes: readonly Write<Op>[]): readonly Write<Op>[] {

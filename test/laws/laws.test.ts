@@ -1,7 +1,8 @@
 // Every type keeps every law. test/support/depth.ts sets the number of histories.
 
-import { assertLaws } from 'meldkit/laws'
+import { assertLaws, laws } from 'meldkit/laws'
 import { test } from 'vitest'
+import { immutability } from '../../src/lab/laws/immutability-laws'
 import { fixtures } from '../arbitraries'
 import { byDepth } from '../support/depth'
 
@@ -9,5 +10,5 @@ const histories = byDepth(5, 100, 10_000)
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
 test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
-  assertLaws(fixture, { histories, seed })
+  assertLaws(fixture, { histories, seed, laws: [...laws, ...immutability] })
 })

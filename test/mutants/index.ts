@@ -4,6 +4,7 @@ import { compactionMutants } from './compaction'
 import { contextMutants } from './contexts'
 import { counterMutants } from './counters'
 import { exchangeMutants } from './exchange'
+import { immutabilityMutants } from './immutability'
 import { joinMutants } from './joins'
 import { listMutants } from './lists'
 import { mapMutants } from './maps'
@@ -33,4 +34,5 @@ export const mutants: readonly Mutant[] = [
   ...treeMutants,
   ...richTextMutants,
   ...listMutants,
+  ...immutabilityMutants,
 ]

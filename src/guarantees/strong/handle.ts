@@ -1,10 +1,12 @@
 /** The handles of strong fields: they turn calls into requests to the members, and replies into outcomes. */
 
 import { checkValue } from '../../codec/check-value'
+import { forWriter } from '../../codec/read-only'
 import type { Json, Storable } from '../../codec/value'
 import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
 import { inspectable } from '../../core/base/inspect'
+import { mapFields } from '../../core/base/objects'
 import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
 import type { Strong } from '../../schema/fields/strong'
@@ -257,7 +259,7 @@ export function registerHandle<V>(context: StoreContext, field: StrongField): Me
       const run = watched(`${field.label}.update`, f)
       const change = (data: RegisterValue) => {
         const versions = isPlainType(field.type) ? undefined : versionsOf(context)
-        const value = checkedFor(field.label, synchronous(run(valueIn(field, data, versions) as V)))
+        const value = checkedFor(field.label, synchronous(run(forWriter(valueIn(field, data, versions) as V))))
         const next = withValue(field, data, value as Json, versions)
         return { data: next, result: valueIn(field, next, versions) }
       }
@@ -306,7 +308,7 @@ async function updateGroup(
   const valuesIn = (data: RegisterValue) =>
     Object.fromEntries(fields.map(field => [field.label, valueIn(field, data, versionsOf(context))]))
   const change = (data: RegisterValue) => {
-    const changed = synchronous(run(valuesIn(data)))
+    const changed = synchronous(run(mapFields(valuesIn(data), forWriter) as Record<string, unknown>))
     let next = data
     for (const field of fields) {
       const name = field.label

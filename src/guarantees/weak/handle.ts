@@ -2,6 +2,7 @@
 
 import { traced } from '../../codec/caller-stack'
 import { checkValue } from '../../codec/check-value'
+import { forReaders } from '../../codec/read-only'
 import type { Json } from '../../codec/value'
 import { frozenMap, valuesEqual } from '../../codec/value'
 import { InvariantError, invariant, named } from '../../core/base/error'
@@ -220,7 +221,7 @@ function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
       known = state.slots
       untilMs = next.untilMs
     }
-    return isPresence ? map : latestOf(slots, initial)
+    return isPresence ? map : forReaders(latestOf(slots, initial))
   }
 }
 
@@ -246,5 +247,5 @@ function converted(
 }
 
 function mapOf(slots: readonly ShownSlot[]): ReadonlyMap<string, Json> {
-  return frozenMap(slots.map(({ writer, content }) => [writer, content]))
+  return frozenMap(slots.map(({ writer, content }) => [writer, forReaders(content)]))
 }

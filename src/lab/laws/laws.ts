@@ -3,6 +3,7 @@
 import { codecLaws } from './codec-laws'
 import { deltaLaws, exchangeLaws } from './delta-laws'
 import { editLaws, failureLaws } from './edit-laws'
+import { equalDeltas } from './immutability-laws'
 import type { World } from './interpret'
 import { joinLaws } from './join-laws'
 import type { Law } from './law'
@@ -31,6 +32,7 @@ export const laws: readonly Law[] = [
   ...codecLaws,
   ...meaningLaws,
   ...exchangeLaws,
+  equalDeltas,
 ]
 
 /** A broken law with a description of the failure. */

@@ -3,6 +3,8 @@
  */
 
 import { fromCaller } from '../../codec/caller-stack'
+import { plainCopy } from '../../codec/to-plain'
+import { bytesLookalikes } from '../../codec/value'
 import { invariant, named } from '../../core/base/error'
 import { type AnyCrdt, checkType, type Value } from '../../types/contract'
 import type { OrMap } from '../../types/or-map'
@@ -88,7 +90,11 @@ function isMigrated({ lens, children }: AnyCrdt): boolean {
 
 /** Each field of a struct gets its own template, so that a later release can add one. */
 function withTemplate(type: AnyCrdt, content: unknown): AnyCrdt {
-  if (!isStruct(type)) return { ...type, seeding, template: { type: type.template?.type ?? type, content } }
+  if (!isStruct(type)) {
+    // The content is read later, once for each schema that has this type. The caller may have changed it by then.
+    const copy = plainCopy(content, bytesLookalikes)
+    return { ...type, seeding, template: { type: type.template?.type ?? type, content: copy } }
+  }
   const names = type.children.map(([name]) => name)
   const parts = named(
     () => `Initial content of struct({ ${names.join(', ')} })`,

@@ -7,6 +7,7 @@ import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
 import { isBytes } from '../../codec/byte-values'
 import { checkValue } from '../../codec/check-value'
+import { forReaders } from '../../codec/read-only'
 import { frozenMap, isDate, isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, messageOf, show } from '../../core/base/error'
 import { compactObject } from '../../core/base/objects'
@@ -37,7 +38,7 @@ export function derivedSlot(
   const plain = withDefault(type.view(type.bottom))
   const typeWith = memoByStates(parts => {
     const values = Object.fromEntries(parts.map(([type, state], i) => [sources[i]?.label, type.view(state)]))
-    return orElse(() => withDefault(checkValue(initial(values as never))), plain)
+    return orElse(() => withDefault(forReaders(checkValue(initial(values as never)))), plain)
   })
   return { type: plain, sources, typeWith }
 }
@@ -134,7 +135,7 @@ type AnyConversion = Conversion<unknown, unknown>
 /** Returns a register or presence whose values are converted. */
 export function mappedType(old: AnyCrdt, conversion: AnyConversion): AnyCrdt {
   const shape = shownType(old)
-  const to = (value: unknown): unknown => checkValue(conversion.to(value))
+  const to = (value: unknown): unknown => forReaders(checkValue(conversion.to(value)))
   const back = (value: unknown): unknown => conversion.back(checkValue(value))
   const inner = old.lens?.values
   const values = {

@@ -232,7 +232,14 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: 
   else splice(path, start, end - start, before, middle, after, gained)
 }
 
-/** Deletes `count` elements at an index, and returns the deletions. Each affected span takes one dot. */
+/** Returns true if the next span continues the path's visible span. Equal states differ in where they have such cuts. */
+export function isCutAfter<C>(path: Path<C>): boolean {
+  const { run, offset, length } = spanAt(path)
+  const next = nextSpan(path)
+  return next?.run === run && next.isLive && next.offset === offset + length
+}
+
+/** Deletes `count` elements at an index, and returns the deletions. Adjacent elements of one run share a dot. */
 export function deleteAt<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -242,16 +249,21 @@ export function deleteAt<C extends Content>(
 ): Deletion[] {
   const { path } = editor
   const deletions: Deletion[] = []
+  let gathered = 0
   for (let rest = count; rest > 0; ) {
     seekIndex(path, index)
     const span = spanAt(path)
     const length = Math.min(rest, span.length - path.within)
-    const from = span.run.start + span.offset + path.within
-    const deletion = deletionOf(dots.take(), span.run.id, from, length)
+    const from = span.run.start + span.offset + path.within - gathered
+    rest -= length
+    gathered += length
+    const goesOn = rest > 0 && isCutAfter(path)
     markDeleted(path, path.within, length, true)
+    if (goesOn) continue
+    const deletion = deletionOf(dots.take(), span.run.id, from, gathered)
     updateDeletes(editor, id, pushDeletion, deletion)
     deletions.push(deletion)
-    rest -= length
+    gathered = 0
   }
   return deletions
 }

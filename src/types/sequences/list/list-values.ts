@@ -3,6 +3,7 @@
  */
 
 import { checkValue } from '../../../codec/check-value'
+import { forReaders } from '../../../codec/read-only'
 import { valuesEqual } from '../../../codec/value'
 import type { Crdt, KeyOf, Scope } from '../../contract'
 import { checkItem, refuse, storedValue } from '../../plain'
@@ -49,10 +50,7 @@ export function listOfValues<V>(): List<V> {
   }
 }
 
-const viewValues = /* @__PURE__ */ listView(
-  value => value,
-  values => values,
-)
+const viewValues = /* @__PURE__ */ listView(forReaders, values => values.map(forReaders))
 
 /** A shared prototype, because an edit object is created for every change. */
 const methods: Extending<typeof listMethods, ListEdit<unknown>, { readonly scope: Scope<ListState> }> = {

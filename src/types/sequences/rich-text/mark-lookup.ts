@@ -6,7 +6,8 @@
  */
 
 import { dotText } from '../../../clocks/dot'
-import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
+import { forReaders } from '../../../codec/read-only'
+import { frozenArray, isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
 import { indexBeside } from '../cursor'
 import { pathAt } from '../span-tree'
 import { cutsPair } from '../text/pairs'
@@ -66,10 +67,10 @@ function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json
     if (!origin[2] || (origin[0] === undefined && fields === origin[1])) return whole
     const { '': items, parents, href } = Object(fields)
     const list = items ? Object.values(items) : parents?.['']?.flatMap((key: string) => parents[key] ?? [])
-    if (items) return list.length > 1 ? Object.freeze(list) : (list[0] ?? null)
+    if (items) return list.length > 1 ? frozenArray(list) : (list[0] ?? null)
     if (name === 'link' && valuesEqual({ href }, fields)) return href
     if (name !== 'block') return fields ?? null
-    fields = withField(fields, ['parents'], Object.freeze(list))
+    fields = withField(fields, ['parents'], list && frozenArray(list))
     return valuesEqual(paragraph, fields) ? null : (fields ?? null)
   } catch {
     // Malformed patches are ignored, because any client can store any operation.
@@ -127,7 +128,7 @@ export const noMarks: Marks = /* @__PURE__ */ Object.freeze({})
 
 /** Returns frozen marks, ascending by name, without those that are null. */
 export function marksOf(values: ReadonlyMap<string, Json>): Marks {
-  return sortedRecord(values, null) ?? noMarks
+  return forReaders(sortedRecord(values, null)) ?? noMarks
 }
 
 /** Combines the winning operations at one position into marks. */

@@ -1,5 +1,6 @@
 /** Collaborative rich text: a text with marks that stay attached to their characters. */
 
+import { checkValue } from '../../../codec/check-value'
 import { InvariantError, show } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
 import { champSlice } from '../../../core/collections/champ-join'
@@ -54,14 +55,14 @@ export interface RichText<Rules extends MarkRules>
  * store.note.value.spans // => [{ text: 'Hi', marks: { bold: true, color: 'red' } }]
  * ```
  */
-export const usualMarks = {
+export const usualMarks = /* @__PURE__ */ checkValue({
   bold: {},
   code: {},
   italic: {},
   link: { grows: 'none' },
   strike: {},
   underline: {},
-} as const satisfies MarkRules
+} as const satisfies MarkRules)
 
 // Litt, Lim, Kleppmann & van Hardenberg, "Peritext: A CRDT for Collaborative Rich Text Editing" (CSCW 2022), sections 3
 // and 4. We differ: the text is in Fugue order. An unmark of a mark that does not grow extends to its neighbours, so

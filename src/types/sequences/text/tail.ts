@@ -14,7 +14,7 @@ import { setOf } from '../../../clocks/replica-map'
 import { heapPart } from '../../../core/base/heap-size'
 import { withPrototype } from '../../../core/base/objects'
 import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
-import { edit, finish, insertAtStart, putSpan, spanAfterPath } from '../editor'
+import { edit, finish, insertAtStart, isCutAfter, markDeleted, putSpan, spanAfterPath } from '../editor'
 import { right } from '../run'
 import { addRun } from '../run-index'
 import { makeSpan, type Span } from '../span'
@@ -94,8 +94,10 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       const { base, writer, span, typed, deleted } = this
       const { run, offset } = span
       let { runs, deletes } = writerLogOf(base, writer)
-      const from = deleted === undefined ? path.within + 1 : deleted.from - run.start - offset
-      const to = from + (deleted?.length ?? 0)
+      const start = deleted === undefined ? path.within + 1 : deleted.from - run.start - offset
+      // A deletion can start in earlier spans, which are tombstones already.
+      const from = Math.max(start, 0)
+      const to = start + (deleted?.length ?? 0)
       if (deleted !== undefined) deletes = addDeletion(deletes, deleted)
       else if (offset === 0) runs = addRun(runs, run)
       // `charCodeAt` makes the engine flatten the rope of keystrokes, which takes 32 bytes for each.
@@ -189,6 +191,8 @@ export function editTree(
   let deletions = noDeletions as Deletion[]
   let piece: Piece<string> | undefined
   let next = counter
+  // The characters that are marked as deleted, and will share the dot of the next span.
+  let gathered = 0
   for (let rest = count; rest > 0 || text !== ''; ) {
     const base = builtState(state)
     if (isEmptyTree(base.root)) return firstEdit(base, writer, counter, text)
@@ -215,11 +219,21 @@ export function editTree(
       break
     }
     const span = spanAt(path)
-    const deletion = deletionOf(next++, span.run.id, span.run.start + span.offset + path.within, length)
-    if (rest === count) deletions = [deletion]
+    rest -= length
+    if (rest > 0 && isCutAfter(path)) {
+      markDeleted(path, path.within, length, true)
+      state = makeState(path.root, base.writerLogs, base.pending, base.floor, base.revivals)
+      gathered += length
+      continue
+    }
+    const from = span.run.start + span.offset + path.within
+    const deletion = deletionOf(next++, span.run.id, from - gathered, gathered + length)
+    if (deletions === noDeletions) deletions = [deletion]
     else append(deletions, deletion)
     state = new TailRecord(path, base, writer, next, index, span, '', deletion)
-    rest -= length
+    // A tail's length is right only if its deletion is within its span.
+    if (gathered > 0) state = builtState(state)
+    gathered = 0
   }
   if (!gainsByTail(builtState(start).root)) state = builtState(state)
   return { state, delta: editDelta(writer, deletions, piece), next }
