@@ -40,7 +40,9 @@ interface Large<Value> extends ReplicaMap<Value> {
 /** A map with more entries than this uses a tree. */
 const smallMax = 256
 
-const emptyMap: ReplicaMap<never> = { ids: [], values: [] }
+// All empty clocks and versions share these objects.
+const none: readonly never[] = /* @__PURE__ */ Object.freeze([])
+const emptyMap: ReplicaMap<never> = /* @__PURE__ */ Object.freeze({ ids: none, values: none })
 
 /**
  * Returns the empty `ReplicaMap`, which is always the same object.

@@ -62,7 +62,7 @@ export const frozenArray = <Items extends readonly unknown[]>(items: Items): Ite
 
 /** Freezes an array or object, and notes if its parts have bytes. */
 export function frozen<Whole extends object>(whole: Whole, parts: readonly unknown[]): Whole {
-  if (parts.some(containsBytes)) holders.add(whole)
+  for (let i = 0; i < parts.length; i++) if (containsBytes(parts[i])) holders.add(whole)
   return Object.freeze(whole)
 }
 

@@ -27,7 +27,7 @@ export type Block = Shape & {
 export const objectUnit = '\ufffc'
 
 /** The block of a line feed without a mark. */
-export const paragraph: Block = { type: 'paragraph' }
+export const paragraph: Block = /* @__PURE__ */ Object.freeze({ type: 'paragraph' })
 
 /** Editors render recursively, so deeper parents are ignored. */
 const depthMax = 100

@@ -64,12 +64,12 @@ export const maxLattice: Lattice<number | null> = /* @__PURE__ */ numberLattice(
 export const minLattice: Lattice<number | null> = /* @__PURE__ */ numberLattice('min', (a, b) => a <= b)
 
 function numberLattice(name: string, covers: (a: number, b: number) => boolean): Lattice<number | null> {
-  return {
+  return Object.freeze<Lattice<number | null>>({
     name,
     bottom: null,
     join: (a, b) => (b === null || (a !== null && covers(a, b)) ? a : b),
     accepts: value => value === null || Number.isFinite(value),
-  }
+  })
 }
 
 /**

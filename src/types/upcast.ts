@@ -24,7 +24,7 @@ export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Ed
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *
  * `type` must accept both forms. Write new values in the new form. `reconcile` also expects the new form, and does not
- * rewrite an old value that converts to an equal one.
+ * rewrite an old value that converts to an equal one. Readers get a frozen copy of the upcaster's result.
  *
  * @param upcaster A pure function that returns values in the new form unchanged. All replicas need the same one.
  *

@@ -44,7 +44,7 @@ import { z } from 'zod'
 import { textOf } from '../../src/codec/plain'
 import { flipBytes, whileTampered } from '../../src/lab/laws/tamper'
 
-const pixels = () => Uint8Array.of(3, 1, 2)
+const pixels = (): Uint8Array => Uint8Array.of(3, 1, 2)
 const tile = () => ({ at: new Date(5), layers: [pixels()] })
 type Tile = ReturnType<typeof tile>
 const Cell = lwwRegister<Tile | null>(null)
@@ -168,9 +168,9 @@ test('get in the draft of a tree returns the draft of a node, also after a move'
   const [before] = reconcile(Tree, replica(Tree, 'ann'), [{ children: [{}] }])
   const { id } = view(Tree, before).roots[0]!.children[0]!
   const [after] = draft(Tree, before, all => {
-    at(all.get(id), 'value')[0] = 7
+    at(Object(all).get(id), 'value')[0] = 7
     all.roots.push(all.roots[0]!.children.pop()!)
-    at(all.get(id), 'value')[1] = 8
+    at(Object(all).get(id), 'value')[1] = 8
   })
   expect([before, after].map(each => view(Tree, each).get(id)?.value.join(''))).toEqual(['312', '782'])
 })
@@ -201,6 +201,11 @@ test('the result of an upcaster is read-only, and its own objects stay mutable',
   expect(Object.isFrozen(own)).toBe(false)
 })
 
+test('the parts that all empty versions share are frozen', () => {
+  const { seen } = replica(Cell, 'ann')
+  expect([seen, seen.ids, seen.values].every(Object.isFrozen)).toBe(true)
+})
+
 test('withInitial and registers copy their content', () => {
   const content = { rows: new Map([['a', tile()]]), steps: [[1]] }
   const first = tile()
@@ -224,7 +229,7 @@ describe('a store', () => {
     const expectReadOnly = async () => {
       const outcomes = await Promise.all([store.exact.read(), store.rows.read(), store.voted.read()])
       const read = [store, store.here, store.last, ...store.tiles.why().winners, ...outcomes]
-      const values = read.map(each => Object(each).value)
+      const values = Object.freeze(read.map(each => Object(each).value))
       expect(values).not.toContain(undefined)
       expect(whileTampered(values, () => textOf(values))).toBe(textOf(values))
     }
@@ -234,7 +239,7 @@ describe('a store', () => {
     store.last.change(last => last.set(tile()))
     await store.exact.update(() => ({ ...tile(), at: new Date(6) }))
     await store.rows.change(rows => rows.set('a', tile()))
-    await store.voted.change(voted => voted.set(tile()))
+    await store.voted.write(tile())
     await expectReadOnly()
     await store.close()
   })

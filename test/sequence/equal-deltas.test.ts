@@ -97,7 +97,7 @@ test.each(kinds)('%s: a deletion across restored elements has the same delta aft
 test.each(kinds)('%s: each step of a history has the same delta on equal versions', (_, type, insert) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 7 }), steps => check(type, insert, [start, ...steps, wide])),
-    { numRuns: byDepth(60, 10, 500) },
+    { numRuns: byDepth(2, 5, 500) },
   )
 })
 

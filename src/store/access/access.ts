@@ -139,7 +139,7 @@ export class Rights {
   }
 }
 
-const none: readonly string[] = []
+const none: readonly string[] = /* @__PURE__ */ Object.freeze([])
 
 function deniedIn({ written, agreed }: Plan, { write, strong }: Grant): readonly string[] {
   return shownFields([

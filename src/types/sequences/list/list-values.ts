@@ -4,7 +4,8 @@
 
 import { checkValue } from '../../../codec/check-value'
 import { forReaders } from '../../../codec/read-only'
-import { valuesEqual } from '../../../codec/value'
+import { containsBytes, valuesEqual } from '../../../codec/value'
+import { memoByIdentity } from '../../../core/base/memo'
 import type { Crdt, KeyOf, Scope } from '../../contract'
 import { checkItem, refuse, storedValue } from '../../plain'
 import { valueContent } from '../content'
@@ -50,7 +51,11 @@ export function listOfValues<V>(): List<V> {
   }
 }
 
-const viewValues = /* @__PURE__ */ listView(forReaders, values => values.map(forReaders))
+const viewValues = /* @__PURE__ */ listView(
+  forReaders,
+  // Cached for each span, because a change replaces only one.
+  /* @__PURE__ */ memoByIdentity((values: Items) => (values.some(containsBytes) ? values.map(forReaders) : values)),
+)
 
 /** A shared prototype, because an edit object is created for every change. */
 const methods: Extending<typeof listMethods, ListEdit<unknown>, { readonly scope: Scope<ListState> }> = {
