@@ -136,7 +136,7 @@ export const immutability: readonly Law[] = [
     'Equal versions also give the same deltas when they are large enough to be stored in chunks.',
     function* (trial, world) {
       const ops = trial.shuffled(opsOf(world.changes), 6)
-      // This law costs as much as several others, so it takes only some histories.
+      // This law costs as much as several other laws, so it takes only some histories.
       if (ops.length === 0 || world.history.seed % 4 !== 0) return
       const many = times(repeats, () => ops[0])
       const [half, first] = applyOps(world, replicaFor(world, 'zz-large'), many)

@@ -232,7 +232,7 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: 
   else splice(path, start, end - start, before, middle, after, gained)
 }
 
-/** Returns true if the next span continues the path's visible span. Equal states differ in where they have such cuts. */
+/** Returns true if the next span continues the path's visible span. Such cuts differ between equal states. */
 export function isCutAfter<C>(path: Path<C>): boolean {
   const { run, offset, length } = spanAt(path)
   const next = nextSpan(path)
