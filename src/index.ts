@@ -174,13 +174,15 @@ export {
   struct,
 } from './types/struct'
 export { type Upcast, upcast } from './types/upcast'
-export { count, type Fold, fold, sum } from './views/fold'
-export { groupBy, join } from './views/group-by'
-export type { Entries } from './views/incremental'
+export { type ChangedRow, changedRows } from './views/changed-rows'
+export { average, count, type Fold, fold, max, min, sum } from './views/fold'
+export { groupBy, groupByEach } from './views/group-by'
+export { join } from './views/join'
 export { filter, mapValues } from './views/map-values'
-export { type Query, query } from './views/query'
-export type { Rank } from './views/sort-by'
-export { type Sorted, type SortOptions, sortBy } from './views/sort-by'
+export { type Query, query, type SortedQuery } from './views/query'
+export type { MissingAt, Rank, SortKey, SortOptions, SortOrder } from './views/rank'
+export type { Entries, RangeOptions, Sorted, SortedRows, ViewInput } from './views/rows'
+export { limit, range, sortBy } from './views/sort-by'
 export { derive, select, view } from './views/view'
 
 // Migrations. `meldkit/schema` has all steps.

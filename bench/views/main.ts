@@ -1,4 +1,4 @@
-// `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside d2mini. Prints the table of
+// `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside db-ivm. Prints the table of
 // docs/views.md.
 
 import { spawnSync } from 'node:child_process'
@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
   },
 })
 const chosen = Object.entries(jobs).filter(([job]) => positionals.length < 2 || positionals.includes(job))
-const libraries = ['meldkit', 'd2mini']
+const libraries = ['meldkit', 'db-ivm']
 const columns = { warm: 'change, µs', cold: 'cold change, µs', first: 'first result, ms', heap: 'memory, MB' }
 
 const limitMs = 60_000
@@ -43,7 +43,7 @@ function gzippedBytes(contents: string): number {
 
 const figure = (value?: number): string => value?.toLocaleString('en', { maximumSignificantDigits: 2 }) ?? '–'
 
-console.log(`Each cell is Meldkit / d2mini. A dash marks a run that took over ${limitMs / 1000} s.\n`)
+console.log(`Each cell is Meldkit / db-ivm. A dash marks a run that took over ${limitMs / 1000} s.\n`)
 console.log(`| view | rows | ${Object.values(columns).join(' | ')} |\n|---|--:|--:|--:|--:|--:|`)
 for (const [job, title] of chosen)
   for (const rows of values.sizes.split(',')) {
@@ -55,7 +55,7 @@ for (const [job, title] of chosen)
 
 const ours = gzippedBytes("export { filter, groupBy, join, mapValues, sortBy, sum } from '../src/index.ts'")
 const theirs = gzippedBytes(
-  'export { D2, MultiSet, consolidate, filter, leftJoin, map, orderByWithFractionalIndex, output, reduce } from ' +
-    "'@electric-sql/d2mini'",
+  'export { D2, MultiSet, consolidate, filter, join, map, orderByWithFractionalIndex, output, reduce } from ' +
+    "'@tanstack/db-ivm'",
 )
 console.log(`\nThese views, minified and gzipped: ${ours} / ${theirs} bytes.`)

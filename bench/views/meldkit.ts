@@ -1,5 +1,5 @@
-import { change, lwwMap, query, replica, struct, type Value, view } from 'meldkit'
-import { type Customer, isLarge, label, type Order, type Peer } from './peer'
+import { change, groupBy, lwwMap, mapValues, query, replica, struct, sum, type Value, view } from 'meldkit'
+import { type Customer, isLarge, label, type Order, type Peer, pageSize } from './peer'
 
 const Shop = struct({ orders: lwwMap<Order>(), customers: lwwMap<Customer>() })
 const orders = query(Shop, shop => shop.orders)
@@ -8,6 +8,9 @@ const joined = orders.join(
   order => order.customer,
   label,
 )
+const byCustomer = groupBy((order: Order) => order.customer)
+const total = sum((order: Order) => order.cents)
+const totals = mapValues(total)
 
 type Result = Iterable<readonly [string, unknown]> & { get?(key: string): unknown }
 const views = {
@@ -17,6 +20,13 @@ const views = {
     order => order.customer,
     group => group.sum(order => order.cents),
   ),
+  functions: (shop: Value<typeof Shop>) => totals(byCustomer(shop.orders)),
+  callback: orders.groupBy(order => order.customer).mapValues(group => total(group)),
+  max: orders.groupBy(
+    order => order.customer,
+    group => group.max(order => order.cents),
+  ),
+  page: orders.sortBy(order => order.cents).limit(pageSize),
   join: joined,
   rename: joined,
 }
@@ -31,7 +41,7 @@ export const meldkit: Peer = async (job, tables) => {
   // Rows of groups and joins are lazy, so they are read. Filtered and sorted rows are complete without that.
   const update = (keys: readonly string[]) => () => {
     const rows = result()
-    if (job !== 'filter' && job !== 'sort') for (const key of keys) rows.get?.(key)
+    if (job !== 'filter') for (const key of keys) rows.get?.(key)
   }
   return {
     start() {
@@ -40,7 +50,7 @@ export const meldkit: Peer = async (job, tables) => {
     },
     setOrder(key, before, after) {
       version = change(Shop, version, shop => shop.orders.set(key, after))[0]
-      return update(job === 'group' ? [before.customer, after.customer] : [key])
+      return update(job === 'join' ? [key] : [before.customer, after.customer])
     },
     setCustomer(key, _before, after, orderKeys) {
       version = change(Shop, version, shop => shop.customers.set(key, after))[0]

@@ -2,11 +2,12 @@
 
 import { deepStrictEqual } from 'node:assert'
 import { below, random } from '../random'
-import { type Customer, isLarge, type Job, label, type Order } from './peer'
+import { type Customer, isLarge, type Job, label, type Order, pageSize } from './peer'
 
 const [library, job, rows] = process.argv.slice(2) as [string, Job, string]
-const peer = library === 'meldkit' ? (await import('./meldkit')).meldkit : (await import('./d2mini')).d2mini
+const peer = library === 'meldkit' ? (await import('./meldkit')).meldkit : (await import('./db-ivm')).dbIvm
 
+const isSorted = job === 'sort' || job === 'page'
 const ordersPerCustomer = 50
 const orderCount = Number(rows)
 const customerCount = orderCount / ordersPerCustomer
@@ -37,10 +38,17 @@ function write(): () => void {
   return running.setOrder(key, before, after)
 }
 
+function cpuMilliseconds(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
+
+/** The clock also counts other processes, and CPU time also counts background threads. So the smaller one is used. */
 function millisecondsOf(work: () => void): number {
+  const cpuStart = cpuMilliseconds()
   const start = performance.now()
   work()
-  return performance.now() - start
+  return Math.min(performance.now() - start, cpuMilliseconds() - cpuStart)
 }
 
 /** Returns the mean microseconds of some changes, or of as many as fit in two seconds. */
@@ -57,10 +65,13 @@ function heapMegabytes(): number {
 
 function expected(): [string, unknown][] {
   if (job === 'filter') return [...orders].filter(([, order]) => isLarge(order))
-  if (job === 'sort') return [...orders].sort(([, a], [, b]) => a.cents - b.cents)
-  if (job !== 'group') return [...orders].map(([key, order]) => [key, label(order, customers.get(order.customer))])
+  if (isSorted)
+    return [...orders].sort(([, a], [, b]) => a.cents - b.cents).slice(0, job === 'page' ? pageSize : undefined)
+  if (job === 'join' || job === 'rename')
+    return [...orders].map(([key, order]) => [key, label(order, customers.get(order.customer))])
+  const combine = job === 'max' ? Math.max : (a: number, b: number) => a + b
   const sums = new Map<string, number>()
-  for (const { customer, cents } of orders.values()) sums.set(customer, (sums.get(customer) ?? 0) + cents)
+  for (const { customer, cents } of orders.values()) sums.set(customer, combine(sums.get(customer) ?? 0, cents))
   return [...sums]
 }
 
@@ -73,7 +84,7 @@ const warm = microsecondsPerChange(20_000)
 
 const comparable = (entries: Iterable<readonly [string, unknown]>) => {
   const lines = Array.from(entries, ([key, row]) => `${key} ${JSON.stringify(row, ['customer', 'cents'])}`)
-  return job === 'sort' ? lines : lines.sort()
+  return isSorted ? lines : lines.sort()
 }
 deepStrictEqual(comparable(running.result()), comparable(expected()))
 console.log(JSON.stringify({ warm, cold, first, heap }))

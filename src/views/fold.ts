@@ -1,13 +1,9 @@
-/**
- * Reduces all entries of a map or set to one value: a sum, a count or any other monoid.
- *
- * Each node of the trie caches the sum of its subtree. So a floating-point sum depends only on the content.
- * A running sum, which subtracts old values, would also depend on earlier versions.
- */
-import { memoByIdentity } from '../core/base/memo'
-import { type AnyChamp, dataLength } from '../core/collections/champ'
+/** Reduces all rows to one value: a sum, a count, a mean, an extreme or any other monoid. */
+import { invariant, show as showValue } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
-import { type Entries, perSeries, resultsOf } from './incremental'
+import { folding } from './folding'
+import { compareRanks, isMissing, type PlainRank, plainRank, type SortKey } from './rank'
+import type { ViewInput } from './rows'
 
 /**
  * A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its
@@ -21,9 +17,6 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
   /** Combines two results. It must be associative. */
   readonly plus: (a: Sum, b: Sum) => Sum
 }
-
-/** Smaller nodes are not cached, because adding them again is cheaper than a lookup. */
-const rememberedMin = 16
 
 /**
  * Creates a function that reduces a replicated map or set to one value, and recomputes only changed entries.
@@ -44,25 +37,10 @@ const rememberedMin = 16
  *
  * @see docs/views.md
  */
-export function fold<Value, Sum, Key extends Scalar = string>({
-  zero,
-  of,
-  plus,
-}: Fold<Value, Sum, Key>): (input: Entries<Key, Value>) => Sum {
-  const parts = perSeries(show => resultsOf(show, (value, key) => of(value as Value, key as Key)))
-  const sumOf = (node: AnyChamp): Sum => {
-    const { slots } = node
-    const data = dataLength(node)
-    let sum = zero
-    for (let i = 1; i < data; i += 2) sum = plus(sum, slots[i] as Sum)
-    for (let i = data; i < slots.length; i++) {
-      const child = slots[i] as AnyChamp
-      sum = plus(sum, child.size < rememberedMin ? sumOf(child) : remembered(child))
-    }
-    return sum
-  }
-  const remembered = memoByIdentity(sumOf)
-  return input => remembered(parts(input))
+export function fold<Value, Sum, Key extends Scalar = string>(
+  monoid: Fold<Value, Sum, Key>,
+): (input: ViewInput<Key, Value>) => Sum {
+  return folding(monoid, total => total)
 }
 
 /**
@@ -84,7 +62,7 @@ export function fold<Value, Sum, Key extends Scalar = string>({
  */
 export function sum<Value, Key extends Scalar = string>(
   amountOf: (value: Value, key: Key) => number,
-): (input: Entries<Key, Value>) => number {
+): (input: ViewInput<Key, Value>) => number {
   return fold({ zero: 0, of: amountOf, plus })
 }
 
@@ -106,8 +84,100 @@ export function sum<Value, Key extends Scalar = string>(
  */
 export function count<Value, Key extends Scalar = string>(
   counts: (value: Value, key: Key) => boolean,
-): (input: Entries<Key, Value>) => number {
+): (input: ViewInput<Key, Value>) => number {
   return sum((value: Value, key: Key) => (counts(value, key) ? 1 : 0))
+}
+
+/**
+ * Creates a function that returns the mean of a number over all rows, or `undefined` if no row has one.
+ *
+ * It skips `null`, `undefined` and NaN.
+ *
+ * @example
+ * ```ts
+ * import { average, lwwMap, reconcile, replica, view } from 'meldkit'
+ *
+ * const Prices = lwwMap<number>()
+ * const [prices] = reconcile(Prices, replica(Prices, 'alice'), { tea: 2, jam: 7, rye: 3 })
+ * average((price: number) => price)(view(Prices, prices)) // => 4
+ * ```
+ *
+ * @see docs/views.md#reduce
+ */
+export function average<Value, Key extends Scalar = string>(
+  amountOf: (value: Value, key: Key) => number | bigint | null | undefined,
+): (input: ViewInput<Key, Value>) => number | undefined {
+  const of = (value: Value, key: Key): number | undefined => {
+    const amount = amountOf(value, key)
+    if (isMissing(amount)) return undefined
+    invariant(typeof amount === 'number' || typeof amount === 'bigint', 'argument', () => {
+      return `average: got ${showValue(amount)} for the row ${showValue(key)}. Return a number, or undefined to skip it.`
+    })
+    return Number(amount)
+  }
+  return folding({ zero: 0, of, plus }, (total, rows) => (rows === 0 ? undefined : total / rows))
+}
+
+/**
+ * Creates a function that returns the smallest number, string or date of all rows, or `undefined` if none has one.
+ *
+ * It skips `null`, `undefined`, NaN and invalid dates.
+ *
+ * @example
+ * ```ts
+ * import { lwwMap, min, reconcile, replica, view } from 'meldkit'
+ *
+ * const Prices = lwwMap<number>()
+ * const [prices] = reconcile(Prices, replica(Prices, 'alice'), { tea: 2, jam: 7, rye: 3 })
+ * min((price: number) => price)(view(Prices, prices)) // => 2
+ * ```
+ *
+ * @see docs/views.md#reduce
+ */
+export function min<Value, R extends SortKey, Key extends Scalar = string>(
+  rankOf: (value: Value, key: Key) => R,
+): (input: ViewInput<Key, Value>) => NonNullable<R> | undefined {
+  return extreme('min', rankOf)
+}
+
+/**
+ * Creates a function that returns the largest number, string or date of all rows, or `undefined` if none has one.
+ *
+ * It skips `null`, `undefined`, NaN and invalid dates.
+ *
+ * @example
+ * ```ts
+ * import { lwwMap, max, reconcile, replica, view } from 'meldkit'
+ *
+ * const Prices = lwwMap<number>()
+ * const [prices] = reconcile(Prices, replica(Prices, 'alice'), { tea: 2, jam: 7, rye: 3 })
+ * max((price: number) => price)(view(Prices, prices)) // => 7
+ * ```
+ *
+ * @see docs/views.md#reduce
+ */
+export function max<Value, R extends SortKey, Key extends Scalar = string>(
+  rankOf: (value: Value, key: Key) => R,
+): (input: ViewInput<Key, Value>) => NonNullable<R> | undefined {
+  return extreme('max', rankOf)
+}
+
+function extreme<Value, R extends SortKey, Key extends Scalar>(
+  name: 'min' | 'max',
+  rankOf: (value: Value, key: Key) => R,
+): (input: unknown) => NonNullable<R> | undefined {
+  // A primitive is its own rank, and needs no object.
+  type Best = Scalar | bigint | { readonly result: R; readonly rank: PlainRank }
+  const sign = name === 'min' ? 1 : -1
+  const of = (value: Value, key: Key): Best | undefined => {
+    const result = rankOf(value, key)
+    const rank = plainRank(name, result, key)
+    if (isMissing(rank)) return undefined
+    return typeof result === 'object' ? { result, rank } : (rank as Best)
+  }
+  const rankIn = (best: Best): PlainRank => (typeof best === 'object' ? best?.rank : best)
+  const better = (a: Best, b: Best): Best => (a === null || sign * compareRanks(rankIn(a), rankIn(b)) > 0 ? b : a)
+  return folding({ zero: null, of, plus: better }, best => (typeof best === 'object' ? best?.result : best) as never)
 }
 
 function plus(a: number, b: number): number {

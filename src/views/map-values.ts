@@ -1,18 +1,9 @@
 /** Views that keep the keys of their input: `mapValues` and `filter`. Their results are valid inputs of other views. */
-import { type AnyChamp, type Champ, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import {
-  type Cell,
-  cellReader,
-  cellReplacer,
-  type Entries,
-  incremental,
-  newSeries,
-  perSeries,
-  resultsOf,
-  rowOf,
-  updateResults,
-} from './incremental'
+import { cellReplacer, cellSeries } from './cells'
+import { incremental, updateResults } from './incremental'
+import type { Sorted, SortedRows, ViewInput } from './rows'
+import { newSeries, publish, rowOf, stepOf, type Table, tableOf, viewOf, withRows } from './table'
 
 /**
  * Creates a function that maps the values of a replicated map, and computes each entry when it is first read.
@@ -35,22 +26,30 @@ import {
  */
 export function mapValues<Value, Result, Key extends Scalar = string>(
   compute: (value: Value, key: Key) => Result,
-): (map: ReadonlyMap<Key, Value>) => ReadonlyMap<Key, Result> {
-  return perSeries(show => {
-    const reader = cellReader((row, key) => compute(show.value(row, key) as Value, key as Key))
-    const wrap = newSeries(false, reader.value)
-    const cellsOf = incremental<[AnyChamp], Champ<Scalar, Cell>>(emptyChamp(), (cells, from, to) =>
-      updateResults(cells, show, from[0], to[0], cellReplacer(reader)),
-    )
-    return map => wrap(cellsOf(map)) as ReadonlyMap<Key, Result>
-  })
+): {
+  (map: ReadonlyMap<Key, Value>): ReadonlyMap<Key, Result>
+  (sorted: Sorted<Key, Value>): SortedRows<Key, Result>
+  // TypeScript uses the first signature for `any`, and the last one when the view is an argument.
+  (map: ReadonlyMap<Key, Value>): ReadonlyMap<Key, Result>
+} {
+  const step = stepOf(compute)
+  return keepingOrder(
+    incremental(
+      ({ show }) =>
+        // A view of each group reads the group's table, which then needs no facade.
+        step !== undefined && show.value === publish
+          ? cellSeries(group => publish(step(group)))
+          : cellSeries((row, key) => compute(show.value(row, key) as Value, key as Key)),
+      ({ map, state }, input) =>
+        withRows(state, updateResults(state.map, input.show, map, input.map, cellReplacer(state.show))),
+    ),
+  )
 }
 
 /**
  * Creates a function that filters a replicated map or set, and rechecks only changed entries.
  *
- * `keeps` must be pure. For a set, it receives the element as both value and key. The result is in hash order, which
- * may differ from the input's order.
+ * `keeps` must be pure. For a set, it receives the element as both value and key. A sorted input keeps its order.
  *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
@@ -68,10 +67,26 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
  */
 export function filter<Value, Key extends Scalar = string>(
   keeps: (value: Value, key: Key) => boolean,
-): <Input extends Entries<Key, Value>>(input: Input) => Input {
-  return perSeries((show, isSet) => {
-    const wrap = newSeries(isSet)
-    const keptOf = resultsOf(show, (value, key) => (keeps(value as Value, key as Key) ? rowOf(value) : undefined))
-    return map => wrap(keptOf(map))
-  }) as never
+): <Input extends ViewInput<Key, Value>>(input: Input) => Input {
+  return keepingOrder(
+    incremental(
+      input => newSeries(input.isSet),
+      ({ map: from, state }, { map, show }) => {
+        const kept = updateResults(state.map, show, from, map, (row, key) => {
+          if (row === undefined) return undefined
+          const value = show.value(row, key)
+          return keeps(value as Value, key as Key) ? rowOf(value) : undefined
+        })
+        return withRows(state, kept)
+      },
+    ),
+  )
+}
+
+function keepingOrder<View>(resultOf: (input: Table) => Table): View {
+  return viewOf(input => {
+    const table = tableOf(input)
+    const result = resultOf(table)
+    return table.inOrder?.(result) ?? result
+  })
 }

@@ -1,18 +1,37 @@
 /** Chains lazy views as methods, so that TypeScript infers the row type of every callback. */
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Value } from '../types/contract'
-import { count, type Fold, fold, sum } from './fold'
-import { groupBy, join } from './group-by'
-import type { Entries, KeyOfEntries } from './incremental'
+import { average, count, type Fold, fold, max, min, sum } from './fold'
+import { groupBy, groupByEach } from './group-by'
+import { joinStep } from './join'
 import { filter, mapValues } from './map-values'
-import { type Rank, type Sorted, type SortOptions, sortBy } from './sort-by'
+import type { MissingAt, SortKey, SortOrder } from './rank'
+import type { KeyOfEntries, RangeOptions, SortedRows, ViewInput } from './rows'
+import { limit, range, sortBy } from './sort-by'
+import { isSorted } from './sorted-table'
+import { findTable, isTable, publish, type Step, stepOf, viewOf } from './table'
 
 type AnyRows = ReadonlyMap<Scalar, unknown> | ReadonlySet<Scalar>
 type KeyOf<Rows> = KeyOfEntries<Rows> & Scalar
 type RowOf<Rows> = Rows extends ReadonlyMap<Scalar, infer Row> ? Row : KeyOfEntries<Rows>
 type Callback<Rows, Result> = (row: RowOf<Rows>, key: KeyOf<Rows>) => Result
-type Source = AnyCrdt | { readonly value: unknown }
-type ValueOf<S extends Source> = S extends AnyCrdt ? Value<S> : S extends { readonly value: infer V } ? V : never
+type Declared = { readonly guarantee: string; readonly type: AnyCrdt }
+type Declarations = { readonly [name: string]: { readonly guarantee: string; readonly type: unknown } }
+type Source = AnyCrdt | { readonly value: unknown } | Declared | Declarations
+type ValueOf<S> = S extends AnyCrdt
+  ? Value<S>
+  : S extends Declarations
+    ? SchemaValue<S>
+    : S extends { readonly value: infer V }
+      ? V
+      : S extends Declared
+        ? Value<S['type']>
+        : never
+type SchemaValue<S extends Declarations> = {
+  readonly [Name in keyof S as S[Name]['guarantee'] extends 'eventual' | 'causal' | 'session' | 'bounded'
+    ? Name
+    : never]: ValueOf<S[Name]>
+}
 
 /** A lazy view from {@link query}. Call it with the current value, or call a method to create a longer chain. */
 export interface Query<Input, Rows> {
@@ -23,8 +42,8 @@ export interface Query<Input, Rows> {
   mapValues<Result>(compute: Callback<Rows, Result>): Query<Input, ReadonlyMap<KeyOf<Rows>, Result>>
   /** Combines each row with a row of the map that `pick` returns, like {@link join}. */
   join<Match, Result>(
-    pick: (input: Input) => Entries<Scalar, Match>,
-    keyOf: Callback<Rows, Scalar | undefined>,
+    pick: (input: Input) => ViewInput<Scalar, Match>,
+    keyOf: Callback<Rows, Scalar | bigint | undefined>,
     combine: (row: RowOf<Rows>, match: Match | undefined, key: KeyOf<Rows>) => Result,
   ): Query<Input, ReadonlyMap<KeyOf<Rows>, Result>>
   /** Groups the rows, like {@link groupBy}. `inGroup` runs once, and returns the view to apply to each group. */
@@ -32,23 +51,64 @@ export interface Query<Input, Rows> {
     keyOf: Callback<Rows, GroupKey>,
     inGroup?: (group: Query<Rows, Rows>) => (rows: Rows) => Result,
   ): Query<Input, ReadonlyMap<GroupKey, Result>>
-  /** Ends the chain with the rows in order, like {@link sortBy}. */
-  sortBy<R extends Rank>(
+  /** Puts each row into several groups, like {@link groupByEach}. `inGroup` returns the view for each group. */
+  groupByEach<GroupKey extends Scalar, Result = Rows>(
+    keysOf: Callback<Rows, (Iterable<GroupKey> & object) | null | undefined>,
+    inGroup?: (group: Query<Rows, Rows>) => (rows: Rows) => Result,
+  ): Query<Input, ReadonlyMap<GroupKey, Result>>
+  /** Puts the rows in order, like {@link sortBy}. */
+  sortBy<R extends SortKey, Missing extends MissingAt = undefined>(
     rankOf: Callback<Rows, R>,
-    options?: SortOptions<R>,
-  ): (input: Input) => Sorted<KeyOf<Rows>, RowOf<Rows>>
+    options?: SortOrder<R, Missing>,
+  ): SortedQuery<Input, KeyOf<Rows>, RowOf<Rows>>
   /** Ends the chain with one value, like {@link fold}. */
   fold<Sum>(monoid: Fold<RowOf<Rows>, Sum, KeyOf<Rows>>): (input: Input) => Sum
   /** Ends the chain with a total, like {@link sum}. */
   sum(amountOf: Callback<Rows, number>): (input: Input) => number
   /** Ends the chain with the number of matching rows, like {@link count}. By default, all rows match. */
   count(counts?: Callback<Rows, boolean>): (input: Input) => number
+  /** Ends the chain with the smallest value, like {@link min}. */
+  min<R extends SortKey>(rankOf: Callback<Rows, R>): (input: Input) => NonNullable<R> | undefined
+  /** Ends the chain with the largest value, like {@link max}. */
+  max<R extends SortKey>(rankOf: Callback<Rows, R>): (input: Input) => NonNullable<R> | undefined
+  /** Ends the chain with a mean, like {@link average}. */
+  average(amountOf: Callback<Rows, number | bigint | null | undefined>): (input: Input) => number | undefined
+}
+
+/** A {@link Query} whose rows are in order. */
+export interface SortedQuery<Input, Key extends Scalar, Row>
+  extends Omit<Query<Input, ReadonlyMap<Key, Row>>, 'filter' | 'mapValues' | 'join' | 'groupBy' | 'groupByEach'> {
+  (input: Input): SortedRows<Key, Row>
+  /** Keeps the rows from the rank `from` up to but not including `to`, like {@link range}. */
+  range(from?: SortKey, to?: SortKey, options?: RangeOptions): SortedQuery<Input, Key, Row>
+  /** Keeps the first `count` rows after `offset`, like {@link limit}. */
+  limit(count: number, offset?: number): SortedQuery<Input, Key, Row>
+  /** Keeps the matching rows, in order. */
+  filter(keeps: (row: Row, key: Key) => boolean): SortedQuery<Input, Key, Row>
+  /** Computes a value for each row when it is read, and keeps the order. */
+  mapValues<Result>(compute: (row: Row, key: Key) => Result): SortedQuery<Input, Key, Result>
+  /** Combines each row with a row of the map that `pick` returns, and keeps the order. */
+  join<Match, Result>(
+    pick: (input: Input) => ViewInput<Scalar, Match>,
+    keyOf: (row: Row, key: Key) => Scalar | bigint | undefined,
+    combine: (row: Row, match: Match | undefined, key: Key) => Result,
+  ): SortedQuery<Input, Key, Result>
+  /** Groups the rows. Each group keeps their order. */
+  groupBy<GroupKey extends Scalar, Result = SortedRows<Key, Row>>(
+    keyOf: (row: Row, key: Key) => GroupKey,
+    inGroup?: (group: SortedQuery<SortedRows<Key, Row>, Key, Row>) => (rows: SortedRows<Key, Row>) => Result,
+  ): Query<Input, ReadonlyMap<GroupKey, Result>>
+  /** Puts each row into several groups. Each group keeps their order. */
+  groupByEach<GroupKey extends Scalar, Result = SortedRows<Key, Row>>(
+    keysOf: (row: Row, key: Key) => (Iterable<GroupKey> & object) | null | undefined,
+    inGroup?: (group: SortedQuery<SortedRows<Key, Row>, Key, Row>) => (rows: SortedRows<Key, Row>) => Result,
+  ): Query<Input, ReadonlyMap<GroupKey, Result>>
 }
 
 /**
  * Starts a chain of lazy views whose callbacks need no type annotations.
  *
- * @param source A data type, a field or a store. It only supplies the types: call the query with a value of it.
+ * @param source A data type, or a field of a schema or store. It only supplies the types: call the query with a value.
  *
  * @example
  * ```ts
@@ -66,7 +126,7 @@ export function query<S extends Source>(source: S): Query<ValueOf<S>, ValueOf<S>
 /**
  * Starts a chain of lazy views on one of several fields. The chain can join the other fields.
  *
- * @param source A struct type or a store. It only supplies the types: call the query with a value of it.
+ * @param source A struct type, a schema or a store. It only supplies the types: call the query with a value of it.
  * @param pick Returns the map or set to start with.
  *
  * @example
@@ -83,34 +143,55 @@ export function query<S extends Source, Rows extends AnyRows>(
   source: S,
   pick: (value: ValueOf<S>) => Rows,
 ): Query<ValueOf<S>, Rows>
-export function query(_source: Source, pick: (value: never) => unknown = value => value): unknown {
-  return chain(pick as (input: unknown) => Rows)
+export function query(_source: Source, pick?: (value: never) => unknown): unknown {
+  return chain(pick === undefined ? same : asStep(pick))
 }
 
 type Rows = ReadonlyMap<Scalar, unknown>
+type AnyView = (input: never) => unknown
+type Chain = SortedQuery<unknown, Scalar, unknown>
 
-function chain(rowsOf: (input: unknown) => Rows): Query<unknown, Rows> {
-  const then =
-    <Result>(next: (rows: Rows) => Result) =>
-    (input: unknown): Result =>
-      next(rowsOf(input))
-  const methods: Pick<Query<unknown, Rows>, keyof Query<unknown, Rows>> = {
+const same: Step = input => input
+
+/** A function of the application receives facades, never tables. */
+const asStep = (view: AnyView): Step => stepOf(view) ?? (input => view(publish(input) as never))
+
+function chain(rowsOf: Step): Chain {
+  const then = (view: AnyView): Step => {
+    const next = asStep(view)
+    return rowsOf === same ? next : input => next(rowsOf(input))
+  }
+  const grouped = (view: AnyView, inGroup?: (group: never) => AnyView): Chain => {
+    const groups = chain(then(view))
+    if (inGroup === undefined) return groups
+    return groups.mapValues(viewOf(asStep(inGroup(chain(same) as never))))
+  }
+  const methods: Pick<Chain, keyof Chain> = {
     filter: keeps => chain(then(filter(keeps))),
     mapValues: compute => chain(then(mapValues(compute))) as never,
     join(pick, keyOf, combine) {
-      const joined = join(keyOf, combine)
-      return chain(input => joined(rowsOf(input), pick(input) as never)) as never
+      const joined = joinStep(keyOf, combine as never)
+      const othersOf = asStep(pick)
+      return chain(input => joined(rowsOf(input), othersOf(input))) as never
     },
-    groupBy(keyOf, inGroup) {
-      const groups = chain(then(groupBy(keyOf)))
-      if (inGroup === undefined) return groups as never
-      const resultOf = inGroup(chain(rows => rows as Rows) as never)
-      return groups.mapValues(rows => resultOf(rows as Rows)) as never
-    },
-    sortBy: (rankOf, options) => then(sortBy(rankOf, options)),
-    fold: monoid => then(fold(monoid)),
-    sum: amountOf => then(sum(amountOf)),
-    count: counts => then(counts === undefined ? rows => rows.size : count(counts)),
+    groupBy: (keyOf, inGroup) => grouped(groupBy(keyOf), inGroup) as never,
+    groupByEach: (keysOf, inGroup) => grouped(groupByEach(keysOf), inGroup) as never,
+    sortBy: (rankOf, options) => chain(then(sortBy(rankOf, options))),
+    range: (from, to, options) => chain(then(range(from, to, options))),
+    limit: (rows, offset) => chain(then(limit(rows, offset))),
+    fold: monoid => viewOf(then(fold(monoid))),
+    sum: amountOf => viewOf(then(sum(amountOf))),
+    count: counts => viewOf(counts === undefined ? input => sizeOf(rowsOf(input)) : then(count(counts))),
+    min: rankOf => viewOf(then(min(rankOf))),
+    max: rankOf => viewOf(then(max(rankOf))),
+    average: amountOf => viewOf(then(average(amountOf))),
   }
-  return Object.assign((input: unknown) => rowsOf(input), methods)
+  return Object.assign(viewOf<Chain>(rowsOf), methods)
+}
+
+/** The tables that steps return have no hidden rows. */
+function sizeOf(rows: unknown): number {
+  const table = findTable(rows)
+  if (isSorted(table)) return table.tree.root.count
+  return isTable(rows) ? rows.map.size : (rows as Rows).size
 }

@@ -1,4 +1,4 @@
-import { addWinsSet, eventual, groupBy, join, lwwMap, query, type Sorted, struct } from 'meldkit'
+import { addWinsSet, eventual, groupBy, join, lwwMap, query, type SortedRows, struct } from 'meldkit'
 import { useView } from 'meldkit/react'
 import { createView } from 'meldkit/solid'
 import { open } from 'meldkit/store'
@@ -29,7 +29,7 @@ test('a query infers the rows of a type, a field and a store', () => {
       group => group.sum(row => row.cents),
     )
     .sortBy(cents => cents)
-  expectTypeOf(useView(shop, sorted)).toEqualTypeOf<Sorted<string | null, number>>()
+  expectTypeOf(useView(shop, sorted)).toEqualTypeOf<SortedRows<string | null, number>>()
   const label = (order: Order, name?: string) => `${name} ${order.cents}`
   const orders = query(shop, all => all.orders)
   orders.join(

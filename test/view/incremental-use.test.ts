@@ -14,12 +14,13 @@ import {
   type Replica,
   replica,
   type Sorted,
+  type SortedRows,
   select,
   sortBy,
   sum,
   view,
 } from '../../src/index'
-import { compareRanks } from '../../src/views/sort-by'
+import { compareRanks } from '../../src/views/rank'
 import { Board, Tags } from '../replica/support'
 
 type Todo = { readonly done: boolean; readonly title: string }
@@ -119,7 +120,7 @@ describe('inputs', () => {
     const Numbers = addWinsSet<number>()
     const [numbers] = change(Numbers, replica(Numbers, 'a'), numbers => [10, 9].forEach(numbers.add))
     const sorted = sortBy((n: number) => n)(view(Numbers, numbers))
-    expectTypeOf(sorted).toEqualTypeOf<Sorted<number, number>>()
+    expectTypeOf(sorted).toEqualTypeOf<SortedRows<number, number>>()
     expect(sorted.indexOf(10)).toBe(1)
     expect(sum((n: number) => n)(view(Numbers, numbers))).toBe(19)
   })
@@ -140,7 +141,7 @@ describe('inputs', () => {
       board => board.todos,
       sortBy((todo: Todo) => todo.title),
     )
-    expectTypeOf(byTitle(board)).toEqualTypeOf<Sorted<string, Todo>>()
+    expectTypeOf(byTitle(board)).toEqualTypeOf<SortedRows<string, Todo>>()
     expect(byTitle(board).at(0)?.[0]).toBe('jam')
     expect(byTitle(edit(board => board.likes.increment()))).toBe(byTitle(board))
   })

@@ -1,11 +1,13 @@
 /** Finds the differences between two persistent maps, and skips the nodes that they share. */
-import { type AnyChamp, type Champ, champEach, childAt, dataIndex, dataLength } from './champ'
+import { type AnyChamp, type Champ, champEach, childAt, dataLength } from './champ'
 import type { Scalar } from './key'
 
 type Visit = (key: Scalar, a: unknown, b: unknown) => void
 
 /**
- * Calls `visit` for each key whose values differ (`!==`). O(d log n) for d differences if the maps share structure.
+ * Calls `visit` for each key whose values differ. O(d log n) for d differences if the maps share structure.
+ *
+ * Values are compared like the keys of a `Map`.
  *
  * @example
  * ```ts
@@ -26,7 +28,8 @@ export function eachDifference<Key extends Scalar, Value>(
 }
 
 function compareNodes(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): void {
-  if (a === b) return
+  // Unlike `===`, `Object.is` recognizes identical objects without loading them from memory.
+  if (Object.is(a, b)) return
   if (b.size === 0) champEach(a, (ours, key) => visit(key, ours, undefined))
   else if (a.size === 0) champEach(b, (theirs, key) => visit(key, undefined, theirs))
   else if (a.dataMap === b.dataMap && a.nodeMap === b.nodeMap) compareAlike(a, b, level, visit)
@@ -34,12 +37,19 @@ function compareNodes(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): vo
 }
 
 function compareSlots(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): void {
-  let bits = a.dataMap | a.nodeMap | b.dataMap | b.nodeMap
-  while (bits !== 0) {
+  let i = 0
+  let j = 0
+  let childA = dataLength(a)
+  let childB = dataLength(b)
+  for (let bits = a.dataMap | a.nodeMap | b.dataMap | b.nodeMap; bits !== 0; bits &= bits - 1) {
     const bit = bits & -bits
-    bits &= bits - 1
-    if ((a.nodeMap | b.nodeMap) & bit) compareNodes(childAt(a, bit, level), childAt(b, bit, level), level + 1, visit)
-    else compareEntries(a, a.dataMap & bit ? dataIndex(a, bit) : -1, b, b.dataMap & bit ? dataIndex(b, bit) : -1, visit)
+    if ((a.nodeMap | b.nodeMap) & bit) {
+      const inA = a.nodeMap & bit ? a.slots[childA++] : childAt(a, bit, level)
+      const inB = b.nodeMap & bit ? b.slots[childB++] : childAt(b, bit, level)
+      compareNodes(inA as AnyChamp, inB as AnyChamp, level + 1, visit)
+    } else compareEntries(a, a.dataMap & bit ? i : -1, b, b.dataMap & bit ? j : -1, visit)
+    if (a.dataMap & bit) i += 2
+    if (b.dataMap & bit) j += 2
   }
 }
 
@@ -48,17 +58,21 @@ function compareAlike(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): vo
   const data = dataLength(a)
   for (let i = 0; i < data; i += 2) compareEntries(a, i, b, i, visit)
   for (let i = data; i < a.slots.length; i++)
-    if (a.slots[i] !== b.slots[i]) compareNodes(a.slots[i] as AnyChamp, b.slots[i] as AnyChamp, level + 1, visit)
+    if (!Object.is(a.slots[i], b.slots[i]))
+      compareNodes(a.slots[i] as AnyChamp, b.slots[i] as AnyChamp, level + 1, visit)
 }
 
 /** Compares the entries at two slot indexes. -1 means that there is no entry. */
 function compareEntries(a: AnyChamp, i: number, b: AnyChamp, j: number, visit: Visit): void {
-  const keyA = a.slots[i] as Scalar
-  const keyB = b.slots[j] as Scalar
-  if (i >= 0 && j >= 0 && keyA === keyB) {
-    if (a.slots[i + 1] !== b.slots[j + 1]) visit(keyA, a.slots[i + 1], b.slots[j + 1])
+  // Reading the index -1 would make all reads here slow.
+  const keyA = (i >= 0 && a.slots[i]) as Scalar
+  const keyB = (j >= 0 && b.slots[j]) as Scalar
+  if (i >= 0 && j >= 0 && isSame(keyA, keyB)) {
+    if (!isSame(a.slots[i + 1], b.slots[j + 1])) visit(keyA, a.slots[i + 1], b.slots[j + 1])
     return
   }
   if (i >= 0) visit(keyA, a.slots[i + 1], undefined)
   if (j >= 0) visit(keyB, undefined, b.slots[j + 1])
 }
+
+const isSame = (a: unknown, b: unknown): boolean => Object.is(a, b) || a === b

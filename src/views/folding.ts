@@ -1,0 +1,68 @@
+/** The view behind `fold` and all other aggregates. */
+
+import type { AnyChamp } from '../core/collections/champ'
+import type { Scalar } from '../core/collections/key'
+import { type Computed, eachChange, incremental, nearEnough, trackOf } from './incremental'
+import { emptySums, type SumNode, sumsOf, totalOf, withAmount } from './sum-trie'
+import { type Table, tableOf, viewOf } from './table'
+
+/** A monoid whose `of` may return `undefined` to skip a row. */
+interface Aggregate<Value, Sum, Key> {
+  readonly zero: Sum
+  readonly of: (value: Value, key: Key) => Sum | undefined
+  readonly plus: (a: Sum, b: Sum) => Sum
+}
+
+/** Creates the view. `finish` receives the total, and the number of rows that were not skipped. */
+export function folding<Value, Sum, Key extends Scalar, Result>(
+  { zero, of, plus }: Aggregate<Value, Sum, Key>,
+  finish: (total: Sum, rows: number) => Result,
+): (input: unknown) => Result {
+  const advance = ({ map: from, state }: Computed<SumNode<Sum>>, { map, show }: Table, owner: object): SumNode<Sum> => {
+    const amountOf = (row: unknown, key: Scalar): Sum | undefined =>
+      row !== undefined && show.shows(row) ? of(show.value(row, key) as Value, key as Key) : undefined
+    if (from.size === 0) return sumsOf(map, amountOf, owner)
+    // All callbacks run first, so one that throws leaves the trie as it was.
+    const amounts: [Scalar, Sum | undefined][] = []
+    eachChange(show, from, map, (row, key) => amounts.push([key, amountOf(row, key)]))
+    return amounts.reduce((sums, entry) => withAmount(sums, entry[0], entry[1], owner), state)
+  }
+  const resultOf = (sums: SumNode<Sum>): Result => finish(totalOf(sums, zero, plus), sums.size)
+  const tracks = new WeakMap<object, unknown>()
+  const versionOf = incremental(emptySums<Sum>, (before, input) => advance(before, input, {}), tracks)
+
+  // Among many small groups, each version lives long. Collecting copies of their tries would be most of the cost.
+  const inPlace = (group: Table): Result => {
+    const track = trackOf(tracks, emptySums<Sum>, group, group)
+    if (track.owner === undefined) {
+      track.owner = {}
+      track.newest = track.second = { ...track.newest }
+    }
+    const newest: { map: AnyChamp; state: SumNode<Sum> } = track.newest
+    newest.state = advance(track.newest, group, track.owner)
+    newest.map = group.map
+    return resultOf(newest.state)
+  }
+
+  const id = {}
+  return viewOf(input => {
+    const table = tableOf(input)
+    if (!table.show.isGroup || table.map.size >= nearEnough) return resultOf(versionOf(table))
+    return groupResult(table, id, inPlace)
+  })
+}
+
+/** Caches a result in its group. The first primitive needs no `WeakMap`, because it keeps nothing else alive. */
+function groupResult(group: Table, id: object, compute: (group: Table) => unknown): unknown {
+  if (group.firstView === id) return group.firstResult
+  if (group.cache?.has(id)) return group.cache.get(id)
+  const result = compute(group)
+  if (group.firstView === undefined && typeof result !== 'object') {
+    group.firstView = id
+    group.firstResult = result
+  } else {
+    group.cache ??= new WeakMap()
+    group.cache.set(id, result)
+  }
+  return result
+}
