@@ -1,7 +1,8 @@
 // `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside db-ivm. Prints the table of
-// docs/views.md.
+// docs/views.md, and `--write` puts it there.
 
 import { spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { buildSync } from 'esbuild'
@@ -12,6 +13,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     side: { type: 'string', default: '' },
+    write: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '3' },
     sizes: { type: 'string', default: '50000,500000' },
   },
@@ -43,14 +45,20 @@ function gzippedBytes(contents: string): number {
 
 const figure = (value?: number): string => value?.toLocaleString('en', { maximumSignificantDigits: 2 }) ?? '–'
 
+const table: string[] = []
+function print(line: string): void {
+  table.push(line)
+  console.log(line)
+}
+
 console.log(`Each cell is Meldkit / db-ivm. A dash marks a run that took over ${limitMs / 1000} s.\n`)
-console.log(`| view | rows | ${Object.values(columns).join(' | ')} |\n|---|--:|--:|--:|--:|--:|`)
+print(`| view | rows | ${Object.values(columns).join(' | ')} |\n|---|--:|--:|--:|--:|--:|`)
 for (const [job, title] of chosen)
   for (const rows of values.sizes.split(',')) {
     const rounds = Array.from({ length: Number(values.rounds) }, () => libraries.map(name => measure(name, job, rows)))
     const figures = libraries.map((_, i) => medians(rounds.map(round => round[i] ?? {})))
     const cells = Object.keys(columns).map(column => figures.map(all => figure(all[column])).join(' / '))
-    console.log(`| ${title} | ${Number(rows).toLocaleString('en')} | ${cells.join(' | ')} |`)
+    print(`| ${title} | ${Number(rows).toLocaleString('en')} | ${cells.join(' | ')} |`)
   }
 
 const ours = gzippedBytes("export { filter, groupBy, join, mapValues, sortBy, sum } from '../src/index.ts'")
@@ -58,4 +66,8 @@ const theirs = gzippedBytes(
   'export { D2, MultiSet, consolidate, filter, join, map, orderByWithFractionalIndex, output, reduce } from ' +
     "'@tanstack/db-ivm'",
 )
-console.log(`\nThese views, minified and gzipped: ${ours} / ${theirs} bytes.`)
+print(`\nThese views, minified and gzipped: ${figure(ours / 1000)} / ${figure(theirs / 1000)} KB.`)
+
+const page = 'docs/views.md'
+if (values.write)
+  writeFileSync(page, readFileSync(page, 'utf8').replace(/^\| view \| rows [\s\S]*? KB\.$/m, table.join('\n')))

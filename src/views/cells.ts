@@ -7,11 +7,13 @@ import { type AnyShow, newSeries, type Table } from './table'
  * A lazily computed row of `mapValues` or `join`. It holds its inputs until its first read. Versions share unchanged
  * cells.
  */
-interface Cell {
-  row: unknown
-  /** The matching row of a join's second input. */
-  match: unknown
-  result: unknown
+class Cell {
+  constructor(
+    public row: unknown,
+    /** The matching row of a join's second input. */
+    public match: unknown,
+    public result: unknown,
+  ) {}
 }
 
 /** Starts a series of tables whose rows are cells. If `compute` throws, the next read tries again. */
@@ -35,7 +37,7 @@ export function cellSeries(compute: (row: unknown, key: Scalar, match: unknown) 
 export function cellReplacer(reader: AnyShow): (row: unknown, key: Scalar, old: unknown, match?: unknown) => unknown {
   let hasChanged = false
   return (row, key, old, match) => {
-    const cell: Cell | undefined = row === undefined ? undefined : { row, match, result: undefined }
+    const cell = row === undefined ? undefined : new Cell(row, match, undefined)
     hasChanged ||= cell === undefined || old === undefined || !hasSameValue(reader, old, cell, key)
     return hasChanged ? cell : old
   }

@@ -1,12 +1,13 @@
 /** Groups rows by one key or by several. `join` uses a grouping as its index. */
 
 import { invariant, show as showValue } from '../core/base/error'
-import { type AnyChamp, type Champ, champUpdate, emptyChamp } from '../core/collections/champ'
+import { type Champ, champUpdate, emptyChamp } from '../core/collections/champ'
 import { champFrom } from '../core/collections/champ-build'
 import type { Scalar } from '../core/collections/key'
+import { type GroupTable, groupTable, written } from './group-table'
 import { incremental, updateResults } from './incremental'
 import type { ViewInput } from './rows'
-import { newSeries, newTable, publish, rowOf, type Table, tableOf, viewOf, withRows } from './table'
+import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from './table'
 
 /**
  * Creates a function that groups a replicated map or set by `keyOf`, and moves only changed entries.
@@ -77,9 +78,17 @@ export interface Grouping {
   readonly blank: Table
 }
 
+class Groups implements Grouping {
+  constructor(
+    readonly groups: Table,
+    readonly memberships: Grouping['memberships'],
+    readonly blank: Table,
+  ) {}
+}
+
 export function emptyGrouping(isSet: boolean, sort?: (group: Table) => Table): Grouping {
   const groups = newSeries(false, sort ? group => publish(sort(group as Table)) : publish)
-  return { groups, memberships: emptyChamp(), blank: newSeries(isSet, undefined, true) }
+  return new Groups(groups, emptyChamp(), newSeries(isSet))
 }
 
 function grouped<View>(membershipOf: (value: unknown, key: Scalar) => Membership): View {
@@ -101,7 +110,15 @@ function grouped<View>(membershipOf: (value: unknown, key: Scalar) => Membership
 }
 
 /** The writes of one update, by group. The row `undefined` removes a key. */
-export type Moves = Map<Scalar, { readonly keys: Scalar[]; readonly rows: unknown[] }>
+export type Moves = Map<Scalar, Writes>
+
+class Writes {
+  constructor(
+    readonly keys: Scalar[],
+    readonly rows: unknown[],
+    public growth: number,
+  ) {}
+}
 
 /** Records that a row leaves the groups `from` and is stored in the groups `to`. Returns `to`. */
 export function moveRow(
@@ -123,29 +140,32 @@ function record(moves: Moves, groups: Membership | undefined, key: Scalar, row: 
     return
   }
   const writes = moves.get(groups)
-  if (writes === undefined) moves.set(groups, { keys: [key], rows: [row] })
-  // The row stays in this group, or names it twice.
-  else if (Object.is(writes.keys[writes.keys.length - 1], key)) writes.rows[writes.rows.length - 1] = row
-  else {
+  const growth = row === undefined ? -1 : 1
+  // `slice` has the same purpose as the class: see `Call` in incremental.ts.
+  if (writes === undefined) moves.set(groups, new Writes([key].slice(), [row].slice(), growth))
+  else if (!Object.is(writes.keys.at(-1), key)) {
     writes.keys.push(key)
     writes.rows.push(row)
+    writes.growth += growth
+  } else if (row !== undefined && writes.rows.at(-1) === undefined) {
+    // The row stays in this group. In the remaining case, it names the group twice.
+    writes.rows[writes.rows.length - 1] = row
+    writes.growth++
   }
 }
 
 /** Applies the moves of one update. */
 export function regrouped({ groups, blank }: Grouping, memberships: Grouping['memberships'], moves: Moves): Grouping {
   const owner = {}
-  let all = groups.map as Champ<Scalar, Table>
-  moves.forEach(({ keys, rows }, groupKey) => {
-    const edit = (group: Table | undefined): Table | undefined => {
-      if (group === undefined) return newTable(champFrom(keys, rows), blank.show, blank.isSet, {})
-      let map: AnyChamp = group.map
-      for (let i = 0; i < keys.length; i++) map = champUpdate(map, keys[i] as Scalar, () => rows[i], owner)
-      return map.size === 0 ? undefined : withRows(group, map)
+  let all = groups.map as Champ<Scalar, GroupTable>
+  moves.forEach(({ keys, rows, growth }, groupKey) => {
+    const edit = (group: GroupTable | undefined): GroupTable | undefined => {
+      if (group === undefined) return groupTable(champFrom(keys, rows), blank, {})
+      return group.size + growth === 0 ? undefined : written(group, keys, rows, group.size + growth)
     }
     all = champUpdate(all, groupKey, edit, owner)
   })
-  return { groups: withRows(groups, all), memberships, blank }
+  return new Groups(withRows(groups, all), memberships, blank)
 }
 
 /** Returns the result of a callback for the row `key`, after checking that it can be the key of a map. */

@@ -25,12 +25,20 @@ export interface Computed<State> {
   readonly state: State
 }
 
+// Records are class instances throughout this folder. All records of a first call survive, so V8 would allocate later
+// object literals in its old generation. Each would then keep a whole version alive until a full garbage collection.
+class Call<State> implements Computed<State> {
+  constructor(
+    readonly map: AnyChamp,
+    readonly other: AnyChamp,
+    readonly state: State,
+  ) {}
+}
+
 /** The two newest calls for one series. Applications often alternate between confirmed and optimistic versions. */
 interface Track<State> {
   newest: Computed<State>
   second: Computed<State>
-  /** Set while no cache holds `newest`, so that a view may change it in place. */
-  owner: object | undefined
 }
 
 /** The newest input is always used if it differs in fewer nodes than this, or if the maps are smaller. */
@@ -55,14 +63,13 @@ export function incremental<State>(
     if (computed === undefined) {
       const { map } = input
       const otherMap = other?.map ?? emptyChamp()
-      computed = { map, other: otherMap, state: advance(nearer(track, map, otherMap), input, last) }
+      computed = new Call(map, otherMap, advance(nearer(track, map, otherMap), input, last))
       cache.set(other ?? bySeries, computed)
     }
     if (computed !== track.newest) {
       track.second =
         isSmall(computed.map, computed.other) && isSmall(track.newest.map, track.newest.other) ? computed : track.newest
       track.newest = computed
-      track.owner = undefined
     }
     return computed.state
   }
@@ -76,8 +83,8 @@ export function trackOf<State>(
 ): Track<State> {
   let track = tracks.get(last.series) as Track<State> | undefined
   if (track === undefined) {
-    const empty: Computed<State> = { map: emptyChamp(), other: emptyChamp(), state: start(input, last) }
-    track = { newest: empty, second: empty, owner: undefined }
+    const empty = new Call(emptyChamp(), emptyChamp(), start(input, last))
+    track = { newest: empty, second: empty }
     tracks.set(last.series, track)
   }
   return track

@@ -3,6 +3,7 @@ import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Value } from '../types/contract'
 import { average, count, type Fold, fold, max, min, sum } from './fold'
 import { groupBy, groupByEach } from './group-by'
+import { isGroup } from './group-table'
 import { joinStep } from './join'
 import { filter, mapValues } from './map-values'
 import type { MissingAt, SortKey, SortOrder } from './rank'
@@ -193,5 +194,6 @@ function chain(rowsOf: Step): Chain {
 function sizeOf(rows: unknown): number {
   const table = findTable(rows)
   if (isSorted(table)) return table.tree.root.count
+  if (table && isGroup(table)) return table.size
   return isTable(rows) ? rows.map.size : (rows as Rows).size
 }

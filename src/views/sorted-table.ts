@@ -20,7 +20,7 @@ import {
 import type { Order } from './rank'
 import { type Listed, sortedList } from './sorted-list'
 import type { Span } from './span'
-import { type AnyShow, markedAsTable, newSeries, type Table } from './table'
+import { type AnyShow, newSeries, type Table, tableMethods } from './table'
 
 /** The caches that the versions of one sorted table share. */
 interface SortedSeries {
@@ -105,7 +105,7 @@ const SortedRecord = /* @__PURE__ */ withPrototype(
       readonly facade: undefined = undefined,
     ) {}
   },
-  /* @__PURE__ */ markedAsTable(methods),
+  /* @__PURE__ */ tableMethods(methods),
 )
 
 /** A part passes no `items`. They are collected when they are first needed. */

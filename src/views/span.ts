@@ -1,6 +1,5 @@
 /** Turns the arguments of `range` and `limit` into indexes of a sorted list. */
 
-import { toPlain } from '../codec/to-plain'
 import { invariant, show } from '../core/base/error'
 import { bTreeBisect } from '../core/collections/b-tree-search'
 import type { ItemTree } from './item-tree'
@@ -11,13 +10,18 @@ import type { RangeOptions } from './rows'
 export type Span = (tree: ItemTree, order: Order) => readonly [start: number, end: number]
 
 export function rangeSpan(from: SortKey, to: SortKey, { inclusive = false }: RangeOptions = {}): Span {
-  // A loop over days often advances one `Date`, which must not move the ranges that it has created.
-  const first = toPlain<unknown>(from)
-  const last = toPlain<unknown>(to)
+  const first = copyOf(from)
+  const last = copyOf(to)
   return (tree, order) => {
     const start = first === undefined ? 0 : indexOfBound(tree, order, first, false)
     return [start, last === undefined ? tree.root.count : Math.max(start, indexOfBound(tree, order, last, inclusive))]
   }
+}
+
+/** A loop over days often advances one `Date`, which must not move the ranges that it has created. */
+function copyOf(bound: unknown): unknown {
+  if (Array.isArray(bound)) return bound.map(copyOf)
+  return Object.prototype.toString.call(bound) === '[object Date]' ? new Date(+(bound as object)) : bound
 }
 
 function indexOfBound(tree: ItemTree, order: Order, bound: unknown, skipsEqual: boolean): number {

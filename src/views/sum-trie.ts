@@ -26,19 +26,20 @@ export interface SumNode<Sum> {
 }
 
 export function emptySums<Sum>(): SumNode<Sum> {
-  return nodeOf(0, 0, 0, 0, [], [], null)
+  return new Node<Sum>(0, 0, 0, 0, [], [], null)
 }
 
-function nodeOf<Sum>(
-  used: number,
-  nested: number,
-  stale: number,
-  size: number,
-  slots: SumNode<Sum>['slots'],
-  sums: Sum[],
-  owner: object | null,
-): SumNode<Sum> {
-  return { used, nested, stale, size, total: undefined, slots, sums, owner }
+class Node<Sum> implements SumNode<Sum> {
+  constructor(
+    public used: number,
+    public nested: number,
+    public stale: number,
+    public size: number,
+    readonly slots: SumNode<Sum>['slots'],
+    readonly sums: Sum[],
+    readonly owner: object | null,
+    public total: Sum | undefined = undefined,
+  ) {}
 }
 
 /** Builds the trie for the rows of a map, without hashing their keys. `undefined` omits a row. */
@@ -67,7 +68,7 @@ export function sumsOf<Sum>(
     sums.push(amount)
   }
   // The copies have no spare capacity.
-  return nodeOf(used, nested, used, size, slots.slice(), sums.slice(), owner)
+  return new Node<Sum>(used, nested, used, size, slots.slice(), sums.slice(), owner)
 }
 
 const bitOf = (key: Scalar, level: number): number => bitAt(hashKey(key, Math.floor(level / 7)), level)
@@ -88,9 +89,9 @@ export function withAmount<Sum>(
     const child = withAmount(slot as SumNode<Sum>, key, amount, owner, level + 1)
     return child.stale === 0 ? node : withChild(editable(node, bit, child.size - size, owner), bit, at, child)
   }
-  if (amount === (slot === key ? node.sums[at] : undefined)) return node
+  if (Object.is(amount, slot === key ? node.sums[at] : undefined)) return node
   if (slot !== undefined && slot !== key) {
-    const single = nodeOf(bitOf(slot as Scalar, level + 1), 0, 0, 1, [slot], [node.sums[at] as Sum], owner)
+    const single = new Node<Sum>(bitOf(slot as Scalar, level + 1), 0, 0, 1, [slot], [node.sums[at] as Sum], owner)
     return withChild(editable(node, bit, 1, owner), bit, at, withAmount(single, key, amount, owner, level + 1))
   }
   const growth = amount === undefined ? -1 : slot === undefined ? 1 : 0
@@ -109,7 +110,8 @@ export function withAmount<Sum>(
 
 function editable<Sum>(node: SumNode<Sum>, bit: number, growth: number, owner: object): SumNode<Sum> {
   const { used, nested, stale, size, slots, sums } = node
-  const next = node.owner === owner ? node : nodeOf(used, nested, stale, size, slots.slice(), sums.slice(), owner)
+  const next =
+    node.owner === owner ? node : new Node<Sum>(used, nested, stale, size, slots.slice(), sums.slice(), owner)
   next.stale |= bit
   next.size += growth
   return next

@@ -6,20 +6,15 @@
  */
 
 import { invariant } from '../core/base/error'
-import { type Facade, source } from '../core/base/facade'
-import { memoByIdentity } from '../core/base/memo'
+import { type Facade, source, withPlaceholder } from '../core/base/facade'
+import { memoByIdentity, once } from '../core/base/memo'
 import { withPrototype } from '../core/base/objects'
 import { checkSameBuild } from '../core/base/package-copy'
 import { type AnyChamp, emptyChamp } from '../core/collections/champ'
 import { behindView, mapView, type Show, setView } from '../types/champ-view'
 
 /** Turns a *row*, which is what a trie stores under a key, into the value that callbacks receive. */
-export interface AnyShow extends Show<unknown, unknown> {
-  /** True if the rows are those of a group. */
-  readonly isGroup?: boolean
-  /** Creates the facades of a view's results. It is filled on the first use. */
-  wrap?: (map: AnyChamp) => object
-}
+export type AnyShow = Show<unknown, unknown>
 
 const tableMark: unique symbol = /* @__PURE__ */ Symbol('table')
 
@@ -33,9 +28,6 @@ export interface Table {
   readonly series: object
   /** The states that views computed from this table. An entry lives as long as both the table and its view. */
   cache: WeakMap<object, unknown> | undefined
-  /** In a group: the first aggregate that was computed from it, and its result. */
-  firstView?: object
-  firstResult?: unknown
   facade: object | undefined
   createFacade(): object
   /** In a sorted table: puts a result that was computed from this table into its order. */
@@ -52,32 +44,52 @@ const TableRecord = /* @__PURE__ */ withPrototype(
       readonly isSet: boolean,
       readonly series: object,
       readonly cache: undefined = undefined,
-      readonly firstView: undefined = undefined,
-      readonly firstResult: undefined = undefined,
       readonly facade: undefined = undefined,
     ) {}
   },
-  /* @__PURE__ */ markedAsTable({
-    createFacade(this: Table): object {
-      const { show } = this
-      show.wrap ??= this.isSet ? setView(show, sizeOf) : mapView(show, sizeOf)
-      const facade = show.wrap(this.map)
-      link(behindView(facade) as Linked, this)
-      return facade
-    },
-  }),
+  /* @__PURE__ */ tableMethods({}),
 )
 
-/** Marks the prototype of a kind of tables. */
-export function markedAsTable<Methods extends object>(methods: Methods): Methods {
-  return Object.assign(methods, { [tableMark]: true })
+/** Completes the prototype of a kind of tables. */
+export function tableMethods(methods: object): object {
+  return Object.setPrototypeOf(methods, { [tableMark]: true, createFacade })
+}
+
+/** The data behind the facade of a result. It asks for the trie only when a row is read. */
+const BehindResult = /* @__PURE__ */ withPrototype(
+  class {
+    constructor(
+      readonly show: AnyShow,
+      readonly table: () => Table,
+    ) {}
+  },
+  {
+    count: (map: AnyChamp): number => map.size,
+    get map(): AnyChamp {
+      return (this as unknown as Required<Linked>).table().map
+    },
+  },
+)
+
+/** Results have the prototypes of replicated maps and sets, so that strict comparisons can find them equal. */
+const facadePrototypes = /* @__PURE__ */ once((): object[] =>
+  [mapView({ shows, value: valueOfRow })(emptyChamp()), setView({ shows })(emptyChamp())].map(Object.getPrototypeOf),
+)
+
+function createFacade(this: Table): object {
+  const native: object = Object.setPrototypeOf(
+    this.isSet ? new Set() : new Map(),
+    facadePrototypes()[Number(this.isSet)] as object,
+  )
+  const behind = new BehindResult(this.show, () => this)
+  return Object.freeze(Object.defineProperty(withPlaceholder(native), source, { value: behind }))
 }
 
 export function isTable(value: unknown): value is Table {
   return typeof value === 'object' && value !== null && (value as Table)[tableMark] === true
 }
 
-export function newTable(map: AnyChamp, show: AnyShow, isSet: boolean, series: object): Table {
+function newTable(map: AnyChamp, show: AnyShow, isSet: boolean, series: object): Table {
   return new TableRecord(map, show, isSet, series) as unknown as Table
 }
 
@@ -160,10 +172,9 @@ export const rowOf = (value: unknown): unknown => (value === undefined ? storedU
 
 const valueOfRow = (row: unknown): unknown => (row === storedUndefined ? undefined : row)
 const shows = (): boolean => true
-const sizeOf = (map: AnyChamp): number => map.size
 
 /** Starts a series of results, and returns its empty table. */
-export function newSeries(isSet: boolean, value: AnyShow['value'] = valueOfRow, isGroup = false): Table {
-  const show: AnyShow = { shows, value, isGroup }
+export function newSeries(isSet: boolean, value: AnyShow['value'] = valueOfRow): Table {
+  const show: AnyShow = { shows, value }
   return newTable(emptyChamp(), show, isSet, show)
 }

@@ -1,4 +1,29 @@
-import { addWinsSet, eventual, groupBy, join, lwwMap, query, type SortedRows, struct } from 'meldkit'
+import {
+  addWinsSet,
+  average,
+  type ChangedRow,
+  causal,
+  changedRows,
+  eventual,
+  filter,
+  groupBy,
+  groupByEach,
+  join,
+  limit,
+  lwwMap,
+  mapValues,
+  max,
+  query,
+  type Rank,
+  range,
+  type Sorted,
+  type SortedRows,
+  type SortOptions,
+  session,
+  sortBy,
+  strong,
+  struct,
+} from 'meldkit'
 import { useView } from 'meldkit/react'
 import { createView } from 'meldkit/solid'
 import { open } from 'meldkit/store'
@@ -86,4 +111,82 @@ test('the bindings pass the value of each field to the selector', () => {
     ),
   ).toEqualTypeOf<() => number>()
   expectTypeOf(readableView(shop.names, names => names.size)).toEqualTypeOf<SvelteReadable<number>>()
+})
+
+type Issue = { readonly title?: string; readonly due?: Date; readonly owner: number; readonly tags: readonly string[] }
+const schema = { issues: eventual(lwwMap<Issue>()), users: causal(lwwMap<string>()), seen: session(lwwMap<number>()) }
+const tracker = await open(schema)
+
+test('a query infers the rows of a schema and of its fields', () => {
+  const issues = query(schema.issues)
+  const page = issues
+    .sortBy(issue => [issue.due, issue.title], { descending: [true, false] })
+    .range(new Date())
+    .limit(9)
+  expectTypeOf(useView(tracker.issues, page)).toEqualTypeOf<SortedRows<string, Issue>>()
+  expectTypeOf(
+    useView(
+      tracker.issues,
+      page.min(issue => issue.due),
+    ),
+  ).toEqualTypeOf<Date | undefined>()
+  expectTypeOf(
+    page.groupByEach(
+      issue => issue.tags,
+      group => group.limit(1),
+    ),
+  ).returns.toEqualTypeOf<ReadonlyMap<string, SortedRows<string, Issue>>>()
+  const owners = query(schema, all => all.issues)
+    .sortBy(issue => issue.due)
+    .join(
+      all => all.users,
+      issue => issue.owner,
+      (_, name) => name,
+    )
+  expectTypeOf(useView(tracker, owners)).toEqualTypeOf<SortedRows<string, string | undefined>>()
+  query(schema, all => all.seen).filter(n => expectTypeOf(n).toEqualTypeOf<number>())
+  query(strong(lwwMap<number>())).filter(n => expectTypeOf(n).toEqualTypeOf<number>())
+  issues.sortBy(issue => issue.title, { missing: 'last', compare: new Intl.Collator().compare })
+  // @ts-expect-error Without `missing`, the comparison must accept undefined.
+  issues.sortBy(issue => issue.title, { compare: (a: string, b: string) => a.length - b.length })
+  // @ts-expect-error Only sorted rows have a limit.
+  issues.limit(1)
+  // @ts-expect-error A string is not a list of keys.
+  issues.groupByEach(issue => issue.title)
+})
+
+test('functions accept sorted rows, and keep their types', () => {
+  const page = limit(9)(range(1)(sortBy((issue: Issue) => issue.owner)(tracker.issues.value)))
+  type Page<Row> = SortedRows<string, Row>
+  expectTypeOf(filter((issue: Issue) => !issue.due)(page)).toEqualTypeOf<Page<Issue>>()
+  expectTypeOf(sortBy((issue: Issue) => issue.due)(page)).toEqualTypeOf<Page<Issue>>()
+  const owners = mapValues((issue: Issue) => issue.owner)
+  expectTypeOf(owners(page)).toEqualTypeOf<Page<number>>()
+  expectTypeOf(useView(tracker.issues, owners)).toEqualTypeOf<ReadonlyMap<string, number>>()
+  expectTypeOf(
+    join(
+      (issue: Issue) => issue.owner,
+      (_, name?: string) => !name,
+    )(page, tracker.users.value),
+  ).toEqualTypeOf<Page<boolean>>()
+  expectTypeOf(groupByEach((issue: Issue) => issue.tags)(page)).toEqualTypeOf<ReadonlyMap<string, Page<Issue>>>()
+  expectTypeOf(max((issue: Issue) => issue.title)(page)).toEqualTypeOf<string | undefined>()
+  expectTypeOf(average((issue: Issue) => issue.owner)(page)).toEqualTypeOf<number | undefined>()
+  expectTypeOf(changedRows(page, page)).toEqualTypeOf<readonly ChangedRow<string, Issue>[]>()
+  expectTypeOf(changedRows(undefined, tracker.issues.value)).toEqualTypeOf<readonly ChangedRow<string, Issue>[]>()
+  expectTypeOf(changedRows(undefined, shop.sizes.value)).toEqualTypeOf<readonly ChangedRow<number, number>[]>()
+})
+
+test('generic code with Rank, SortOptions and Sorted compiles', () => {
+  const sort = <Row, R extends Rank>(
+    rows: ReadonlyMap<string, Row>,
+    rankOf: (row: Row) => R,
+    options: SortOptions<R>,
+  ): Sorted<string, Row> => sortBy<Row, R>(rankOf, options)(rows)
+  const pair = <Row>(rows: ReadonlyMap<string, Row>): ReadonlyMap<string, Row> =>
+    join(
+      (_: Row, key) => key,
+      row => row,
+    )(rows, rows)
+  sort(pair(shop.names.value), name => name, {})
 })

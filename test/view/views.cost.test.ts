@@ -1,7 +1,7 @@
 // One changed row takes about as many steps among ten times as many rows.
 // @module-tag slow
 
-import { change, type Edit, lwwMap, query, replica, struct, type Value, view } from 'meldkit'
+import { change, changedRows, type Edit, lwwMap, query, replica, type Sorted, struct, type Value, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { stepsOf } from '../support/steps'
 
@@ -40,6 +40,24 @@ function growthOf(look: Look, edit: Change, changes = 10): number {
   return large! / small!
 }
 
+/** Wraps a view that returns no map. */
+const single =
+  (look: (shop: Value<typeof Shop>) => unknown): Look =>
+  shop =>
+    new Map([[0, look(shop)]])
+
+/** Compares each result with the one before. */
+function differences(look: (shop: Value<typeof Shop>) => Sorted<string, unknown> | ReadonlyMap<string, unknown>): Look {
+  let before: ReturnType<typeof look> | undefined
+  return single(shop => {
+    const after = look(shop)
+    changedRows(before ?? after, after)
+    before = after
+  })
+}
+
+const byCents = () => orders.sortBy(order => order.cents)
+
 test.each<[string, Look, Change]>([
   ['groupBy', orders.groupBy(order => order.customer), moveOrder],
   [
@@ -50,10 +68,39 @@ test.each<[string, Look, Change]>([
     ),
     moveOrder,
   ],
+  ['a page', single(byCents().limit(20)), moveOrder],
+  ['an unchanged range of most rows', single(byCents().range(100)), moveOrder],
+  [
+    'a maximum of a range of most rows',
+    single(
+      byCents()
+        .range(3)
+        .max(order => order.cents),
+    ),
+    moveOrder,
+  ],
+  ['the changed rows of a range of most rows', differences(byCents().range(3)), moveOrder],
+  ['the changed rows of a join', differences(named), moveOrder],
+  [
+    'an average per tag',
+    orders.groupByEach(
+      order => [0, order.customer],
+      group => group.average(order => order.cents),
+    ),
+    moveOrder,
+  ],
   ['join, if an order changes', named, moveOrder],
   ['join, if a customer changes', named, rename],
 ])('%s', (_, look, edit) => {
   expect(growthOf(look, edit)).toBeLessThan(2)
+})
+
+test('a new range does not visit its rows', () => {
+  const [small, large] = shops.map(shop => {
+    const sorted = byCents()(view(Shop, shop))
+    return stepsOf(() => sorted.range(7, sorted.length - 7).at(5))
+  })
+  expect(large! / small!).toBeLessThan(2)
 })
 
 test('the check fails for a view that starts again', () => {
