@@ -119,7 +119,7 @@ export function average<Value, Key extends Scalar = string>(
 }
 
 /**
- * Creates a function that returns the smallest number, string or date of all rows, or `undefined` if none has one.
+ * Creates a function that returns the smallest number, string or date of all rows, or `undefined` for none.
  *
  * It skips `null`, `undefined`, NaN and invalid dates.
  *
@@ -141,7 +141,7 @@ export function min<Value, R extends SortKey, Key extends Scalar = string>(
 }
 
 /**
- * Creates a function that returns the largest number, string or date of all rows, or `undefined` if none has one.
+ * Creates a function that returns the largest number, string or date of all rows, or `undefined` for none.
  *
  * It skips `null`, `undefined`, NaN and invalid dates.
  *

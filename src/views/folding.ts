@@ -56,7 +56,7 @@ export function folding<Value, Sum, Key extends Scalar, Result>(
   const tracks = new WeakMap<object, unknown>()
   const versionOf = incremental(emptySums<Sum>, (before, input) => advance(before, input, {}), tracks)
 
-  // Among many small groups, each version lives long. Collecting copies of their tries would be most of the cost.
+  // Among many small groups, each version lasts long. Collecting copies of their tries would be most of the cost.
   const inPlace = (group: GroupTable): Result => {
     const track = trackOf(tracks, emptySums<Sum>, group, group)
     const { newest } = track

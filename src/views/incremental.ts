@@ -25,8 +25,8 @@ export interface Computed<State> {
   readonly state: State
 }
 
-// Records are class instances throughout this folder. All records of a first call survive, so V8 would allocate later
-// object literals in its old generation. Each would then keep a whole version alive until a full garbage collection.
+// A class, like other short-lived records here. All records of a first call survive, so V8 would allocate later object
+// literals in its old generation. Each would then keep a whole version alive until a full garbage collection.
 class Call<State> implements Computed<State> {
   constructor(
     readonly map: AnyChamp,
@@ -67,6 +67,7 @@ export function incremental<State>(
       cache.set(other ?? bySeries, computed)
     }
     if (computed !== track.newest) {
+      // Small inputs always continue from the newest call, so they need not keep a second one.
       track.second =
         isSmall(computed.map, computed.other) && isSmall(track.newest.map, track.newest.other) ? computed : track.newest
       track.newest = computed
@@ -75,6 +76,7 @@ export function incremental<State>(
   }
 }
 
+/** Returns the track for the series of `last`, which is the view's last input. */
 export function trackOf<State>(
   tracks: WeakMap<object, unknown>,
   start: (input: Table, other: Table) => State,

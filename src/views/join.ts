@@ -118,7 +118,7 @@ function checkedId(id: unknown, key: Scalar): Scalar | undefined {
   return id === undefined ? undefined : checkedKey('join: keyOf returned', id, key, remedy)
 }
 
-/** Turns `7` into `'7'`, and back. The keys of replicated maps are strings, but those of groups and sets need not be. */
+/** Turns `7` into `'7'`, and back. Replicated maps have string keys, but groups and sets can have numbers. */
 function otherSpelling(id: Scalar): Scalar | undefined {
   if (typeof id === 'number') return String(id)
   const number = Number(id)

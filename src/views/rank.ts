@@ -60,7 +60,7 @@ export function isMissing(rank: unknown): boolean {
   return rank === null || rank === undefined || Number.isNaN((rank as Partial<Date>).getTime?.() ?? rank)
 }
 
-/** A total order: null, booleans, numbers, NaN, strings, then undefined. Arrays compare item by item, a prefix first. */
+/** A total order: null, booleans, numbers, NaN, strings, undefined. Arrays compare item by item, a prefix first. */
 export function compareRanks(a: unknown, b: unknown): number {
   if (typeof a === 'number' && typeof b === 'number' && (a < b || a > b)) return a < b ? -1 : 1
   if (a === b) return 0

@@ -26,7 +26,7 @@ export interface Table {
   readonly isSet: boolean
   /** Shared by the versions of one map, of one group, or of one view's result. */
   readonly series: object
-  /** The states that views computed from this table. An entry lives as long as both the table and its view. */
+  /** The states that views computed from this table. An entry lasts as long as both the table and its view. */
   cache: WeakMap<object, unknown> | undefined
   facade: object | undefined
   createFacade(): object

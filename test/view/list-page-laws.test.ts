@@ -1,4 +1,4 @@
-// Sorted parts, aggregates, tags, joins and differences equal a recomputation with plain arrays, on branching histories.
+// Sorted parts, aggregates, tags, joins and differences equal a recomputation with plain arrays.
 
 import fc from 'fast-check'
 import { change, changedRows, lwwMap, query, replica, type Sorted, type SortedQuery, view } from 'meldkit'
