@@ -111,7 +111,7 @@ export function average<Value, Key extends Scalar = string>(
     const amount = amountOf(value, key)
     if (isMissing(amount)) return undefined
     invariant(typeof amount === 'number' || typeof amount === 'bigint', 'argument', () => {
-      return `average: got ${showValue(amount)} for the row ${showValue(key)}. Return a number, or undefined to skip it.`
+      return `average: got ${showValue(amount)} for the row ${showValue(key)}. Return a number or undefined.`
     })
     return Number(amount)
   }
