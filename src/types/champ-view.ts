@@ -24,9 +24,16 @@ export interface Behind<Key extends Scalar, Store, Value> {
   readonly show: Show<Store, Value>
 }
 
-/** The state of a facade. Its methods are shared, because each version that is read creates a facade. */
-interface ViewState<Key extends Scalar, Store, Value> extends Behind<Key, Store, Value> {
-  readonly count: (map: Champ<Key, Store>) => number
+/**
+ * The state of a facade. Its methods are shared, because each version that is read creates a facade. It is a class to
+ * avoid pretenuring, which would keep all results of lazy views alive until a full garbage collection.
+ */
+class ViewState<Key extends Scalar, Store, Value> implements Behind<Key, Store, Value> {
+  constructor(
+    readonly map: Champ<Key, Store>,
+    readonly show: Show<Store, Value>,
+    readonly count: (map: Champ<Key, Store>) => number,
+  ) {}
 }
 type AnyFacade = Facade<ViewState<Scalar, unknown, unknown>>
 
@@ -64,7 +71,7 @@ function cachedViews<Key extends Scalar, Store, View>(
   show: Show<Store, unknown>,
   count: (map: Champ<Key, Store>) => number,
 ): (map: Champ<Key, Store>) => View {
-  const make = (map: Champ<Key, Store>) => facade({ map, show, count } as never) as View
+  const make = (map: Champ<Key, Store>) => facade(new ViewState(map, show, count) as never) as View
   const remembered = memoByIdentity(make)
   return map => {
     const cached = (map as { [cachedView]?: AnyFacade })[cachedView]

@@ -91,7 +91,7 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
     kind: (children.every(child => child.kind === 'causal') ? 'causal' : 'lattice') as StructKind<F>,
     children: names.map((name, i) => [name, children[i] as AnyCrdt]),
     seeding: children.find(child => child.seeding)?.seeding,
-    view: memoByIdentity((state: StructState) => {
+    view: cachedInState((state: StructState) => {
       const view: Record<string, unknown> = {}
       names.forEach((name, i) => {
         view[name] = (children[i] as AnyCrdt).view(state[i])
@@ -102,6 +102,25 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
     edit: editOf(names, (scope, i) =>
       (children[i] as AnyCrdt).edit(partScope(scope, parts.bottom, i)),
     ) as Struct<F>['edit'],
+  }
+}
+
+const cachedView: unique symbol = /* @__PURE__ */ Symbol()
+
+/**
+ * Keeps the first view of a state in a hidden property. A `WeakMap` would keep each view, and all results of lazy
+ * views on it, alive until a full garbage collection.
+ */
+function cachedInState<View>(make: (state: StructState) => View): (state: StructState) => View {
+  const remembered = memoByIdentity(make)
+  return state => {
+    const cached = (state as { [cachedView]?: readonly unknown[] })[cachedView]
+    if (cached?.[0] === make) return cached[1] as View
+    if (cached || !Object.isExtensible(state)) return remembered(state)
+    const view = make(state)
+    // Unlike a literal, `slice` avoids pretenuring.
+    Object.defineProperty(state, cachedView, { value: [make, view].slice() })
+    return view
   }
 }
 
