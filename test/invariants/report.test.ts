@@ -22,6 +22,7 @@ import { describe, expect, test } from 'vitest'
 import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { guarantees } from './guarantee-rules'
+import { stock } from './limit-rules'
 import { bailis } from './rules'
 
 const schema = { guests: eventual(addWinsSet<string>()) }
@@ -29,8 +30,9 @@ const seats: InvariantOptions<typeof schema, { book: string }> = {
   operations: { book: { input: fc.string(), run: ({ guests }, name) => guests.size < 2 && guests.add(name) } },
   invariant: ({ guests }) => guests.size <= 2,
   histories: 60,
+  prefixMax: 120,
 }
-const quick = { histories: 60 }
+const quick = { histories: 60, prefixMax: 120 }
 
 function errorOf(call: () => unknown): InvariantError {
   try {
@@ -53,7 +55,7 @@ describe('the story', () => {
   })
 
   test('has a second history if causal order prevents only the shortest one', () => {
-    const story = bailis['a foreign key with deletes needs coordination']?.check({ histories: 150 }).story
+    const story = bailis['a foreign key with deletes needs coordination']?.check({ ...quick, histories: 150 }).story
     expect(story).toMatch(/hire.*\n\nCausal order is not enough:\n.*close\("a"\)/s)
     expect(story).toContain('Put them in one field: strong(struct({ departments, employees })).')
   })
@@ -64,6 +66,15 @@ describe('the story', () => {
     ['eventual and causal fields travel separately', 'of step 1 from A.'],
   ])('%s: %s', (name, text) => {
     expect(guarantees[name]?.check(quick).story).toContain(text)
+  })
+
+  test('has one line for hundreds of calls', () => {
+    expect(stock(500).check({ histories: 20 }).story.split('\n').slice(0, 4)).toEqual([
+      '1. Replica A runs buy 499 times.',
+      '2. All replicas receive these changes.',
+      expect.stringMatching(/^3. Replica . runs buy\(\)/),
+      expect.stringMatching(/^4. Replica . runs buy\(\)/),
+    ])
   })
 
   test('escapes names and inputs', () => {
@@ -96,7 +107,65 @@ describe('the story', () => {
   })
 })
 
+describe('the coverage of a search', () => {
+  const holding = { ...seats, invariant: () => true }
+
+  test('counts the calls with and without an effect', () => {
+    const idle = { run() {} }
+    const { operations, story } = checkInvariant(schema, { ...holding, operations: { ...seats.operations, idle } })
+    const { changed, unchanged } = operations.book!
+    expect(Math.min(changed, unchanged, operations.idle!.unchanged)).toBeGreaterThan(20)
+    expect(operations.idle!.changed).toBe(0)
+    expect(story).toMatch(/book changed something [\d,]+ times, and did nothing [\d,]+ times/)
+  })
+
+  test('has no warning if every operation ran often and met its limit', () => {
+    expect(checkInvariant(schema, holding).warnings).toEqual([])
+  })
+
+  test('warns of a limit out of reach, which a higher prefixMax finds', () => {
+    const { kind, warnings, story } = stock(500).check(quick)
+    expect([kind, warnings]).toEqual(['holds', [expect.stringMatching(/^buy met no limit in 120 calls.*prefixMax/)]])
+    expect(story).toContain(`Warning: ${warnings[0]}`)
+    expect(stock(500).check({ ...quick, prefixMax: 501 }).kind).toBe('violated')
+  })
+
+  test('warns of too few histories', () => {
+    const open = {
+      run: ({ isOpen }: { isOpen: { set(to: boolean): void } }, _: unknown, values: { isOpen: boolean }) =>
+        values.isOpen || isOpen.set(true),
+    }
+    const options = { operations: { open }, invariant: () => true, histories: 1 }
+    const { warnings } = checkInvariant({ isOpen: eventual(lwwRegister(false)) }, options)
+    expect(warnings.join()).toMatch(/open changed something only \d+ times.*more kinds of states/)
+  })
+
+  test('stays linear for a guard that scans a growing collection', slow, () => {
+    let scanned = 0
+    const run: typeof seats.operations.book.run = ({ guests }, name, values) => {
+      scanned += values.guests.size
+      if (![...values.guests].includes(name)) guests.add(name)
+    }
+    const options = { operations: { book: { input: fc.string(), run } }, invariant: () => true, histories: 20 }
+    expect(checkInvariant(schema, options).warnings.join()).toMatch(/no limit in 12,?000 calls/)
+    expect(scanned).toBeLessThan(12_000 * 300)
+  })
+})
+
 describe('no guarantee helps', () => {
+  test('if a guard is off by one at a high limit', () => {
+    expect(stock(700, -1).check({ histories: 20 }).cause).toBe('operations')
+  })
+
+  test('if a high limit has no guard, and the story shortens the large value', () => {
+    const { cause, story } = checkInvariant(schema, {
+      operations: { book: { input: fc.string(), run: ({ guests }, name) => guests.add(name) } },
+      invariant: ({ guests }) => guests.size <= 700,
+      histories: 20,
+    })
+    expect([cause, story]).toEqual(['operations', expect.stringContaining('… (size 701)')])
+  })
+
   test('if the rule is false at the start', () => {
     const report = checkInvariant(schema, { ...seats, invariant: ({ guests }) => guests.size === 2 })
     expect([report.kind, report.cause, report.needs]).toEqual(['violated', 'initial', {}])

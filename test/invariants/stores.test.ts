@@ -24,7 +24,8 @@ async function cluster<S extends Schema>(schema: S) {
 }
 
 const set = () => addWinsSet<string>()
-const reportOf = (name: string) => (({ ...bailis, ...guarantees })[name] as KnownRule).check({ histories: 100 })
+const reportOf = (name: string) =>
+  (({ ...bailis, ...guarantees })[name] as KnownRule).check({ histories: 100, prefixMax: 120 })
 const okValue = <T>(outcome: { kind: string; value?: T }): T => {
   expect(outcome.kind).toBe('ok')
   return outcome.value as T

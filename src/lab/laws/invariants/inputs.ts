@@ -21,6 +21,7 @@ import {
   type Propose,
   type Seed,
   type Seeds,
+  sampleOf,
   seedsOf,
 } from './parts'
 
@@ -90,13 +91,19 @@ export function inputPool(inputs: Inputs, dice: Dice, known: readonly Choice[] =
     return habit === 'varied' ? dice.pick(sources) : habit
   }
 
+  function sampleOtherThan(part: Part, last: Choice | undefined): Choice {
+    const sample = sampleOf(part, dice.pick(inputs.seeds.common))
+    return sample.value === last?.value ? sampleOf(part, dice.pick(inputs.seeds.common)) : sample
+  }
+
   function draw(operation: Operation, shown?: () => object): Draw {
     const isRetry = shown !== undefined && dice.chance(70)
     const values = isRetry && dice.chance(50) ? shown() : undefined
     return inputs.draw(operation, dice.pick(inputs.seeds.common), (part, position) => {
       const source = isRetry ? dice.pick<Source>(['earlier', 'earlier', 'sample']) : sourceAt(operation, position)
-      if (source === 'sample') return undefined
-      if (source === 'same') return lastDraws.get(operation)?.choices[position]
+      const last = lastDraws.get(operation)?.choices[position]
+      if (source === 'same') return last
+      if (source === 'sample') return sampleOtherThan(part, last)
       return (values && borrowShown(dice, part, values)) ?? borrowEarlier(dice, part, earlier)
     })
   }

@@ -9,7 +9,7 @@ import { groupsOf } from '../../check/collections'
 import { countText } from '../../check/report-text'
 import { type Climb, climb, type Plan, startOf } from './climb'
 import { valuesOf } from './copies'
-import { type Lap, lapsOf, type Progress, repeaterOf } from './cycles'
+import { lapsOf, repeaterOf } from './cycles'
 import { allowedAt, explore } from './explore'
 import { isGrowth, outerTrends, type Trend, trendsOf } from './features'
 import type { Operation } from './model'
@@ -39,12 +39,13 @@ interface Finder {
 
 /** The repetitions that show whether a plan moves any number. */
 const trialLength = 16
-/** The maximum number of kinds of input of one operation, such as classes of tickets. */
-const variantsMax = 12
 const longClimbsMax = 6
 
 export function findLimits(survey: Survey): readonly Edge[] {
   const finder: Finder = { survey, edges: new Map(), followed: new Set(), longClimbs: new Map(), unlimited: new Map() }
+  const { histories, operations } = survey.declared.rule
+  // An operation climbs with each kind of input, such as each class of tickets.
+  const variantsMax = Math.ceil(histories / Math.max(4, operations.length) / 20)
   // The highest `idCount` with which each kind of input has climbed.
   const variants = new Map<Operation, Map<string, number>>()
   // The loop also visits the points that the climbs add.
@@ -52,7 +53,12 @@ export function findLimits(survey: Survey): readonly Edge[] {
     for (const move of moves) {
       const known = getOrAdd(variants, move.operation, () => new Map())
       const variant = variantOf(survey, move)
-      if (idCount(move) <= (known.get(variant) ?? -1) || known.size === variantsMax) continue
+      if (idCount(move) <= (known.get(variant) ?? -1)) continue
+      if (!known.has(variant) && known.size === variantsMax) {
+        const name = listText([move.operation])
+        survey.warnings.add(`${name} has more kinds of inputs than the search repeated. Raise histories.`)
+        continue
+      }
       known.set(variant, idCount(move))
       climbWith(finder, point, move)
     }
@@ -93,7 +99,7 @@ function climbEach(finder: Finder, plans: readonly Plan[]): boolean {
   const room = Math.floor((declared.rule.prefixMax - from.calls) / moves.length) + 1
   const attempts: Attempt[] = []
   for (const plan of plans) {
-    const laps = trialOf(survey, plan, startOf(plan))
+    const laps = [...lapsOf(repeaterOf(survey, plan), startOf(plan), Math.min(trialLength, room + 1))]
     if (laps.length < 2) continue
     const states = laps.filter((_, at) => at % 3 === 0).map(lap => valuesOf(declared, lap.copies))
     const trends = laps.length < trialLength ? [] : trendsOf(states)
@@ -108,17 +114,13 @@ function climbEach(finder: Finder, plans: readonly Plan[]): boolean {
   return attempts.some(({ result }) => !result.isStopped)
 }
 
-function trialOf(survey: Survey, plan: Plan, from: Progress): readonly Lap[] {
-  return [...lapsOf(repeaterOf(survey, plan), from, trialLength)]
-}
-
 /** True if an attempt with fewer new slots has moved the same numbers, as far as `plan` could. */
 function covers(survey: Survey, attempt: Attempt, plan: Plan, trends: readonly Trend[]): boolean {
   const { isStopped, end } = attempt.result
   return (
     attempt.plan.renewed.every(slot => plan.renewed.includes(slot)) &&
     outerTrends(trends).every(trend => attempt.trends.includes(trend)) &&
-    (!isStopped || trialOf(survey, plan, end).length < trialLength)
+    (!isStopped || [...lapsOf(repeaterOf(survey, plan), end, trialLength)].length < trialLength)
   )
 }
 

@@ -61,8 +61,8 @@ function preparationOf(survey: Survey, point: Point, move: Move): readonly Move[
 }
 
 /**
- * Renews no slot, each single one, all but each single one, and all. The fewer are new, the more limits apply: one event
- * fills up only if its id stays the same.
+ * Renews no slot, each single one, all but each single one, and all. The fewer are new, the more limits apply: one
+ * event fills up only if its id stays the same.
  */
 function plansOf(from: Point, moves: readonly Move[], slots: readonly unknown[]): readonly Plan[] {
   const first = slots.slice(0, 6)

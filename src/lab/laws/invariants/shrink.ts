@@ -32,7 +32,7 @@ export function shortest(found: World, inputs: Inputs, limits: Limits): World {
   for (let count = 1; count <= 4; count++) {
     const operationsMax = operationCount(best) - 1
     if (operationsMax === 0) break
-    const histories = Math.ceil(limits.histories / 4)
+    const histories = Math.max(Math.min(limits.histories, 250), Math.ceil(limits.histories / 4))
     const prefixMax = Math.min(limits.prefixMax, 12)
     const world = searchAtRandom(searchOf(found.model, inputs, { ...limits, histories, prefixMax, operationsMax }))
     if (world === undefined) break
