@@ -1,9 +1,8 @@
 // The laws catch every deliberately broken type or operation, and each law catches at least one.
 // @module-tag slow
 
-import { checkLaws, laws as defaultLaws, type Law } from 'meldkit/laws'
+import { checkLaws, laws as defaultLaws, immutability, type Law } from 'meldkit/laws'
 import { afterAll, describe, expect, test } from 'vitest'
-import { immutability } from '../src/lab/laws/immutability-laws'
 import { mutants } from './mutants'
 import { textOf } from './mutants/sequences'
 import { fugueRules, treeText } from './mutants/tree-text'

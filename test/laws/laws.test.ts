@@ -1,8 +1,7 @@
 // Every type keeps every law. test/support/depth.ts sets the number of histories.
 
-import { assertLaws, laws } from 'meldkit/laws'
+import { assertLaws, immutability, laws } from 'meldkit/laws'
 import { test } from 'vitest'
-import { immutability } from '../../src/lab/laws/immutability-laws'
 import { fixtures } from '../arbitraries'
 import { byDepth } from '../support/depth'
 

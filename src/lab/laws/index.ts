@@ -34,6 +34,7 @@ export type { EngineFaults, EngineSubject } from './engine-world'
 export { type ExhaustiveOptions, type ExhaustiveReport, exhaustive } from './exhaustive'
 export type { History, Step } from './history'
 export { replicaNames } from './history'
+export { immutability } from './immutability-laws'
 export {
   type Change,
   type Happening,

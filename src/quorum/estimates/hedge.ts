@@ -92,7 +92,7 @@ export function hedgePolicy(options: Partial<HedgePolicy> = {}): HedgePolicy {
  * startHedging.budget // => 0
  * ```
  */
-export const startHedging: Hedging = { latencies: emptyWindow, budget: 0 }
+export const startHedging: Hedging = /* @__PURE__ */ Object.freeze({ latencies: emptyWindow, budget: 0 })
 
 /**
  * Records the start of a read, which adds to the budget of extra requests.

@@ -27,7 +27,10 @@ const latencyMax = 1099511627776
  * recordLatency(emptyHistogram, 12).total // => 1
  * ```
  */
-export const emptyHistogram: LatencyHistogram = { counts: [], total: 0 }
+export const emptyHistogram: LatencyHistogram = /* @__PURE__ */ Object.freeze({
+  counts: /* @__PURE__ */ Object.freeze([]),
+  total: 0,
+})
 
 // O(buckets): about 0.2 µs for latencies of up to a second in microseconds.
 /**
@@ -146,7 +149,10 @@ export interface LatencyWindow {
   readonly recent: LatencyHistogram
 }
 
-export const emptyWindow: LatencyWindow = { usual: emptyHistogram, recent: emptyHistogram }
+export const emptyWindow: LatencyWindow = /* @__PURE__ */ Object.freeze({
+  usual: emptyHistogram,
+  recent: emptyHistogram,
+})
 
 const usualMin = 100
 const usualMax = 4000

@@ -35,7 +35,7 @@ export interface Tag {
  * firstTag // => { seq: 0, writer: '' }
  * ```
  */
-export const firstTag: Tag = { seq: 0, writer: '' }
+export const firstTag: Tag = /* @__PURE__ */ Object.freeze({ seq: 0, writer: '' })
 
 /**
  * Returns true if tag `a` is larger than `b`, by `seq` and then by `writer` in code unit order.
