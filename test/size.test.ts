@@ -48,10 +48,10 @@ interface Row {
 
 const rows: readonly Row[] = [
   { what: 'one counter', names: ['pnCounter', ...essential], budget: 10_720 },
-  { what: 'all types except sequences, with encoding', names: [...types, ...verbs, ...codec], budget: 34_370 },
+  { what: 'all types except sequences, with encoding', names: [...types, ...verbs, ...codec], budget: 36_560 },
   { what: 'text, with encoding', names: ['text', ...verbs, ...codec], budget: 49_660 },
-  { what: 'one counter with undo', names: ['pnCounter', ...essential, ...undoing], budget: 23_350 },
-  { what: 'a query with all views', names: ['query'], budget: 8_690 },
+  { what: 'one counter with undo', names: ['pnCounter', ...essential, ...undoing], budget: 24_650 },
+  { what: 'a query with all views', names: ['query'], budget: 14_400 },
   { what: 'all four quorum protocols', names: [...plainQuorum, ...register, ...casPaxos, ...lattice], budget: 9_940 },
 ]
 

@@ -81,7 +81,7 @@ const primitives = [
     title: 'Lazy views',
     summary: 'Derive memoized values from large maps, and recompute only the rows that changed.',
     guide: 'docs/views.md',
-    first: ['query', 'mapValues', 'filter', 'sortBy', 'groupBy', 'join', 'fold'],
+    first: ['query', 'mapValues', 'filter', 'sortBy', 'range', 'limit', 'groupBy', 'join', 'fold'],
     pattern: /^meldkit src\/views\/(?!\S+ view$)/,
   },
   {
