@@ -303,6 +303,44 @@ export const limits: Record<string, KnownRule> = {
     ),
     needs: { calls: 'strong' },
   },
+  'one product in a catalog of 200': {
+    check: rule(
+      {
+        stock: eventual(
+          withInitial(
+            orMap(pnCounter()),
+            Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`sku${i}`, 300 + 9 * i])),
+          ),
+        ),
+      },
+      {
+        operations: {
+          buy: {
+            input: fc.nat(199).map(n => `sku${n}`),
+            run: ({ stock }, sku, values) => values.stock.get(sku)! > 0 && stock.at(sku).decrement(),
+          },
+        },
+        invariant: ({ stock }) => [...stock.values()].every(left => left >= 0),
+      },
+    ),
+    needs: { stock: 'strong' },
+  },
+  'a truck for 600 parcels, whose limit of weight usually comes first': {
+    check: rule(
+      { parcels: counter(), kilos: counter() },
+      {
+        operations: {
+          load: {
+            input: fc.integer({ min: 1, max: 50 }),
+            run: ({ parcels, kilos }, weight, values) =>
+              values.parcels < 600 && values.kilos + weight <= 10_000 && [parcels.increment(), kilos.increment(weight)],
+          },
+        },
+        invariant: ({ parcels }) => parcels <= 600,
+      },
+    ),
+    needs: { parcels: 'strong' },
+  },
   'the last of 300 servers stays in the pool': {
     check: rule(
       {

@@ -14,6 +14,8 @@ import { copiesAt, drawMove, type Move, type Point, pointAfter, type Survey, try
 /** A cycle and the point where it starts. */
 export interface Plan extends Cycle {
   readonly from: Point
+  /** True if another plan has found a limit of this cycle, so that this one is not worth quadratic work. */
+  readonly isExtra?: boolean
 }
 
 export interface Climb {
@@ -86,10 +88,10 @@ function climbOn(climber: Climber, plan: Plan, count: number, trends: readonly T
   const grows = trends.some(isGrowth)
   const scans = grows && costOfLaps >= lapsOfSample
   const tenth = Math.min(count, Math.ceil(declared.rule.repeatsMax / 10))
-  if (scans || (grows && costOfRule >= lapsOfSample ** 2 / 2))
+  if (scans || (grows && costOfRule >= (lapsOfSample * lapsOfSample) / 2))
     climber.checksRuleUntil = end.calls + tenth * plan.moves.length
   if (!scans) advanceTo(climber, count)
-  else if (!canScout(climber, trends)) advanceTo(climber, tenth)
+  else if (plan.isExtra || !canScout(climber, trends)) advanceTo(climber, tenth)
   else
     while (!climber.isStopped && climber.reach < count) {
       const stop = scout(climber, plan, count, sample)

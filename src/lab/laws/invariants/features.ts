@@ -1,12 +1,13 @@
 /** Summarizes states and edits without their ids, so that the survey can recognize progress. */
 
 import { isBytes } from '../../../codec/byte-values'
-import { isObject } from '../../check/collections'
+import { entryOf, isObject } from '../../check/collections'
 import type { Execution } from './copies'
 import type { ByField } from './model'
 
-/** Only the first items of each collection are read. */
-const itemsMax = 24
+/** Only this many items of each collection are read. */
+const itemsMax = 2000
+const tracedItemsMax = 24
 const depthMax = 8
 
 /** Returns the number of items of a collection, or the length of a text. */
@@ -55,11 +56,11 @@ export function factsOf(values: ByField, isData: (leaf: string) => boolean): rea
 /** A number that keeps moving in one direction, as text such as `guests# max rises`. `#` marks a size. */
 export type Trend = string
 
-/** Returns the paths whose largest or smallest number moves in one direction from each state to the next. */
+/** Returns the paths whose minimum, maximum or sum moves in one direction from each state to the next. */
 export function trendsOf(states: readonly ByField[]): readonly Trend[] {
-  const extremes = states.map(extremesOf)
-  return [...(extremes[0]?.keys() ?? [])].flatMap(name => {
-    const amounts = extremes.map(each => each.get(name) ?? Number.NaN)
+  const summaries = states.map(summaryOf)
+  return [...(summaries[0]?.keys() ?? [])].flatMap(name => {
+    const amounts = summaries.map(each => each.get(name) ?? Number.NaN)
     const steps = amounts.slice(1).map((amount, at) => amount - (amounts[at] as number))
     if (steps.every(step => step > 0)) return [`${name} rises`]
     return steps.every(step => step < 0) ? [`${name} falls`] : []
@@ -68,18 +69,22 @@ export function trendsOf(states: readonly ByField[]): readonly Trend[] {
 
 /** True if a collection grows. */
 export function isGrowth(trend: Trend): boolean {
-  return /# m(in|ax) rises$/.test(trend)
+  return /# \w+ rises$/.test(trend)
 }
 
-function extremesOf(values: ByField): ReadonlyMap<string, number> {
-  const extremes = new Map<string, number>()
+function summaryOf(values: ByField): ReadonlyMap<string, number> {
+  const amounts = new Map<string, number[]>()
   visitFields(values, (path, leaf) => {
     const amount = typeof leaf === 'number' ? leaf : sizeOf(leaf)
-    if (amount === undefined) return
-    for (const end of ['min', 'max'] as const)
-      extremes.set(`${path} ${end}`, Math[end](amount, extremes.get(`${path} ${end}`) ?? amount))
+    if (amount !== undefined) entryOf(amounts, path).push(amount)
   })
-  return extremes
+  return new Map(
+    [...amounts].flatMap(([path, all]) => [
+      [`${path} min`, all.reduce((a, b) => Math.min(a, b))],
+      [`${path} max`, all.reduce((a, b) => Math.max(a, b))],
+      [`${path} sum`, all.reduce((a, b) => a + b)],
+    ]),
+  )
 }
 
 /** Drops the trends inside the items of a growing collection, such as the numbers of new invoices. */
@@ -100,9 +105,9 @@ export function tracesOf(executions: readonly Execution[]): readonly Trace[] {
   const visit = (value: unknown, name: string, depth: number): void => {
     if (!isObject(value)) traces.push([name, value])
     else if (depth === 2 * depthMax || isBytes(value)) return
-    else if (Array.isArray(value)) for (const item of value.slice(-itemsMax)) visit(item, name, depth + 1)
-    else for (const key of Object.keys(value).slice(-itemsMax)) visit(value[key], key, depth + 1)
+    else if (Array.isArray(value)) for (const item of value.slice(-tracedItemsMax)) visit(item, name, depth + 1)
+    else for (const key of Object.keys(value).slice(-tracedItemsMax)) visit(value[key], key, depth + 1)
   }
-  for (const [, delta] of executions.at(-1)?.deltas.slice(-itemsMax) ?? []) visit(delta, '', 0)
+  for (const [, delta] of executions.at(-1)?.deltas.slice(-tracedItemsMax) ?? []) visit(delta, '', 0)
   return traces
 }

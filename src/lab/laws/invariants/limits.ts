@@ -13,7 +13,7 @@ import { lapsOf, repeaterOf } from './cycles'
 import { allowedAt, explore } from './explore'
 import { isGrowth, outerTrends, type Trend, trendsOf } from './features'
 import type { Operation } from './model'
-import { preparedPlans, singlePlans, variantOf } from './plans'
+import { preparedPlans, singlePlans, smallStepPlans, variantOf } from './plans'
 import { listText } from './story'
 import { batched, idCount, type Move, type Point, pointAfter, type Survey } from './survey'
 
@@ -69,11 +69,12 @@ export function findLimits(survey: Survey): readonly Edge[] {
   return [...finder.edges.values()].sort((a, b) => a.point.calls - b.point.calls)
 }
 
-/** Repeats a move alone. Unless that goes on forever, also repeats it with the moves that prepare it. */
+/** Repeats a move alone. Unless that goes on forever, also with small amounts and with the moves that prepare it. */
 function climbWith(finder: Finder, point: Point, move: Move): void {
   const { survey } = finder
   const alone = singlePlans(survey, point, move).map(plans => climbEach(finder, plans))
   if (alone.includes(true)) return
+  for (const plans of smallStepPlans(survey, point, move)) climbEach(finder, plans)
   const endless: (readonly Move[])[] = []
   for (const plans of preparedPlans(survey, point, move)) {
     const { moves } = plans[0] as Plan

@@ -1,6 +1,7 @@
 /** Lists the cycles that may drive an operation to a limit. Each list has one plan per choice of renewed slots. */
 
 import { spliced } from '../../../core/collections/arrays'
+import { unique } from '../../check/collections'
 import { type Plan, startOf } from './climb'
 import { runMoves, slotsOf } from './cycles'
 import { type Choice, isEnum, sampleOf } from './parts'
@@ -17,10 +18,23 @@ export function variantOf({ inputs }: Survey, { operation, draw }: Move): string
   return inputText(input)
 }
 
-/** Returns the plans that repeat a move alone. */
+/** Returns the plans that repeat a move alone: with its largest amounts, and with the most negative ones. */
 export function singlePlans(survey: Survey, from: Point, move: Move): readonly (readonly Plan[])[] {
-  const canVary = ({ part }: Choice): boolean => part.traits().variety > 1
-  return withExtremes(survey, from, move).map(each => plansOf(from, [each], slotsOf([each], canVary)))
+  const largest = withBestNumbers(survey, from, move, amount => amount)
+  const lowest = withBestNumbers(survey, from, largest, amount => Math.max(0, -amount))
+  return unique([largest, lowest]).map(each => plansOfOne(from, each))
+}
+
+/** Returns the plans with the smallest amounts. They reach a limit of items that a limit of weight would hide. */
+export function smallStepPlans(survey: Survey, from: Point, move: Move): readonly (readonly Plan[])[] {
+  const largest = withBestNumbers(survey, from, move, amount => amount)
+  const smallest = withBestNumbers(survey, from, largest, amount => (amount > 0 ? 1 / amount : 0))
+  return smallest === largest ? [] : [plansOfOne(from, smallest).map(plan => ({ ...plan, isExtra: true }))]
+}
+
+function plansOfOne(from: Point, move: Move): readonly Plan[] {
+  const slots = slotsOf([move], ({ part }) => part.traits().variety > 1)
+  return plansOf(from, [move], slots)
 }
 
 /** Returns the plans that repeat a move with moves that prepare it, as `pay` needs `create`. Short ones come first. */
@@ -71,24 +85,21 @@ function plansOf(from: Point, moves: readonly Move[], slots: readonly unknown[])
   return [[], ...singles, ...allButOne, ...(slots.length > 0 ? [slots] : [])].map(renewed => ({ from, moves, renewed }))
 }
 
-/** Returns the move with the largest numbers that its guard allows, and with the smallest if they are negative. */
-function withExtremes(survey: Survey, point: Point, move: Move): readonly Move[] {
+/** Replaces each number of a move by the sample with the highest score that the guard allows. */
+function withBestNumbers(survey: Survey, point: Point, move: Move, score: (amount: number) => number): Move {
   const { inputs } = survey
-  const extreme = (sign: number): Move =>
-    move.draw.choices.reduce((best, { part, value }, position) => {
-      if (typeof value !== 'number') return best
-      const candidates = inputs.seeds.common
-        .slice(0, 32)
-        .map(seed => sampleOf(part, seed))
-        .filter(choice => sign * Number(choice.value) > Math.max(0, sign * value))
-        .sort((a, b) => sign * (Number(b.value) - Number(a.value)))
-        .map(choice =>
-          inputs.draw(move.operation, move.draw.seed, (_, at) => (at === position ? choice : best.draw.choices[at])),
-        )
-        .map(draw => ({ ...move, draw, input: draw.input }))
-      return candidates.find(each => tryMove(survey, copiesAt(point, move.replica), each).writes.length > 0) ?? best
-    }, move)
-  const [largest, smallest] = [1, -1].map(extreme) as [Move, Move]
-  const isNegative = smallest.draw.choices.some(({ value }) => typeof value === 'number' && value < 0)
-  return isNegative && smallest !== largest ? [largest, smallest] : [largest]
+  const scoreOf = ({ value }: Choice): number => (typeof value === 'number' ? score(value) : Number.NaN)
+  const isAllowed = (each: Move): boolean => tryMove(survey, copiesAt(point, move.replica), each).writes.length > 0
+  return move.draw.choices.reduce((best, current, position) => {
+    if (typeof current.value !== 'number') return best
+    const candidates = inputs.seeds.common
+      .slice(0, 32)
+      .map(seed => sampleOf(current.part, seed))
+      .filter(choice => scoreOf(choice) > scoreOf(current))
+      .sort((a, b) => scoreOf(b) - scoreOf(a))
+      .map(choice => spliced(best.draw.choices, position, position + 1, [choice]))
+      .map(choices => inputs.draw(move.operation, move.draw.seed, (_, at) => choices[at]))
+      .map(draw => ({ ...move, draw, input: draw.input }))
+    return candidates.find(isAllowed) ?? best
+  }, move)
 }
