@@ -4,6 +4,7 @@
  * A view tracks each series of tables separately, so it can serve many groups.
  */
 
+import { getOrAdd } from '../core/base/objects'
 import {
   type AnyChamp,
   type Champ,
@@ -93,8 +94,7 @@ export function trackOf<State>(
 }
 
 function innerMap(outer: WeakMap<object, unknown>, key: object): WeakMap<object, unknown> {
-  if (!outer.has(key)) outer.set(key, new WeakMap())
-  return outer.get(key) as WeakMap<object, unknown>
+  return getOrAdd(outer, key, () => new WeakMap()) as WeakMap<object, unknown>
 }
 
 const isSmall = (map: AnyChamp, other: AnyChamp): boolean => map.size < nearEnough && other.size < nearEnough

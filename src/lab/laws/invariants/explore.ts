@@ -1,8 +1,8 @@
 /**
  * Finds the states of workflows, such as an order that was paid, packed, shipped and returned.
  *
- * A breadth-first search keeps only the points that show a new fact (Lipovetzky and Geffner, "Width and Serialization
- * of Classical Planning Problems", 2012). Walks add the points that need several known facts at once.
+ * A breadth-first search keeps only the points that show a new fact. Walks add the points that need several known
+ * facts at once.
  */
 
 import { stringify } from 'fast-check'

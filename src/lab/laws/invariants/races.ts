@@ -1,7 +1,7 @@
 /** Races operations against each other and against themselves, at the points and edges of the survey. */
 
 import { getOrAdd } from '../../../core/base/objects'
-import { groupBy, groupsOf, times } from '../../check/collections'
+import { groupsOf, times } from '../../check/collections'
 import { startOf } from './climb'
 import { countCall } from './coverage'
 import { type Cycle, lapsOf, renewedMoves, repeaterOf, runMoves, slotsOf } from './cycles'
@@ -130,7 +130,7 @@ function* longRaces({ model }: Search, survey: Survey, edge: Edge): Generator<Ra
 /** Gives each pair of operations the same effort, however rare the states that allow them. */
 function* pairRaces(search: Search, survey: Survey): Generator<Race> {
   const all = [...survey.allowed].flatMap(([point, moves]) => moves.map((move): Opening => ({ point, move })))
-  const groups = [...groupBy(all, ({ move }) => move.operation).values()].map(openings => {
+  const groups = groupsOf(all, ({ move }) => move.operation).map(openings => {
     const small = openings.filter(({ point }) => point.calls <= callsOfLargeState)
     return small.length > 0 ? small : openings
   })

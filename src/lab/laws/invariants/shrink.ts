@@ -8,7 +8,17 @@ import { spliced } from '../../../core/collections/arrays'
 import { canGenerate, type Inputs, type Leaf, leavesOf, mapLeaves } from './inputs'
 import type { Model } from './model'
 import { type Limits, searchAtRandom, searchOf } from './random-search'
-import { afterSetup, applyStep, callCount, entriesOf, type RunStep, type Step, settle, type World } from './world'
+import {
+  afterSetup,
+  applyStep,
+  callCount,
+  entriesOf,
+  isRun,
+  type RunStep,
+  type Step,
+  settle,
+  type World,
+} from './world'
 
 /** Bounds the time of `shrink`, in replayed steps and calls. A long setup counts too, because its state is large. */
 const workMax = 25_000
@@ -152,8 +162,4 @@ function withPlainNames(world: World): World {
 function asShort(world: World, steps: readonly Step[]): World {
   const other = replay(world.model, world, steps)
   return other.broken !== undefined && compare(stepsOf(other), stepsOf(world)) <= 0 ? other : world
-}
-
-function isRun(step: Step): step is RunStep {
-  return step.kind === 'run'
 }

@@ -111,7 +111,9 @@ export function worldOf(model: Model, count: number): World {
 export function runEverywhere(world: World, step: RunStep): World {
   const next = settle(applyStep(world, { ...step, replica: step.replica % world.names.length }))
   if (step.series === undefined || next.broken !== undefined) return next
-  const runs = entriesOf(next).flatMap(entry => (entry.step.kind === 'run' ? [entry.step] : []))
+  const runs = entriesOf(next)
+    .map(entry => entry.step)
+    .filter(isRun)
   return { ...next, setup: { steps: [...next.setup.steps, ...runs], sites: next.sites }, last: undefined }
 }
 
@@ -133,6 +135,10 @@ export function afterSetup(like: World, model: Model, count = like.names.length)
     copies: model.fields.map(({ level }, at) => (level === 'strong' ? first : site).copies[at] as Copy),
   }))
   return { model, names: like.names, sites, setup: { steps, sites }, last: undefined }
+}
+
+export function isRun(step: Step): step is RunStep {
+  return step.kind === 'run'
 }
 
 /** Returns the number of operations that the steps run. */
