@@ -32,8 +32,8 @@ export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from '../guarante
 export type { IncomingChange } from '../node/change-filter'
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
-export type { RowFilter } from '../node/rows/filter'
 export type { SchemaStatus } from '../node/schema/status'
+export type { RowFilter } from '../node/selection/filter'
 export { OtherUserError } from '../store/access/owner'
 export type { RejectedChange, Rejection, RuledChange, Rules } from '../store/access/rule-check'
 export {

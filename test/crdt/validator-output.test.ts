@@ -26,7 +26,7 @@ import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { champGet } from '../../src/core/collections/champ'
 import { type RowMap, withoutPast } from '../../src/node/rows/fields'
-import { filterOf, matches } from '../../src/node/rows/filter'
+import { filterOf, matches } from '../../src/node/selection/filter'
 import { inScope } from './support'
 
 const custom = (validate: (value: never) => unknown) =>

@@ -10,7 +10,7 @@ import type { RegisterChange, RowsAsk } from '../../src/guarantees/strong/messag
 import type { RegisterValue } from '../../src/guarantees/strong/register-value'
 import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
 import { selectionPart } from '../../src/guarantees/strong/selection-part'
-import { filterOf } from '../../src/node/rows/filter'
+import { filterOf } from '../../src/node/selection/filter'
 import { noBallot } from '../../src/quorum/protocols/acceptor'
 import { endedWith, requestName, type ScriptedNode, type ScriptOptions, scriptedNode } from './support/scripted-node'
 

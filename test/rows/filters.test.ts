@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest'
 import { endIdle, keepRows, subscribe } from '../../src/node/rows/demand'
-import { filterOf, isCovered, matches, type RowFilter } from '../../src/node/rows/filter'
 import { receiveFilters } from '../../src/node/rows/sinks'
 import { emptyRows, filtersOf, type RowsContext } from '../../src/node/rows/state'
+import { filterOf, isCovered, matches, type RowFilter } from '../../src/node/selection/filter'
 
 const cards = (filter: RowFilter) => filterOf('cards', filter)
 const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)

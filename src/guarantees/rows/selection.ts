@@ -6,8 +6,8 @@
 
 import { type AnyChamp, champEach, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import { type Filter, matches } from '../../node/rows/filter'
 import type { RowReader } from '../../node/rows/markers'
+import { type Filter, matches } from '../../node/selection/filter'
 import { withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'

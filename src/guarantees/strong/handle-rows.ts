@@ -5,7 +5,7 @@
 
 import { memoByIdentity } from '../../core/base/memo'
 import { failed } from '../../core/base/outcome'
-import type { Filter, RowFilter } from '../../node/rows/filter'
+import type { Filter, RowFilter } from '../../node/selection/filter'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import { type Rows, type RowsHandle, selecting, sharedRows } from '../../store/rows'

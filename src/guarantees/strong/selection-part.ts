@@ -11,7 +11,7 @@ import { send, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeMessage } from '../../node/node-message'
 import type { MessageCodec, Part } from '../../node/part'
-import { parseFilter } from '../../node/rows/filter'
+import { parseFilter } from '../../node/selection/filter'
 import {
   dropLastValue,
   erase,

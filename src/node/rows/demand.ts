@@ -10,7 +10,6 @@ import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../
 import { champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { dotsIn } from '../change-filter'
-import { cancelTimer, setTimer } from '../effects'
 import { sameFields } from '../field-set'
 import type { NodeStart } from '../node-event'
 import { classes, type DataClass } from '../node-message'
@@ -30,39 +29,13 @@ import {
 import { filterWriters, hasDots, unionOf } from '../outbox/ledger'
 import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
+import { type Filter, type Filters, filterOf, isCovered } from '../selection/filter'
 import { pinnedRows } from './cache'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
-import { type Filter, type Filters, filterOf, isCovered } from './filter'
 import { bucketBitsMax, type Interest, type RowsBody, type RowsMessage, type Want } from './messages'
 import { resumesFor } from './progress'
 import { filtersIn, streamsOf } from './sinks'
 import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId, setRows, type WithRows } from './state'
-
-/** How long rows stay after their last subscriber has left, and how many such filters there can be. */
-const idleMs = 30_000
-const idleMax = 100
-
-/** Adds `count` to the subscribers of a filter. A filter without subscribers expires after `idleMs`. */
-export function subscribe(context: RowsContext, filter: Filter, count: number): void {
-  const { id } = filter
-  const timer = ['rows', 'idle', id] as const
-  const own = new Map(context.rows.own)
-  const subscribers = Math.max(0, (own.get(id)?.subscribers ?? 0) + count)
-  own.delete(id)
-  own.set(id, { filter, subscribers })
-  if (subscribers > 0) cancelTimer(context, timer)
-  else setTimer(context, timer, idleMs)
-  const idle = [...own.values()].filter(each => each.subscribers === 0 && each.filter.keys === undefined)
-  for (const each of count === 0 ? [] : idle.slice(0, -idleMax)) own.delete(each.filter.id)
-  setRows(context, { own })
-}
-
-export function endIdle(context: RowsContext, id: string): void {
-  if (context.rows.own.get(id)?.subscribers !== 0) return
-  const own = new Map(context.rows.own)
-  own.delete(id)
-  setRows(context, { own })
-}
 
 const writtenMax = 1000
 

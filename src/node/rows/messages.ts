@@ -8,11 +8,11 @@ import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import { bodyFormat } from '../outbox/message-codec'
 import type { MessageCodec } from '../part'
+import { type Filter, parseFilter } from '../selection/filter'
 import type { PartOfTransfer } from '../traffic'
 import { writeText } from '../wire/blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'
 import { dots } from '../wire/sync-codec'
-import { type Filter, parseFilter } from './filter'
 
 /** Precedes each `follow` handshake. It lists the rows that the follower wants, and hashes of those that it has. */
 export interface Want {

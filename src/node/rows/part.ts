@@ -9,19 +9,9 @@ import type { ReplicatedRequest, RequestEvent } from '../node-event'
 import { classes, type DataClass } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
-import {
-  endIdle,
-  hasRows,
-  informNeighbors,
-  keepDeletions,
-  keepRows,
-  keepWritten,
-  requestDots,
-  requestRows,
-  subscribe,
-} from './demand'
+import type { Filter } from '../selection/filter'
+import { hasRows, informNeighbors, keepDeletions, keepRows, keepWritten, requestDots, requestRows } from './demand'
 import type { RowsSettings } from './fields'
-import type { Filter } from './filter'
 import type { RowsHooks } from './hooks'
 import { findLostRows, reportLater, reportStillLost } from './lost-rows'
 import { type RowsMessage, rowsCodec } from './messages'
@@ -33,6 +23,7 @@ import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
+import { endIdle, subscribe } from './subscriptions'
 
 /** A filter gains a subscriber, or loses one. */
 export interface RowsRequest {

@@ -25,6 +25,7 @@ import type { NodeState } from '../node-state'
 import { baseOf } from '../outbox/context'
 import { isFollowing } from '../outbox/roles'
 import { hiddenFor, syncWith } from '../replicated/partial-state'
+import { type Filter, type Filters, isCovered } from '../selection/filter'
 import { bytesOf } from '../sync/item-size'
 import {
   addWriters,
@@ -39,7 +40,6 @@ import {
   versionOfCells,
   withCells,
 } from './fields'
-import { type Filter, type Filters, isCovered } from './filter'
 import { markedMaps } from './markers'
 import type { PatchEnd } from './messages'
 import { withRowDiffs } from './row-diffs'
