@@ -78,6 +78,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   changedKeys?(before: Partial<State>, after: State): readonly string[]
   /** The memory that its data takes, for `limits.storeBytesMax`. */
   bytes?(state: State): number
+  /** The memory of its indexes. It counts in a server's budget, but rejects no write to a store. */
+  cacheBytes?(state: State): number
   /** The requests that give its data to the node that replaces this one. */
   handOver?(state: NodeState & State, nowMs: number): readonly Request[]
   /** The records that it adds to a backup. */

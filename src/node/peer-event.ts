@@ -1,7 +1,7 @@
 /**
  * The events of connections.
  */
-import type { RowReaders } from './rows/markers'
+import type { ReadRules } from './selection/rights'
 import type { PeerRole } from './sync/sync'
 
 /** A connection opened, closed, or changed its backpressure. */
@@ -16,7 +16,7 @@ export type PeerEvent =
       /** The fields that the peer does not let this node read. Default: `hidden`, if the peer is a server. */
       readonly denied?: readonly string[] | undefined
       /** The read rules that apply to the peer. */
-      readonly readers?: RowReaders | undefined
+      readonly readers?: ReadRules | undefined
       /** Equal for connections of one instance with the same users and read permissions. */
       readonly view?: string | undefined
       /** The number of fields that the peer lets this node change. */

@@ -20,7 +20,7 @@ export {
 } from '../guarantees/actions/handle-actions'
 export { type FollowUpSchedule, followUpsOf } from '../guarantees/actions/handle-follow-ups'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
-export type { LocalHandle, LocalRows, RowOf } from '../guarantees/eventual/handle'
+export type { LocalHandle, LocalQueries, LocalRows, RowOf } from '../guarantees/eventual/handle'
 export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
 export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
@@ -33,7 +33,7 @@ export type { IncomingChange } from '../node/change-filter'
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
 export type { SchemaStatus } from '../node/schema/status'
-export type { RowFilter } from '../node/selection/filter'
+export type { RowFilter, RowQuery, WindowQuery } from '../node/selection/query-types'
 export { OtherUserError } from '../store/access/owner'
 export type { RejectedChange, Rejection, RuledChange, Rules } from '../store/access/rule-check'
 export {
@@ -105,7 +105,7 @@ export type {
 export type { CredentialsSource, StoreLimits, StoreOptions } from '../store/options'
 export type { Clock, PageEvent, PageEvents } from '../store/platform'
 export type { AskOptions, ReachedOptions, Receipt } from '../store/receipt'
-export type { Rows, RowsHandle } from '../store/rows'
+export type { Rows, RowsHandle, RowWindow } from '../store/rows'
 export type {
   DatumStatus,
   EnginesStatus,

@@ -8,6 +8,7 @@ import { invariant, show } from '../core/base/error'
 import type { OtherVersions } from '../guarantees/strong/field-data'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
 import { markersFor } from '../node/rows/markers'
+import type { ReadRule } from '../node/selection/rights'
 import type { Access, RowAccess } from '../store/access/access'
 import { type PrivateMap, privateMapRecord, privateMapsIn } from '../store/access/private-maps'
 import type { Connection } from '../store/adapter'
@@ -150,11 +151,13 @@ export class RuledAccess implements Access {
           return false
         }
       }
-    const readers = new Map(ruled.map(field => [field.name, readerOf(field)]))
+    const readers = new Map<string, ReadRule>(
+      ruled.map(field => [field.name, { field: field.name, user, read: readerOf(field) }]),
+    )
     const hash = hashWriter(0)
     hash.value(user ?? null)
     const local = withheld.flatMap(({ of, name }) => (of === 'strong' ? [] : { of, name, datum: { guarantee: of } }))
-    for (const { name } of local) readers.set(name, () => false)
+    for (const { name } of local) readers.set(name, { field: name, read: () => false })
     const markers = markersFor([...readers.keys()], [...plan.local, ...local], hash.hash())
     return { readers, markers: markers.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))) }
   }

@@ -217,12 +217,12 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
   }
 }
 
-/** The data of a room as `limits.storeBytesMax` counts it, its weak values, and the recent changes that it keeps. */
+/** The data of a room as `limits.storeBytesMax` counts it, with its indexes, weak values and recent changes. */
 function sizeOf(context: StoreContext): number {
   const state = context.state()
   const parts = context.currentNode().shell.parts()
   let bytes = roomBytes
-  for (const part of parts) bytes += part.bytes?.(state) ?? 0
+  for (const part of parts) bytes += (part.bytes?.(state) ?? 0) + (part.cacheBytes?.(state) ?? 0)
   for (const { slots } of (state as Partial<WithWeak>).weak?.data ?? []) bytes += heapSize(slots)
   for (const of of classes) {
     bytes += sizeOfVersion(shownOf(state, of))

@@ -2,25 +2,27 @@
  * The handles that `rows` returns. This is loaded on first use, together with the node's code for rows.
  */
 
-import { invariant, show } from '../core/base/error'
+import { InvariantError, invariant, show } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
 import type { NodeOptions } from '../node/node-state'
-import { confirmedOf } from '../node/outbox/context'
+import { baseOf, confirmedOf } from '../node/outbox/context'
 import { hasDots } from '../node/outbox/ledger'
 import { awaitsServer } from '../node/outbox/queries'
 import type { Part } from '../node/part'
 import type { ReplicatedCode } from '../node/replicated/peers'
 import { settingsOf } from '../node/replicated/settings'
 import type { RowMap } from '../node/rows/fields'
-import { whyNoRows } from '../node/rows/fields'
+import { contentOf, whyNoRows } from '../node/rows/fields'
 import { markersFor, rowsMarker } from '../node/rows/markers'
 import { type RowsRequest, rowsPart } from '../node/rows/part'
-import { noFilters, type WithRows } from '../node/rows/state'
-import { type Filter, filterOf, isCovered, matches, type RowFilter } from '../node/selection/filter'
+import { noFilters, refusalOf, type WithRows } from '../node/rows/state'
+import { type Filter, filterOf, isCovered, longestOf, queryOf } from '../node/selection/filter'
+import { shapeOf } from '../node/selection/properties'
+import type { WindowQuery } from '../node/selection/query-types'
+import { type AnyRows, type HeldRows, shownRowsOf } from '../node/selection/shown-rows'
 import { behindView } from '../types/champ-view'
 import { type AnyCrdt, fieldView } from '../types/contract'
-import { filter as filterView } from '../views/map-values'
 import type { StoreContext } from './context'
 import { type Field, type LocalField, type Plan, shownFields } from './plan'
 import { soon } from './platform'
@@ -32,6 +34,20 @@ export interface Rows<Value> {
   readonly value: Value
   /** True once the server has sent all rows of the filter. It stays true offline. */
   readonly isComplete: boolean
+  /** Why the rows cannot be loaded, such as too many filters. Absent while they are loading. */
+  readonly reason?: string
+}
+
+/**
+ * The first rows of a filter with `sortBy` or `limit`.
+ *
+ * @see docs/rows.md#windows
+ */
+export interface RowWindow<Value> extends Rows<Value> {
+  /** The keys of `value`, in order. */
+  readonly keys: readonly string[]
+  /** The number of matching rows that the user may read, whatever the limit. Undefined until `isComplete`. */
+  readonly total: number | undefined
 }
 
 /**
@@ -48,10 +64,8 @@ export interface RowsHandle<Shown> {
 
 /** Lets `Hydration` find the same rows in another store. */
 export interface WithFilter {
-  readonly filter: RowFilter
+  readonly filter: WindowQuery
 }
-
-type AnyRows = ReadonlyMap<string, unknown>
 
 /** A store keeps this many handles without subscribers, so that equal filters share one. */
 const idleMax = 1000
@@ -66,11 +80,15 @@ const handlesOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<st
 /** Returns the handle of a filter. `make` is called only for a new one. Throws for an invalid filter. */
 export function sharedRows<Shown>(
   context: StoreContext,
-  { name, label }: Field,
+  field: Field,
   given: unknown,
   make: (filter: Filter) => RowsHandle<Shown>,
 ): RowsHandle<Shown> {
-  const filter = filterOf(name, given, label)
+  const { name, label } = field
+  const filter = filterOf(name, given, `${label}.rows`)
+  invariant(!filter.sortBy || shapeOf(shownTypeOf(context.plan, field))?.tag !== 'mvMap', 'argument', () => {
+    return `${label}.rows: sortBy cannot order an mvMap, whose rows have several values. Sort its rows with a view.`
+  })
   const handles = handlesOf(context)
   const known = handles.get(filter.id)
   if (known !== undefined) return known.handle as RowsHandle<Shown>
@@ -83,8 +101,7 @@ export function sharedRows<Shown>(
     count: 0,
     handle: inspectable<RowsHandle<Shown> & WithFilter>({
       get filter() {
-        const { keys, prefix, where } = filter
-        return { ...(keys && { keys: [...keys] }), prefix, where: Object.fromEntries(where) }
+        return queryOf(filter.id)
       },
       get value() {
         return made.value
@@ -104,9 +121,11 @@ export function sharedRows<Shown>(
   return kept.handle as RowsHandle<Shown>
 }
 
-/** Returns a view of the rows that a filter selects. It looks only at the rows that have changed. */
-export const selecting = (filter: Filter): ((all: AnyRows) => AnyRows) =>
-  filterView((row: unknown, key: string) => matches(filter, key, row))
+/** Returns `last` if it has the same properties as `next`, so that unchanged rows keep their reference. */
+export function reused<Shown extends object>(last: Shown | undefined, next: Shown): Shown {
+  const names = Object.keys({ ...last, ...next }) as (keyof Shown)[]
+  return last && names.every(name => last[name] === next[name]) ? last : Object.freeze(next)
+}
 
 /** Returns the handle of some rows of an eventual or causal map. */
 export function localRows(
@@ -116,11 +135,15 @@ export function localRows(
   read: () => unknown,
 ): RowsHandle<Rows<AnyRows>> {
   return sharedRows(context, field, given, filter => {
-    const select = selecting(filter)
+    const select = shownRowsOf(filter)
+    const { of, at, label } = field
+    const confirmed = (): AnyRows => fieldView(context.plan[of], baseOf(context.state(), of).state, at) as AnyRows
     let last: Rows<AnyRows> | undefined
     const current = (): Rows<AnyRows> => {
-      const [value, isComplete] = [select(read() as AnyRows), hasAllRows(context, field, filter)]
-      if (last?.value !== value || last.isComplete !== isComplete) last = Object.freeze({ value, isComplete })
+      const { reason, ...loading } = loadingOf(context, field, filter)
+      if (reason !== undefined && last?.reason === undefined)
+        soon(() => context.onError(new InvariantError('argument', `${label}.rows: ${reason}`)))
+      last = reused(last, { ...select({ shown: read() as AnyRows, confirmed, ...loading }), ...(reason && { reason }) })
       return last
     }
     const watched = context.watchers.watch(current)
@@ -145,11 +168,21 @@ export function localRows(
   })
 }
 
-function hasAllRows(context: StoreContext, { name, of }: LocalField, filter: Filter): boolean {
+type Loading = Pick<HeldRows, 'isComplete' | 'cut'> & { readonly reason?: string | undefined }
+
+function loadingOf(context: StoreContext, { name, of }: LocalField, filter: Filter): Loading {
   const state = context.state<Partial<WithRows>>()
-  if (state.partial.lacks.includes(rowsMarker(of, name))) return isCovered(filter, state.rows?.[of].loaded ?? noFilters)
   // A map that does not load on demand is complete once any data has arrived from the server.
-  return !awaitsServer(state) || context.firstSync().isDone || hasDots(confirmedOf(state, of).seen)
+  if (!state.partial.lacks.includes(rowsMarker(of, name)))
+    return { isComplete: !awaitsServer(state) || context.firstSync().isDone || hasDots(confirmedOf(state, of).seen) }
+  const { rows } = state
+  const loaded = rows?.[of].loaded ?? noFilters
+  if (isCovered(filter, loaded)) return { isComplete: true, cut: loaded.get(filter.id)?.cut }
+  // A longer window has all rows of this one. A shorter one marks how far the rows have no gaps.
+  const longest = longestOf(filter, loaded)
+  const isComplete = Number(longest?.limit) > Number(filter.limit)
+  const isRefusable = !isComplete && rows?.own.get(filter.id)?.subscribers
+  return { isComplete, cut: longest?.cut, reason: isRefusable ? refusalOf(rows, filter) : undefined }
 }
 
 /** Returns the fields that the option `onDemand` names. Throws `InvariantError` if it is invalid. */
@@ -199,9 +232,8 @@ const mapsOf = /* @__PURE__ */ memoByIdentity((plan: Plan): readonly RowMap[] =>
     if (whyNoRows(shownTypeOf(plan, field), datum.guarantee) !== undefined) return []
     const show = behindView(fieldView(plan[of], plan[of].bottom, at) as object)?.show as RowMap['show'] | undefined
     if (show === undefined) return []
-    const row = shownTypeOf(plan, field).children[0]?.[1]
-    const shape = row?.lens?.shape ?? row
-    const properties = shape?.tag === 'struct' ? shape.children.map(([label]) => label) : undefined
-    return { name, of, at, type, properties, cell: (type as AnyCrdt & Pick<RowMap, 'cell'>).cell, show }
+    const { cell } = type as AnyCrdt & Pick<RowMap, 'cell'>
+    const rowIn: RowMap['rowIn'] = (stored, key) => contentOf(show, key, stored)
+    return { name, of, at, type, shownType: shownTypeOf(plan, field), cell, show, rowIn }
   }),
 )

@@ -39,7 +39,11 @@ test('a pin is for one peer and view, has a bound, and expires', () => {
 test('a resumed selection has the current rows and no hidden one, whichever answers are lost', () => {
   const type = lwwMap<string>()
   const rowType = { type, layout: undefined, decode: (bytes: Uint8Array) => decode(type, bytes) }
-  const wanted = { field: 'map', filter: undefined, reader: (_: string, row: unknown) => row !== 'hidden' }
+  const wanted = {
+    field: 'map',
+    filter: undefined,
+    reader: { field: 'map', read: (_: string, row: unknown) => row !== 'hidden' },
+  }
   const edits = fc.array(fc.tuple(fc.constantFrom(...'abcd'), fc.boolean()), { maxLength: 3 })
   fc.assert(
     fc.property(fc.array(fc.tuple(edits, fc.boolean())), steps => {

@@ -1,10 +1,12 @@
 // The rows that a filter selects, and the limits on the filters that a store keeps.
 
 import { expect, test } from 'vitest'
-import { endIdle, keepRows, subscribe } from '../../src/node/rows/demand'
-import { receiveFilters } from '../../src/node/rows/sinks'
+import { keepRows } from '../../src/node/rows/demand'
+import { filtersIn, receiveFilters } from '../../src/node/rows/sinks'
 import { emptyRows, filtersOf, type RowsContext } from '../../src/node/rows/state'
-import { filterOf, isCovered, matches, type RowFilter } from '../../src/node/selection/filter'
+import { endIdle, subscribe } from '../../src/node/rows/subscriptions'
+import { filterOf, isCovered, matches } from '../../src/node/selection/filter'
+import type { RowFilter } from '../../src/node/selection/query-types'
 
 const cards = (filter: RowFilter) => filterOf('cards', filter)
 const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)
@@ -52,13 +54,17 @@ test('the last 1,000 written rows stay for an undo', () => {
   expect([...context.rows.written.values()].flatMap(({ keys = [] }) => [...keys])).toEqual(names(1000))
 })
 
-test('a client may have 1,000 filters without keys, and is disconnected with one more', () => {
+test('filter 1,001 of an earlier release waits until it fits, and only 4 MiB of filters disconnect it', () => {
   const context = newContext()
-  const change = (added: RowFilter[], removed: RowFilter[] = []) =>
+  const change = (added: RowFilter[], removed: RowFilter[] = []) => {
     receiveFilters(context, 'ann', { kind: 'filters', added: added.map(cards), removed: removed.map(cards) })
+    const sink = { ...context.rows.sinks.get('ann'), want: { onDemand: ['cards'] } }
+    return filtersIn(sink as never, { name: 'cards' } as never).at(-1)?.prefix
+  }
   change([{ keys: ['a'] }, ...names(1000).map(prefix => ({ prefix }))])
-  change([{ prefix: 'new' }], [{ prefix: '0' }])
+  expect(change([{ prefix: 'new' }])).toBe('999')
+  expect(change([], [{ prefix: '0' }])).toBe('new')
   expect(context.effects).toEqual([])
-  change([{}])
+  change([{ keys: ['a'.repeat(4 << 20)] }])
   expect(context.effects).toMatchObject([{ kind: 'disconnect', peer: 'ann' }])
 })

@@ -257,11 +257,19 @@ test('without onDemand, a filter selects from the whole map', async () => {
 
 test.each([
   [undefined, 'expected a filter'],
-  [{ key: 'a' }, 'a filter has only keys, prefix and where, got "key"'],
+  [{ key: 'a' }, 'a filter has only keys, prefix, where, sortBy, descending and limit, got "key"'],
   [{ prefix: undefined }, 'prefix needs a value'],
   [{ keys: 'a' }, 'keys must be strings'],
   [{ where: { owner: undefined } }, 'where.owner must be a string, a number, a boolean or null'],
-  [{ where: { owner: ['ann'] } }, 'where.owner must be'],
+  [{ where: { owner: ['ann', undefined] } }, 'each value of where.owner must be'],
+  [{ where: { at: {} } }, 'where.at needs a property or a bound'],
+  [{ where: { at: { x: { $in: [1] } } } }, 'the range of where.at.x has only $gt, $gte, $lt and $lte, got "$in"'],
+  [{ where: { at: { $gt: undefined } } }, 'where.at.$gt must be a string, a number or a Date'],
+  [{ where: { at: { $gt: new Date(Number.NaN) } } }, 'where.at.$gt must be a string, a number or a Date'],
+  [{ sortBy: ['a', 'b'] }, 'sortBy must name one property'],
+  [{ sortBy: 'a', descending: 'yes' }, 'descending must be true or false'],
+  [{ limit: -1 }, 'limit must be a whole number from 0'],
+  [{ limit: undefined }, 'limit needs a value'],
   [{ where: { due: new Date(0) } }, 'where.due must be a string, a number, a boolean or null, got a Date'],
 ])('the filter %j is refused', async (filter, message) => {
   const store = await open(schema)

@@ -251,14 +251,3 @@ test(
     }
   }),
 )
-
-test(
-  'a client with too many filters is disconnected, and learns why',
-  story(true, async w => {
-    const { client } = await shop(w)
-    const { store } = await client('ann', { onDemand: ['orders'] })
-    for (let i = 0; i <= 1000; i++) store.orders.rows({ prefix: `${i}` }).subscribe(() => {})
-    await w.pass(100)
-    expect(Object.values(store.status().refused).join()).toContain('Too many filters')
-  }),
-)

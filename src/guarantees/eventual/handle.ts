@@ -8,7 +8,7 @@ import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
 import { shownOf } from '../../node/outbox/context'
-import type { RowFilter } from '../../node/selection/filter'
+import type { AnyQuery, IfOrdered, RowFilter, WindowQuery } from '../../node/selection/query-types'
 import { why } from '../../replica/why'
 import type { Guarantee } from '../../schema/catalog'
 import type { Runtime } from '../../store/context'
@@ -18,7 +18,7 @@ import { madeWhenRead } from '../../store/made-when-read'
 import type { LocalField } from '../../store/plan'
 import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
-import type { Rows, RowsHandle } from '../../store/rows'
+import type { Rows, RowsHandle, RowWindow } from '../../store/rows'
 import type { Subscribe } from '../../store/watchers'
 import { type AnyCrdt, type Edit, type Explanation, fieldView, type Value } from '../../types/contract'
 import type { StructState } from '../../types/struct'
@@ -79,8 +79,14 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
   readonly why: (path?: readonly Scalar[]) => Explanation
 }
 
-/** The additional method of an eventual or causal map. */
+/** The method `rows` for a {@link RowFilter}. {@link LocalQueries} has all its forms. */
 export interface LocalRows<T extends AnyCrdt> {
+  /** Returns the rows that a filter selects. */
+  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<Rows<Value<T>>>
+}
+
+/** The additional method of an eventual or causal map. */
+export interface LocalQueries<T extends AnyCrdt> extends LocalRows<T> {
   /**
    * Returns the rows that a filter selects. In a field that loads on demand, subscribing to them loads them.
    *
@@ -92,11 +98,14 @@ export interface LocalRows<T extends AnyCrdt> {
    * const store = await open({ seats: eventual(lwwMap<string>()) })
    * store.seats.change(seats => seats.set('A-1', 'ann'))
    * store.seats.rows({ prefix: 'A-' }).value.value.size // => 1
+   * store.seats.rows({ limit: 50 }).value.keys // => ['A-1']
    * ```
    *
    * @see docs/rows.md#load-some-rows
    */
-  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<Rows<Value<T>>>
+  readonly rows: <Sort, Limit>(
+    filter: AnyQuery<RowOf<T>, Sort, Limit>,
+  ) => RowsHandle<IfOrdered<Sort, Limit, RowWindow<Value<T>>, Rows<Value<T>>>>
 }
 
 /** The type of one row of a map. */
@@ -154,11 +163,12 @@ function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreCont
  * Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its
  * start.
  */
-const rowsIn = (context: StoreContext, field: LocalField) => (filter: unknown) => {
+const rowsIn = (context: StoreContext, field: LocalField) => (filter?: WindowQuery) => {
   const real = () => rowsCode.get().localRows(context, field, filter, localReader(context, field))
   if (rowsCode.isLoaded()) return real()
   // The empty value comes from the type, because derived views do not accept a plain `Map`.
-  const loading = { value: field.type.view(field.type.bottom), isComplete: false }
+  const empty = { value: field.type.view(field.type.bottom), isComplete: false }
+  const loading = (filter?.sortBy ?? filter?.limit) === undefined ? empty : { ...empty, keys: [] }
   const read = (): unknown => {
     try {
       return real().value

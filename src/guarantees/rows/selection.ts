@@ -6,8 +6,8 @@
 
 import { type AnyChamp, champEach, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import type { RowReader } from '../../node/rows/markers'
 import { type Filter, matches } from '../../node/selection/filter'
+import type { ReadRule } from '../../node/selection/rights'
 import { withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
@@ -18,7 +18,7 @@ export interface Selection {
   /** The stored name of the map. */
   readonly field: string
   readonly filter: Filter | undefined
-  readonly reader: RowReader | undefined
+  readonly reader: ReadRule | undefined
   readonly rows: AnyChamp
   /** The rows of the last answer, and the id of that version. The id is 0 before the first answer. */
   readonly sent: AnyChamp
@@ -51,7 +51,7 @@ export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => Sto
 export type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
 
 export const selects = ({ filter, reader }: Wanted, { key, row, cell }: StoredRow): boolean =>
-  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.(key, row, cell) ?? true)
+  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.read?.(key, row, cell) ?? true)
 
 /** Makes a selection. It scans the map, unless the filter has keys. */
 export function selectionOf(type: AnyCrdt, all: Rows, wanted: Wanted): Selection {

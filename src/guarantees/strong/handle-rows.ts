@@ -5,10 +5,12 @@
 
 import { memoByIdentity } from '../../core/base/memo'
 import { failed } from '../../core/base/outcome'
-import type { Filter, RowFilter } from '../../node/selection/filter'
+import type { Filter } from '../../node/selection/filter'
+import type { RowFilter } from '../../node/selection/query-types'
+import { shownRowsOf } from '../../node/selection/shown-rows'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
-import { type Rows, type RowsHandle, selecting, sharedRows } from '../../store/rows'
+import { type Rows, type RowsHandle, sharedRows } from '../../store/rows'
 import type { AnyCrdt, Value } from '../../types/contract'
 import type { RowOf } from '../eventual/handle'
 import type { Saveable } from '../live/handle'
@@ -69,7 +71,7 @@ export function strongRows<F extends Field>(
   const { field, whole } = source
   const empty = field.type.view(field.type.bottom)
   return sharedRows(context, field, given, filter => {
-    const select = selecting(filter)
+    const select = shownRowsOf(filter)
     const loaded =
       context.options.onDemand?.includes(field.label) && !context.strong && onDemand(context, source, filter)
     // A member has all rows anyway.
@@ -79,7 +81,7 @@ export function strongRows<F extends Field>(
     const current = (): LiveRows<AnyRows> => {
       const live = count > 0 ? used : chosen()
       const { kind, reason, value: all = empty } = live.value
-      const value = select(all as AnyRows)
+      const { value } = select({ shown: all as AnyRows, isComplete: kind !== 'pending' })
       if (last?.value !== value || last.kind !== kind || last.reason !== reason)
         last = Object.freeze({ value, isComplete: kind !== 'pending', kind, ...(reason !== undefined && { reason }) })
       return last

@@ -10,7 +10,7 @@ import { valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { type AnyChamp, champEach } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import type { RowReader } from '../../node/rows/markers'
+import type { ReadRule } from '../../node/selection/rights'
 import type { TypedField } from '../membership/field-types'
 import { connectionOf, deny } from '../membership/operations'
 import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
@@ -53,12 +53,12 @@ function versionOf({ context, settings, key }: Served, name: string, data: Regis
 }
 
 /** Returns true or false for an existing row, and undefined for an absent one. */
-function mayRead({ field, rows }: MapVersion, reader: RowReader, key: Scalar): boolean | undefined {
+function mayRead({ field, rows }: MapVersion, reader: ReadRule, key: Scalar): boolean | undefined {
   const stored = storedRows(field.type, rows)(key)
-  return stored.row === undefined ? undefined : reader(stored.key, stored.row, stored.cell)
+  return stored.row === undefined ? undefined : reader.read?.(stored.key, stored.row, stored.cell)
 }
 
-const readableKeys = (map: MapVersion, reader: RowReader, keys: readonly Scalar[]): readonly Scalar[] =>
+const readableKeys = (map: MapVersion, reader: ReadRule, keys: readonly Scalar[]): readonly Scalar[] =>
   keys.filter(key => mayRead(map, reader, key))
 
 const otherSchema = 'This map has a read rule, so it needs the same schema as the server. Update the application.'
@@ -101,7 +101,7 @@ function trueDigest(
   served: Served,
   { from, name, write }: RowRequest,
   use: FieldUse,
-  reader: RowReader,
+  reader: ReadRule,
   data: RegisterValue = {},
 ): number | string {
   const map = versionOf(served, use.name, data)

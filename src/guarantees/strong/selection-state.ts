@@ -7,8 +7,8 @@ import type { OrderedMap } from '../../core/collections/ordered-map'
 import { send } from '../../node/effects'
 import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
-import type { RowReaders } from '../../node/rows/markers'
 import type { Filter } from '../../node/selection/filter'
+import type { ReadRules } from '../../node/selection/rights'
 import type { WithLive } from '../live/part'
 import { connectionOf, isVoter } from '../membership/operations'
 import type { Pins } from '../membership/pins'
@@ -92,6 +92,6 @@ export function sendSelection(
 type PeerView = Pick<NodeState, 'members' | 'outbox'>
 
 /** Returns the read rules of a peer. Members hold all rows. */
-export function readersOf(node: PeerView, peer: string): RowReaders | undefined {
+export function readersOf(node: PeerView, peer: string): ReadRules | undefined {
   return isVoter(node, peer) ? undefined : connectionOf(node, peer)?.readers
 }

@@ -30,6 +30,7 @@ import { commonDots, hasDots } from '../outbox/ledger'
 import { entriesOf, type Outbox } from '../outbox/pages'
 import { pendingOf, startNewWriter } from '../outbox/shown'
 import { schemasOf } from '../schema/state'
+import { filterSetOf, selectedRow } from '../selection/filter-set'
 import {
   addWriters,
   bucketOf,
@@ -45,8 +46,17 @@ import {
 } from './fields'
 import type { PatchEnd } from './messages'
 import { staleRowsAfter } from './stale-rows'
-import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
-import { isSelected } from './updates'
+import {
+  type Cache,
+  cachedMaps,
+  filtersOf,
+  newIn,
+  onlyIn,
+  type Patch,
+  type RowsContext,
+  rowId,
+  setCache,
+} from './state'
 
 /** The rows of the eventual or causal maps while a step changes them. */
 export interface Draft {
@@ -130,14 +140,16 @@ export function combine(draft: Draft, offered: Offered): void {
   const older = new Set<string>()
   for (const map of draft.maps) {
     const theirs = cellsIn(offered.table, map)
+    const ourFilters = filterSetOf(map, loaded.values())
+    const theirFilters = filterSetOf(map, offered.loaded.values())
     eachCell(draft.table, map, (cell, key) => {
       if (!isNewer || champGet(theirs, key) !== undefined) return
       older.add(rowId(map, key))
-      if (isSelected(offered.loaded, map, key, cell)) drop(draft, map, key)
+      if (selectedRow(theirFilters, key, cell) !== undefined) drop(draft, map, key)
     })
     champEach(theirs, (cell, key) => {
       const ours = cellIn(draft, map, key)
-      const isGone = isSelected(loaded, map, key, cell)
+      const isGone = selectedRow(ourFilters, key, cell) !== undefined
       if (!isNewer && (ours !== undefined || (isGone && !pinned.has(rowId(map, key))))) return
       // Either version of the row may lack counter increments of this store's current writer.
       for (const each of [ours, cell]) if (each !== undefined) endWriterOf(draft, map, each)
@@ -148,7 +160,7 @@ export function combine(draft: Draft, offered: Offered): void {
   }
   const { outbox } = followerOf(context, of)
   mergeEntries(draft, outbox, commonDots(outbox.dots, confirmedOf(context, of).seen), id => older.has(id))
-  const added = [...offered.loaded.values()].filter(({ id }) => !loaded.has(id))
+  const added = isNewer ? newIn(offered.loaded, loaded) : onlyIn(offered.loaded, loaded)
   setCache(context, of, {
     loaded: added.length === 0 ? loaded : filtersOf([...loaded.values(), ...added]),
     position: Math.max(position, offered.position),

@@ -29,13 +29,26 @@ import {
 import { filterWriters, hasDots, unionOf } from '../outbox/ledger'
 import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
-import { type Filter, type Filters, filterOf, isCovered } from '../selection/filter'
+import { refusalsOf, withinBudget } from '../selection/budget'
+import { basicOf, type Filter, type Filters, filterOf, isCovered, longestOf } from '../selection/filter'
 import { pinnedRows } from './cache'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
-import { bucketBitsMax, type Interest, type RowsBody, type RowsMessage, type Want } from './messages'
+import { bucketBitsMax, type Refused, type RowsBody, type RowsMessage, type Want } from './messages'
 import { resumesFor } from './progress'
-import { filtersIn, streamsOf } from './sinks'
-import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId, setRows, type WithRows } from './state'
+import { forwardRefusals, sourcesOf } from './servable'
+import {
+  cachedMaps,
+  filtersOf,
+  haveSameIds,
+  knowsWindows,
+  onlyIn,
+  type RowsContext,
+  type RowsState,
+  refusalOf,
+  rowId,
+  setRows,
+  type WithRows,
+} from './state'
 
 const writtenMax = 1000
 
@@ -70,21 +83,41 @@ export function keepDeletions(context: RowsContext, settings: RowsSettings, { re
   }
 }
 
-/** Returns this store's filters and `more`, as far as their maps are loaded on demand. */
-function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings, more: readonly Filter[] = []): Filter[] {
-  const all = [...Array.from(own.values(), ({ filter }) => filter), ...written.values(), ...more]
-  return all.filter(({ field }) => onDemand.includes(field))
+/** Returns the filters on maps that are loaded on demand, each once. */
+const onDemandAmong = ({ onDemand }: RowsSettings, filters: readonly Filter[]): Filter[] => [
+  ...filtersOf(filters.filter(({ field }) => onDemand.includes(field))).values(),
+]
+
+/** Returns this store's filters that are in use, and those without a subscriber, newest first. */
+function ownFilters(rows: RowsState): { readonly used: Filter[]; readonly idle: Filter[] } {
+  const own = [...rows.own.values()]
+  // Each "load more" leaves a window behind that the next one contains.
+  const isContained = (filter: Filter): boolean =>
+    classes.some(of => {
+      const longest = longestOf(filter, rows[of].loaded)
+      return longest !== undefined && rows.own.has(longest.id) && Number(longest.limit) > Number(filter.limit)
+    })
+  return {
+    used: [...rows.written.values(), ...own.flatMap(({ filter, subscribers }) => (subscribers > 0 ? filter : []))],
+    idle: own.flatMap(({ filter, subscribers }) => (subscribers > 0 || isContained(filter) ? [] : filter)).reverse(),
+  }
 }
 
-function demandOf(context: RowsContext, settings: RowsSettings): Filters {
-  const { theirs, sinks, parked } = context.rows
+/** Returns the filters to load, by precedence. A new filter displaces only those without a subscriber. */
+function demandOf(context: RowsContext, settings: RowsSettings): Filter[] {
+  const { theirs, sinks, parked, asked } = context.rows
+  const { used, idle } = ownFilters(context.rows)
   const ofNeighbors = [...theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])
-  const ofSinks = [...sinks.values()].flatMap(sink =>
-    streamsOf(sink).flatMap(stream => (stream.mode === 'offer' ? [] : filtersIn(sink, stream))),
-  )
+  const ofSinks = [...sinks].flatMap(([peer, sink]) => sourcesOf(context, peer, sink).map(([, source]) => source))
   const ofParked = [...parked.values()].flatMap(({ patches }) => [...(patches.at(-1)?.served.values() ?? [])])
-  return filtersOf(ownFilters(context.rows, settings, [...ofNeighbors, ...ofSinks, ...ofParked]))
+  const needed = [...used, ...ofNeighbors, ...ofSinks]
+  const running = needed.filter(({ id }) => asked?.filters.has(id))
+  return onDemandAmong(settings, [...running, ...needed, ...ofParked, ...idle])
 }
+
+/** An earlier release gets the conditions that it knows. This store then applies the rest to more rows. */
+const knownTo = (context: RowsContext, peer: string, filters: readonly Filter[]): readonly Filter[] =>
+  knowsWindows(context, peer) ? filters : filters.map(basicOf)
 
 /** Sends a message ahead of the step's other messages, which may depend on it. */
 function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
@@ -131,9 +164,13 @@ export function requestRows(
   const before = earlier.rows
   const isSame = own === before?.own && written === before.written && theirs === before.theirs && !context.hasNewDemand
   if (isSame && asked?.round === round) return
-  const filters = demandOf(context, settings)
+  const demand = demandOf(context, settings)
+  const refused = refusalsOf(demand)
+  const admitted = demand.filter(({ id }) => !refused.has(id))
+  const filters = filtersOf(knownTo(context, upstream, admitted))
   const isNewRound = round > earlier.outbox.round
   if (isNewRound) {
+    setRows(context, { refusedUpstream: new Map() })
     for (const resume of resumesFor(context, upstream, round)) sendFirst(context, upstream, resume)
     sendFirst(context, upstream, wantOf(context, settings, round, filters))
   } else if (asked?.round === round) {
@@ -141,7 +178,14 @@ export function requestRows(
     if (added.length + removed.length > 0) sendFirst(context, upstream, { kind: 'filters', added, removed })
   }
   const dots = asked?.round === round ? asked.dots : byClass(emptyContext)
-  setRows(context, { asked: { round, filters, dots } })
+  setRows(context, { asked: { round, filters, dots }, refused })
+  forwardRefusals(context)
+}
+
+export function receiveRefusals(context: RowsContext, from: string, { refusals }: Refused): void {
+  if (from !== context.outbox.upstream) return
+  setRows(context, { refusedUpstream: new Map(refusals.map(({ id, reason }) => [id, reason])) })
+  forwardRefusals(context)
 }
 
 /**
@@ -172,7 +216,7 @@ const classOf = ({ maps }: RowsSettings, { field }: Filter): DataClass | undefin
 export function hasRows(node: Pick<RowsContext, 'rows' | 'partial'>, settings: RowsSettings, filter: Filter): boolean {
   const of = classOf(settings, filter)
   if (of === undefined || !hasMap(cachedMaps(node, settings, of), filter.field)) return true
-  return isCovered(filter, node.rows[of].loaded)
+  return isCovered(filter, node.rows[of].loaded) || refusalOf(node.rows, filter) !== undefined
 }
 
 /** Returns true if this store and a peer are clients with the same read permissions. */
@@ -196,16 +240,20 @@ export function informNeighbors(
   const isSame =
     rows.own === before?.own &&
     rows.written === before.written &&
-    classes.every(of => rows[of].loaded === before[of].loaded)
+    classes.every(of => haveSameIds(rows[of].loaded, before[of].loaded))
   const uninformed = neighbors.filter(name => !isSame || !rows.informed.includes(name))
   if (uninformed.length === 0 && neighbors.length === rows.informed.length) return
-  const own = ownFilters(rows, settings)
-  const isLoaded = (filter: Filter): boolean => rows[classOf(settings, filter) as DataClass].loaded.has(filter.id)
-  const interest: Interest = {
-    kind: 'interest',
-    loaded: own.filter(isLoaded),
-    loading: own.filter(each => !isLoaded(each)),
+  const { used, idle } = ownFilters(rows)
+  const own = withinBudget(onDemandAmong(settings, [...used, ...idle]))
+  const isLoaded = (filter: Filter): boolean =>
+    [filter, basicOf(filter)].some(({ id }) => rows[classOf(settings, filter) as DataClass].loaded.has(id))
+  for (const name of uninformed) {
+    const known = knownTo(context, name, own)
+    sendFirst(context, name, {
+      kind: 'interest',
+      loaded: known.filter(isLoaded),
+      loading: known.filter(each => !isLoaded(each)),
+    })
   }
-  for (const name of uninformed) sendFirst(context, name, interest)
   setRows(context, { informed: neighbors })
 }

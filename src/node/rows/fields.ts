@@ -9,7 +9,7 @@ import { getOf, mapReplicas, replicaMapOf } from '../../clocks/replica-map'
 import { hashOfState, hashWriter } from '../../codec/hash-writer'
 import { collectIds } from '../../codec/size-writer'
 import { memoByIdentity } from '../../core/base/memo'
-import { type Champ, champEach, champEntries, champOf, emptyChamp } from '../../core/collections/champ'
+import { champEach, champEntries, champOf, emptyChamp } from '../../core/collections/champ'
 import { hashKey } from '../../core/collections/key'
 import { latestStamp } from '../../replica/chain'
 import { type Delta, makeDelta } from '../../replica/replica'
@@ -21,6 +21,7 @@ import type { LwwMap } from '../../types/lww-map'
 import { shown, valueRule } from '../../types/schema'
 import type { DataClass } from '../node-message'
 import type { Replicated } from '../replicated/peers'
+import type { Cells, MapInfo } from '../selection/version'
 
 /** Returns why rows of a field cannot be loaded or hidden one by one, or undefined if they can. */
 export function whyNoRows(type: AnyCrdt, guarantee: string): string | undefined {
@@ -47,23 +48,15 @@ function hasDeletionMarks(cell: unknown): boolean {
   return Array.isArray(marks) && marks.some(mark => mark.value !== undefined)
 }
 
-export type Cells = Champ<string, unknown>
-
 /** Cells by the position of their map in its class. A map without cells is undefined. */
 export type Table = readonly (Cells | undefined)[]
 
-export interface RowMap {
-  /** Its stored name. */
-  readonly name: string
+export interface RowMap extends MapInfo {
   readonly of: DataClass
   readonly at: number
   readonly type: AnyCrdt
   /** The type of its cells. */
   readonly cell: AnyCrdt
-  /** The properties of its rows, if those are structs. */
-  readonly properties: readonly string[] | undefined
-  /** Shows a cell as the application sees it. */
-  readonly show: Show<unknown, unknown>
 }
 
 export interface RowsSettings extends Replicated {

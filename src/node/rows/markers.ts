@@ -9,12 +9,6 @@
 import { type FieldSet, fieldSet, historyOf, isHistory, unite } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 
-/** Returns true if a peer may read a row. Without the row's stored state (`cell`), only false is certain. */
-export type RowReader = (key: string, row: unknown, cell?: unknown) => boolean
-
-/** By the stored name of a field. */
-export type RowReaders = ReadonlyMap<string, RowReader>
-
 /** The rows of this map do not travel by anti-entropy. */
 export const rowsMarker = (of: DataClass, field: string): string => `${historyOf(of)}/${field}`
 

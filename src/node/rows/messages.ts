@@ -8,7 +8,7 @@ import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import { bodyFormat } from '../outbox/message-codec'
 import type { MessageCodec } from '../part'
-import { type Filter, parseFilter } from '../selection/filter'
+import { cutText, type Filter, parseCut, parseFilter } from '../selection/filter'
 import type { PartOfTransfer } from '../traffic'
 import { writeText } from '../wire/blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'
@@ -39,6 +39,12 @@ export interface FilterChange {
   readonly removed: readonly Filter[]
 }
 
+/** Lists all of a follower's filters that its upstream cannot load. It holds until the next list or handshake. */
+export interface Refused {
+  readonly kind: 'refused'
+  readonly refusals: readonly { readonly id: string; readonly reason: string }[]
+}
+
 /** Announces this store's filters to a neighbor, which then loads those rows too. */
 export interface Interest {
   readonly kind: 'interest'
@@ -61,6 +67,7 @@ export interface PatchPart {
 /** How a patch relates to the rows of its receiver. */
 export const patchModes = ['next', 'first', 'offer'] as const
 
+/** `added` also has the windows whose cut has moved. */
 export interface PatchEnd extends Omit<FilterChange, 'kind'> {
   /**
    * `first` starts a stream, and replaces all filters. An `offer` has all rows of a neighbor that has no server either.
@@ -134,6 +141,7 @@ export type RowsBody =
   | Resumed
   | RepairRows
   | Returning
+  | Refused
 
 export interface RowsMessage extends PartOfTransfer {
   readonly to: 'rows'
@@ -149,9 +157,21 @@ const text: Format<string> = {
   },
 }
 
-export const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
+const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
   write: (to, { id }) => to.head.value(id),
   read: from => parseFilter(text.read(from)),
+})
+
+/** Filters with their cuts. Earlier releases have no windows, so they read and write the same bytes. */
+export const loadedFilters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
+  write({ head }, { id, limit, cut }) {
+    head.value(id)
+    if (limit !== undefined) head.value(cutText(cut))
+  },
+  read(from) {
+    const filter = parseFilter(text.read(from))
+    return filter.limit === undefined ? filter : { ...filter, cut: parseCut(text.read(from)) }
+  },
 })
 
 /** A map has at most 2 to this power buckets. */
@@ -192,7 +212,7 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
         edits: optional(bytes),
         dropped: listOf(recordOf({ map: text, keys: listOf(text) })),
         cleared: listOf(recordOf({ map: text, count: number, buckets: listOf(number) })),
-        added: filters,
+        added: loadedFilters,
         removed: filters,
       }),
     ),
@@ -200,8 +220,9 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   resume: position,
   series: position,
   resumed: position,
-  repair: { of: oneOf(classes), rows: bytes, loaded: filters, position: number },
+  repair: { of: oneOf(classes), rows: bytes, loaded: loadedFilters, position: number },
   returning: { of: oneOf(classes), stale: optional(staleRows) },
+  refused: { refusals: listOf(recordOf({ id: text, reason: text })) },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

@@ -10,7 +10,16 @@ import { classes, type DataClass } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
 import type { Filter } from '../selection/filter'
-import { hasRows, informNeighbors, keepDeletions, keepRows, keepWritten, requestDots, requestRows } from './demand'
+import {
+  hasRows,
+  informNeighbors,
+  keepDeletions,
+  keepRows,
+  keepWritten,
+  receiveRefusals,
+  requestDots,
+  requestRows,
+} from './demand'
 import type { RowsSettings } from './fields'
 import type { RowsHooks } from './hooks'
 import { findLostRows, reportLater, reportStillLost } from './lost-rows'
@@ -19,6 +28,7 @@ import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
 import { changedRecords, loadRows, saveRows } from './records'
 import { afterRepair, beforeRepair, keepForRepair, staleRowsOf } from './repairs'
+import { cacheBytesOf, doWork, scheduleWork } from './selectors'
 import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
@@ -78,6 +88,7 @@ export function rowsPart(settings: RowsSettings): Part {
       if (body.kind === 'patch') receivePart(context, settings, from, body)
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
+      else if (body.kind === 'refused') receiveRefusals(context, from, body)
       else if (body.kind === 'resume') receiveResume(context, from, body)
       else if (body.kind === 'repair' || body.kind === 'returning') keepForRepair(context, settings, from, body)
       else if (body.kind !== 'interest') receiveSeries(context, from, body)
@@ -87,6 +98,7 @@ export function rowsPart(settings: RowsSettings): Part {
       if (name === 'idle') endIdle(context, id as string)
       else if (name === 'pause') endPause(context, id as DataClass)
       else if (name === 'lost') reportStillLost(context)
+      else if (name === 'work') doWork(context, settings, id as DataClass)
       else if (name === 'series') expireSeries(context)
       else if (name === 'hellos') deliverHellos(context, id as string)
     },
@@ -106,6 +118,7 @@ export function rowsPart(settings: RowsSettings): Part {
     },
     afterEvent(context, before) {
       sendPatches(context, settings, before)
+      for (const of of classes) scheduleWork(context, of)
       if (!isFollower(context)) return
       for (const of of classes) trackProgress(context, of, before)
       requestRows(context, settings, before)
@@ -113,6 +126,7 @@ export function rowsPart(settings: RowsSettings): Part {
       informNeighbors(context, settings, before)
       for (const of of classes) saveRows(context, settings, of)
     },
+    cacheBytes: ({ rows }) => cacheBytesOf(rows),
     handOver: ({ rows, partial }) => [{ kind: 'previous rows', to: 'rows', rows, lacks: partial.lacks }],
     backup: state =>
       classes.flatMap(of => {

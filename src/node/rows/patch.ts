@@ -13,7 +13,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { memoByIdentity } from '../../core/base/memo'
+import { memoByIdentity, once } from '../../core/base/memo'
 import { champOf } from '../../core/collections/champ'
 import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
@@ -23,13 +23,13 @@ import { fieldSet } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import { baseOf } from '../outbox/context'
-import { isFollowing } from '../outbox/roles'
 import { hiddenFor, syncWith } from '../replicated/partial-state'
-import { type Filter, type Filters, isCovered } from '../selection/filter'
+import { type Filter, isSameCut } from '../selection/filter'
+import { select } from '../selection/selection'
+import { type Change, changeBetween } from '../selection/version'
 import { bytesOf } from '../sync/item-size'
 import {
   addWriters,
-  cellsIn,
   dotsBy,
   hasMap,
   mapsOf,
@@ -43,10 +43,12 @@ import {
 import { markedMaps } from './markers'
 import type { PatchEnd } from './messages'
 import { withRowDiffs } from './row-diffs'
-import { filtersIn } from './sinks'
+import { selectorOf, versionOf } from './selectors'
+import { type Serving, servable } from './servable'
 import {
   cachedMaps,
   filtersOf,
+  newIn,
   noFilters,
   onlyIn,
   type RowsContext,
@@ -54,16 +56,7 @@ import {
   type Stream,
   type Unsent,
 } from './state'
-import {
-  type Difference,
-  differenceOf,
-  type Entry,
-  firstUpdate,
-  nextUpdate,
-  offeredUpdate,
-  type RowUpdate,
-  readerOf,
-} from './updates'
+import { type Entry, firstUpdate, type Holding, nextUpdate, offeredUpdate, type RowUpdate, readerOf } from './updates'
 
 /** One class at the end of a step, with the work that its followers share. */
 export interface Step {
@@ -72,13 +65,12 @@ export interface Step {
   readonly before: Delta<AnyCrdt>
   readonly now: Delta<AnyCrdt>
   readonly editBytesMax: number
+  /** True if a field has changed. Any field can change the rights to a map. */
   readonly hasChanged: boolean
   readonly gain: Delta<AnyCrdt> | undefined
   /** The maps of which this store holds only some rows itself. */
   readonly cached: readonly RowMap[]
-  /** The differences of this step, by the position of their map. */
-  readonly differences: readonly (Difference | undefined)[]
-  readonly differenceTo: (base: Delta<AnyCrdt>) => (map: RowMap) => Difference
+  readonly changeSince: (base: Delta<AnyCrdt>) => Change
   /** Followers that get the same rows share their bytes. */
   readonly made: Map<string, PatchContent>
 }
@@ -89,17 +81,18 @@ interface PatchContent {
   readonly edits: Uint8Array | undefined
 }
 
+export const haveChanged = (maps: readonly RowMap[], { before, now }: Pick<Step, 'before' | 'now'>): boolean =>
+  maps.some(({ at }) => before.state[at] !== now.state[at])
+
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
   const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
-  const changed = mapsOf(settings, of).filter(map => before.state[map.at] !== now.state[map.at])
-  const hasChanged = changed.length > 0
-  const gain = hasChanged ? gainOf(context, type, of, before, now) : undefined
-  const differenceTo = memoByIdentity((base: Delta<AnyCrdt>) =>
-    memoByIdentity((map: RowMap) => differenceOf(map, base, now, base === before ? gain : undefined)),
+  const hasChanged = type.children.some((_, at) => before.state[at] !== now.state[at])
+  const gain = haveChanged(mapsOf(settings, of), { before, now }) ? gainOf(context, type, of, before, now) : undefined
+  const version = once(() => versionOf(context, settings, of, now))
+  const changeSince = memoByIdentity((base: Delta<AnyCrdt>) =>
+    changeBetween(versionOf(context, settings, of, base), version()),
   )
-  const differences: Difference[] = []
-  for (const map of changed) differences[map.at] = differenceTo(before)(map)
   return {
     of,
     type,
@@ -109,8 +102,7 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
     hasChanged,
     gain,
     cached: cachedMaps(context, settings, of),
-    differences,
-    differenceTo,
+    changeSince,
     made: new Map(),
   }
 }
@@ -141,17 +133,45 @@ export interface Sending {
   readonly isNamed: boolean
 }
 
-/** Returns the filters that a follower can get now. A store that holds only some rows must load them first. */
-function servable({ context }: Sending, { of, cached }: Step, sink: Sink, stream: Stream): Filters | 'later' {
-  const { loaded } = context.rows[of]
-  if (stream.mode === 'offer') return loaded
-  const wanted = filtersIn(sink, stream)
-  const isHere = (filter: Filter): boolean => !hasMap(cached, filter.field) || isCovered(filter, loaded)
-  const filters = wanted.filter(isHere)
-  // Otherwise the follower would drop the rows of the remaining filters, only to receive them again.
-  if (stream.mode === 'first' && filters.length < wanted.length && isFollowing(context)) return 'later'
-  const { served } = stream
-  return filters.length === served.size && filters.every(({ id }) => served.has(id)) ? served : filtersOf(filters)
+/** The rows and filters that a follower has after a patch, and the updates that lead there. */
+interface Selected extends Pick<Stream, 'served' | 'holdings'> {
+  readonly updates: readonly RowUpdate[]
+}
+
+/** Returns undefined if the patch must wait. */
+function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>): Selected | undefined {
+  const { context, peer, sink, stream, selector, change } = serving
+  const { maps, mode, served } = stream
+  const readers = maps.map(map => readerOf(context, peer, map))
+  const wanted = readers.map(
+    reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || servable(serving, reader),
+  )
+  if (wanted.includes(undefined)) return undefined
+  const holdings = new Map<RowMap, Holding>()
+  const updates: RowUpdate[] = []
+  const filters = readers.flatMap((reader, at) => {
+    const { map, rule, isRuled } = reader
+    const given = wanted[at] as readonly Filter[]
+    if (mode === 'offer' && !isRuled) {
+      updates.push(offeredUpdate(map, change.to.cellsOf(map.name)))
+      return given
+    }
+    const last = mode === 'next' ? stream.holdings.get(map) : undefined
+    const selection = select(selector, change, rule, given, last?.selection)
+    const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
+    const update = last
+      ? nextUpdate(reader, serving, last, selection, writers)
+      : firstUpdate(reader, serving, selection, digests)
+    if (update !== undefined) updates.push(update)
+    holdings.set(map, last?.selection === selection && !last.withdrawn ? last : { selection })
+    return selection.filters
+  })
+  const isServed = ({ id, cut }: Filter): boolean => served.has(id) && isSameCut(cut, served.get(id)?.cut)
+  return {
+    updates,
+    served: filters.length === served.size && filters.every(isServed) ? served : filtersOf(filters),
+    holdings: maps.every(map => holdings.get(map) === stream.holdings.get(map)) ? stream.holdings : holdings,
+  }
 }
 
 /** Returns the next patch of a stream, `later` if that must wait, or undefined if there is nothing to send. */
@@ -164,28 +184,28 @@ export function patchFor(
   const { context, peer } = sending
   const { of, now, cached } = step
   const { round, maps, mode, served, unsent } = stream
-  const filters = sending.isNamed ? servable(sending, step, sink, stream) : served
-  if (filters === 'later') return filters
-  if (mode === 'offer' && !stream.isDue && !step.hasChanged && filters === served) return undefined
+  const base = stream.base ?? step.before
+  const serving: Serving = {
+    context,
+    peer,
+    sink,
+    stream,
+    cached,
+    selector: selectorOf(context, of),
+    change: step.changeSince(base),
+    gain: base === step.before ? step.gain : undefined,
+  }
   const writers = new Set(unsent.ids)
-  const updates = maps.flatMap(map => {
-    const reader = readerOf(context, peer, map)
-    const cells = cellsIn(now.state, map)
-    if (mode === 'next')
-      return nextUpdate(reader, [served, filters], step.differenceTo(stream.base ?? step.before)(map), writers) ?? []
-    if (mode === 'offer' && reader.canRead === undefined) return offeredUpdate(map, cells)
-    return firstUpdate(
-      reader,
-      filters,
-      cells,
-      mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined,
-    )
-  })
-  if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served)
-    return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
+  const selected = selectRows(serving, sending.isNamed, writers)
+  if (selected === undefined) return 'later'
+  const { updates, served: filters, holdings } = selected
+  if (mode === 'offer' && !stream.isDue && !haveChanged(maps, step) && filters === served) return undefined
+  if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served) {
+    const isSame = !stream.isDue && holdings === stream.holdings
+    return isSame ? undefined : { parts: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+  }
   // The follower's next timestamps must be later than those of the deletions that it has missed.
   if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
-  const base = stream.base ?? step.before
   const diffed = withRowDiffs(step.type, base, now, updates, step.editBytesMax)
   const { parts, delta, edits } = diffed
     ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
@@ -200,7 +220,7 @@ export function patchFor(
     cleared: updates
       .flatMap(({ cleared }) => cleared ?? [])
       .concat(mode === 'first' ? withheld(sending, of, maps) : []),
-    added: onlyIn(filters, mode === 'next' ? served : noFilters),
+    added: newIn(filters, mode === 'next' ? served : noFilters),
     removed: mode === 'next' ? onlyIn(served, filters) : [],
   }
   const sent = joinContexts(stream.sent, dotsBy(now.seen, unsent.ids))
@@ -227,6 +247,7 @@ export function patchFor(
       mode: mode === 'offer' ? mode : 'next',
       hasPatch: true,
       served: filters,
+      holdings,
       base: undefined,
       isDue: false,
       needed,

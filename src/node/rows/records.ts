@@ -5,12 +5,18 @@
  * | record | holds |
  * |---|---|
  * | `rows/<class>/<digits>` | an encoded version with the rows whose hashes start with these digits |
- * | `rows/<class>/filters` | the loaded filters |
+ * | `rows/<class>/filters` | the loaded filters that are basic |
  * | `rows/<class>/position` | the position of the last patch |
+ * | `windows/<class>` | the other loaded filters, with their cuts |
+ * | `windows/<class>/rows` | the position and the number of the rows that those belong to |
  * | `stale/<class>` | the stale rows; without it, all are |
+ *
+ * Earlier releases skip the last three. So they can change the rows without the windows, which then no longer count.
  */
 
+import { sameBytes } from '../../codec/byte-values'
 import { DecodeError } from '../../codec/format'
+import { memoByIdentity } from '../../core/base/memo'
 import { champEntries, champOf } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { champUnder } from '../../core/collections/champ-join'
@@ -26,10 +32,12 @@ import type { NodeState } from '../node-state'
 import { confirmedOf, syncedOf } from '../outbox/context'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
+import { type Filter, type Filters, isBasic } from '../selection/filter'
+import type { Cells } from '../selection/version'
 import { checked, opened, tryDecode } from '../wire/blobs'
-import { number } from '../wire/formats'
-import { type Cells, cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, tableOf, versionOfCells } from './fields'
-import { filters, staleRows } from './messages'
+import { listOf, number } from '../wire/formats'
+import { cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, type Table, tableOf, versionOfCells } from './fields'
+import { loadedFilters, staleRows } from './messages'
 import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
 
 /** The checksum seed of these records: `row1` in ASCII. */
@@ -37,6 +45,10 @@ const mark = 0x726f7731
 
 const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
 const staleKey = (of: DataClass): string => `stale/${of}`
+const windowsKey = (of: DataClass): string => `windows/${of}`
+const stampKey = (of: DataClass): string => `windows/${of}/rows`
+
+const countRows = (table: Table): number => table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)
 
 /** Digits are those of the trie, five bits each, so that the rows of a record are one of its nodes. */
 function digitsOf(key: string, count: number): string {
@@ -49,6 +61,40 @@ const digitsFor = (rows: number): number => (rows <= 512 ? 1 : rows <= 16_384 ? 
 
 type Written = { readonly key: string; readonly value: Uint8Array | undefined }
 
+type Saved = NonNullable<CacheDisk['saved']>
+
+const stampOf = ({ position, table }: Pick<Saved, 'position' | 'table'>): Uint8Array =>
+  checked(mark, to => listOf(number).write(to, [position, countRows(table)]))
+
+const byKind = /* @__PURE__ */ memoByIdentity((loaded: Filters) => {
+  const all = [...loaded.values()]
+  return { basic: all.filter(isBasic), windows: all.filter(filter => !isBasic(filter)) }
+})
+
+/** Returns the changed records of the loaded filters. */
+function filterRecords(of: DataClass, now: Saved, saved: Saved | undefined): Written[] {
+  const { basic, windows } = byKind(now.loaded)
+  const old = saved && byKind(saved.loaded)
+  const differs = (a: readonly Filter[], b?: readonly Filter[]): boolean =>
+    a !== b && (a.length !== b?.length || a.some((filter, at) => filter !== b[at]))
+  const encoded = (filters: readonly Filter[]): Uint8Array => checked(mark, to => loadedFilters.write(to, filters))
+  const hasWindows = windows.length > 0
+  const hasOtherWindows = differs(windows, old?.windows)
+  const records: Written[] = []
+  if (differs(basic, old?.basic)) records.push({ key: keyOf(of, 'filters'), value: encoded(basic) })
+  if (hasOtherWindows) records.push({ key: windowsKey(of), value: hasWindows ? encoded(windows) : undefined })
+  if (hasOtherWindows || hasWindows) records.push({ key: stampKey(of), value: hasWindows ? stampOf(now) : undefined })
+  return records
+}
+
+/** Returns the saved windows. Undefined if their records are damaged, or belong to other rows. */
+function savedWindows({ records }: NodeStart, of: DataClass, stamp: Uint8Array): readonly Filter[] | undefined {
+  const record = records.get(windowsKey(of))
+  if (record === undefined) return []
+  const isCurrent = sameBytes(records.get(stampKey(of)) ?? new Uint8Array(), stamp)
+  return isCurrent ? tryDecode(() => opened(record, mark, loadedFilters.read, noLimits)) : undefined
+}
+
 /** Returns the records that differ from those of `disk`, and the disk with them. */
 export function changedRecords(
   node: Pick<NodeState, 'outbox' | DataClass> & WithRows,
@@ -59,7 +105,7 @@ export function changedRecords(
   const { table, loaded, position, stale } = node.rows[of]
   const { type } = settings[of]
   const maps = mapsOf(settings, of)
-  const digits = Math.max(disk.digits, digitsFor(table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)))
+  const digits = Math.max(disk.digits, digitsFor(countRows(table)))
   const saved = digits === disk.digits ? disk.saved : undefined
   const names = new Set<string>()
   for (const map of maps)
@@ -75,11 +121,7 @@ export function changedRecords(
   const keys = new Set(records.size > 0 ? disk.keys : [])
   for (const [key, value] of records) value === undefined ? keys.delete(key) : keys.add(key)
   const next = { saved: { table, loaded, position, stale }, keys: records.size > 0 ? keys : disk.keys, digits }
-  if (loaded !== saved?.loaded)
-    records.set(
-      keyOf(of, 'filters'),
-      checked(mark, to => filters.write(to, [...loaded.values()])),
-    )
+  for (const { key, value } of filterRecords(of, next.saved, saved)) records.set(key, value)
   if (position !== saved?.position)
     records.set(
       keyOf(of, 'position'),
@@ -120,7 +162,7 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
     const name = key.slice(prefix.length)
     const bytes = start.records.get(key) ?? new Uint8Array()
     try {
-      if (name === 'filters') loaded = filtersOf(opened(bytes, mark, filters.read, noLimits))
+      if (name === 'filters') loaded = filtersOf(opened(bytes, mark, loadedFilters.read, noLimits))
       else if (name === 'position') position = opened(bytes, mark, number.read)
       else {
         keys.add(key)
@@ -135,6 +177,9 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
     }
   }
   const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
+  const windows = savedWindows(start, of, stampOf({ position, table }))
+  if (windows === undefined) isExact = false
+  else if (windows.length > 0) loaded = filtersOf([...loaded.values(), ...windows])
   const known = [...loaded.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
   if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
   if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]

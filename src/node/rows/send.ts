@@ -17,20 +17,24 @@ import type { NodeState } from '../node-state'
 import { broadcastTo, byClass, contactOf, disconnect, findContact, syncedOf } from '../outbox/context'
 import { notifyMachines } from '../replicated/part'
 import { syncWith } from '../replicated/partial-state'
+import { isAffected } from '../selection/selection'
+import { follow } from '../selection/selector'
 import type { Peer } from '../sync/sync-state'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
-import { patchFor, type Sending, type Step, stepOf } from './patch'
+import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
 import { longBytes, pin } from './series'
-import { mention, setSink, streamsOf } from './sinks'
-import { type RowsContext, type Sink, setRows, type Unsent } from './state'
-import { holderOf, holdsAny, readerOf } from './updates'
+import { mention, setSink } from './sinks'
+import { type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
   if (context.hasNewDemand) setRows(context, { holders: undefined })
-  if (context.rows.sinks.size === 0) return
+  const { selectors } = context.rows
+  if (context.rows.sinks.size === 0 && classes.every(of => selectors[of] === undefined)) return
   const steps = classes.map(of => stepOf(context, settings, earlier, of))
+  for (const { of, before, hasChanged, changeSince } of steps)
+    if (hasChanged && selectors[of]) follow(selectors[of], changeSince(before).to)
   const isDeciding = classes.some(of => syncedOf(context, of) !== syncedOf(earlier, of))
   for (const peer of context.outbox.awaiting) {
     const [contact, old] = [findContact(context, peer), findContact(earlier, peer)]
@@ -38,9 +42,9 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }
   const { sinks, due: named } = context.rows
-  const hasLoaded = classes.some(
-    of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
-  )
+  const hasLoaded =
+    context.hasFinishedWork ||
+    classes.some(of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded)
   const peers = new Set(hasLoaded ? sinks.keys() : named)
   if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
   for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)
@@ -72,7 +76,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     const isHeld = queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
     next = next.with(peer, { ...patched, queue, isHeld }, builder)
     sent.set(peer, effects)
-    if (classes.some(of => patched.streams?.[of]?.served !== sink.streams?.[of]?.served))
+    if (classes.some(of => patched.streams?.[of]?.holdings !== sink.streams?.[of]?.holdings))
       setRows(context, { holders: undefined })
     if (isHeld) due.push(peer)
     if (sink.hellos.length > 0 && isLoading(sink) && !isLoading(patched)) setTimer(context, ['rows', 'hellos', peer], 0)
@@ -115,7 +119,7 @@ function receiversOf({ effects }: RowsContext, of: DataClass, bytesMin: number):
   return peers
 }
 
-/** Returns true while this store has to load rows before it can send a follower's first patch. */
+/** Returns true while this store has to load or index rows before it can send a follower's first patch. */
 const isLoading = ({ streams }: Sink): boolean => classes.some(of => streams?.[of]?.mode === 'first')
 
 /**
@@ -142,18 +146,16 @@ function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<st
   const holders =
     context.rows.holders ??
     [...context.rows.sinks].flatMap(([peer, sink]) =>
-      streamsOf(sink).flatMap(stream =>
-        stream.maps.map(map =>
-          holderOf(peer, readerOf(context, peer, map), stream.mode === 'next' ? stream.served : undefined),
-        ),
+      streamsOf(sink).flatMap(({ maps, holdings }) =>
+        maps.map(map => ({ peer, map, selection: holdings.get(map)?.selection })),
       ),
     )
   setRows(context, { holders })
-  for (const { of, differences } of steps)
-    for (const holder of differences.length > 0 ? holders : []) {
-      const difference = holder.map.of === of ? differences[holder.map.at] : undefined
-      if (difference !== undefined && holdsAny(holder, difference)) peers.add(holder.peer)
-    }
+  for (const step of steps.filter(({ hasChanged }) => hasChanged)) {
+    const change = step.changeSince(step.before)
+    for (const { peer, map, selection } of holders)
+      if (map.of === step.of && (selection ? isAffected(change, selection) : haveChanged([map], step))) peers.add(peer)
+  }
 }
 
 /** Stopped machines only answer the follower's own messages, so few wait. */

@@ -12,12 +12,24 @@ import { setTimer } from '../effects'
 import type { NodeEffect } from '../node-event'
 import { classes, type DataClass } from '../node-message'
 import { baseOf, byClass, findContact } from '../outbox/context'
-import type { ClassSettings } from '../replicated/class-settings'
 import { hiddenFor } from '../replicated/partial-state'
+import type { Filter } from '../selection/filter'
+import { mayRead, rightsIn } from '../selection/rights'
+import type { Version } from '../selection/version'
 import { knowsTransfers } from '../traffic'
-import { cellsIn, contentOf, eachCell, type RowMap, stateOf } from './fields'
+import { cellsIn, eachCell, type RowMap, type RowsSettings, stateOf } from './fields'
 import type { Resume, RowsBody, RowsMessage } from './messages'
-import { type PinnedPatch, type RowsContext, type Series, type Sink, type Stream, setRows, type Unsent } from './state'
+import { versionOf } from './selectors'
+import {
+  filtersOf,
+  type PinnedPatch,
+  type RowsContext,
+  type Series,
+  type Sink,
+  type Stream,
+  setRows,
+  type Unsent,
+} from './state'
 import { type Reader, readerOf } from './updates'
 
 /** Both sides forget a series that was not in use for this long. */
@@ -56,19 +68,19 @@ export function pin(
   { stream, parts }: { readonly stream: Stream; readonly parts: readonly Unsent[] },
   hasLongFields: boolean,
 ): Queued {
-  const { round, needed, served, series } = stream
+  const { round, needed, served, holdings, series } = stream
   const { random: id, monotonicMs: usedMs } = context.moment
   if (series !== undefined) {
     if (parts.length === 0) return { stream, queue: parts }
     const first = endOf(series.patches.at(-1) as PinnedPatch)
-    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, needed, served }]
+    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, needed, served, holdings }]
     return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
   }
   const isLong = hasLongFields || parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
   if (!isLong || stream.mode === 'offer' || !context.outbox.decides || !knowsSeries(context, peer))
     return { stream, queue: parts }
   scheduleExpiry(context)
-  const patches = [{ first: 0, parts, version, needed, served }]
+  const patches = [{ first: 0, parts, version, needed, served, holdings }]
   return {
     stream: { ...stream, series: { id, terms: termsOf(context, peer, of), patches, usedMs } },
     queue: [effectOf(peer, { kind: 'series', of, round, id, count: 0 }), ...parts],
@@ -109,7 +121,8 @@ export function canResume(context: RowsContext, peer: string, of: DataClass, fie
  */
 export function resume(
   context: RowsContext,
-  { of, type }: ClassSettings,
+  settings: RowsSettings,
+  of: DataClass,
   peer: string,
   stream: Stream,
   asked: Resume | undefined,
@@ -121,12 +134,13 @@ export function resume(
   setRows(context, { parked: context.rows.parked.without(`${of} ${peer}`) })
   if (found === undefined || asked?.round !== round || mode !== 'first') return undefined
   const { id, count } = asked
-  const now = baseOf(context, of)
+  const { type } = settings[of]
+  const now = versionOf(context, settings, of)
   const from = count - found.first
   const patch = maps.reduce((all, map) => withoutUnreadable(type, readerOf(context, peer, map), now, all, from), found)
-  const { version: base, served, parts } = patch
+  const { version: base, served, holdings, parts } = patch
   return {
-    stream: { ...stream, mode: 'next', base, served, series: { ...series, patches: [patch] } },
+    stream: { ...stream, mode: 'next', base, served, holdings, series: { ...series, patches: [patch] } },
     queue: [
       effectOf(peer, { kind: 'resumed', of, round, id, count: endOf(patch) }),
       ...parts.slice(from).map(part => ({ ...part, round })),
@@ -137,34 +151,48 @@ export function resume(
 /** Withdraws the rows that the follower may no longer read, from the parts that it lacks. */
 function withoutUnreadable(
   type: AnyCrdt,
-  { map, canRead }: Reader,
-  now: Delta<AnyCrdt>,
+  { map, rule, isRuled }: Reader,
+  now: Version,
   patch: PinnedPatch,
   from: number,
 ): PinnedPatch {
-  if (canRead === undefined) return patch
+  const holding = patch.holdings.get(map)
+  if (!isRuled || holding === undefined || from >= patch.parts.length) return patch
+  const rights = rightsIn(now, rule)
+  const isHidden = (key: string): boolean => {
+    const cell = champGet(now.cellsOf(map.name), key)
+    const row = map.rowIn(cell, key)
+    return row === undefined || !mayRead(now, rights, key, row, cell)
+  }
   const withdrawn: string[] = []
   const readable = (delta: Delta<AnyCrdt>): Delta<AnyCrdt> => {
     const { length } = withdrawn
-    eachCell(delta.state, map, (_, key) => {
-      const cell = champGet(cellsIn(now.state, map), key)
-      const row = contentOf(map.show, key, cell)
-      if (row === undefined || !canRead(key, row, cell)) withdrawn.push(key)
-    })
+    eachCell(delta.state, map, (_, key) => isHidden(key) && withdrawn.push(key))
     return withoutRows(type, delta, map, withdrawn.slice(length))
   }
+  // A cut names a row too. Its window is incomplete until the next patch.
+  const isValid = ({ field, cut }: Filter): boolean => field !== map.name || !cut?.last || !isHidden(cut.last.key)
+  const served = [...patch.served.values()]
+  const invalid = served.filter(filter => !isValid(filter))
   const parts = patch.parts.map((part, at): Unsent => {
     if (at < from) return part
     const rows = readable(part.rows)
     const edits = part.edits && readable(part.edits)
     const { end } = part
-    if (end === undefined || withdrawn.length === 0) return { ...part, rows }
+    if (end === undefined || withdrawn.length + invalid.length === 0) return { ...part, rows }
     // A first patch clears the buckets of its rows anyway.
     const dropped = end.mode === 'first' ? end.dropped : [...end.dropped, { map: map.name, keys: withdrawn }]
-    return { ...part, rows, edits, end: { ...end, dropped, edits: edits && encode(type, edits) } }
+    const filters = { added: end.added.filter(isValid), removed: [...end.removed, ...invalid] }
+    return { ...part, rows, edits, end: { ...end, ...filters, dropped, edits: edits && encode(type, edits) } }
   })
   // The next patch must know that the follower lacks them, in case they become readable again.
-  return { ...patch, parts, version: withoutRows(type, patch.version, map, withdrawn) }
+  const lacking = { ...holding, withdrawn: new Set([...(holding.withdrawn ?? []), ...withdrawn]) }
+  return {
+    ...patch,
+    parts,
+    served: filtersOf(served.filter(isValid)),
+    holdings: new Map(patch.holdings).set(map, lacking),
+  }
 }
 
 function withoutRows(type: AnyCrdt, delta: Delta<AnyCrdt>, map: RowMap, keys: readonly string[]): Delta<AnyCrdt> {

@@ -20,6 +20,7 @@ import {
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
+import { bytesOfFilter, filterBytesMax, withinBudget } from '../selection/budget'
 import { type Filter, type Filters, filterOf } from '../selection/filter'
 import { withoutStaleProgress } from '../sync/downloads/parking'
 import { withoutOutbox } from '../sync/queries'
@@ -32,6 +33,7 @@ import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows
 const newSink: Sink = {
   want: undefined,
   wanted: noFilters,
+  refused: [],
   streams: undefined,
   queue: [],
   isHeld: false,
@@ -39,25 +41,17 @@ const newSink: Sink = {
   resumes: {},
 }
 
-export const streamsOf = ({ streams }: Sink): Stream[] => classes.flatMap(of => streams?.[of] ?? [])
-
 export function setSink(context: RowsContext, peer: string, parts: Partial<Sink>): void {
   const { sinks, due } = context.rows
   const sink = { ...(sinks.get(peer) ?? newSink), ...parts }
   setRows(context, { sinks: sinks.with(peer, sink), due: due.includes(peer) ? due : [...due, peer] })
 }
 
-/** Each filter without keys costs a test for each changed row, and a scan when it is added. */
-const scanningMax = 1000
-const filterBytesMax = 4 * 1024 * 1024
-
+/** Only an earlier release sends more filters than fit. Those wait until they do, as far as there is memory. */
 function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
-  const all = [...wanted.values()]
-  const bytes = all.reduce((sum, { id }) => sum + id.length + 64, 0)
-  if (bytes > filterBytesMax || all.filter(({ keys }) => keys === undefined).length > scanningMax) {
-    const reason = `Too many filters: at most ${scanningMax} without keys, and 4 MiB in all.`
-    disconnect(context, peer, reason)
-  } else setSink(context, peer, { wanted })
+  const bytes = [...wanted.values()].reduce((sum, filter) => sum + bytesOfFilter(filter), 0)
+  if (bytes > filterBytesMax) disconnect(context, peer, 'Too many filters: at most 4 MiB in all.')
+  else setSink(context, peer, { wanted })
   context.hasNewDemand = true
 }
 
@@ -99,14 +93,13 @@ export function receiveResume(context: RowsContext, peer: string, asked: Resume)
 
 const everyRow = /* @__PURE__ */ memoByIdentity(({ name }: RowMap) => filterOf(name, {}))
 
-/**
- * Returns the filters of a follower in one class. Of a map that it does not load on demand, it gets all rows that it
- * may read.
- */
-export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
-  return maps.flatMap(map =>
-    want?.onDemand.includes(map.name) ? [...wanted.values()].filter(({ field }) => field === map.name) : everyRow(map),
-  )
+const admitted = /* @__PURE__ */ memoByIdentity((wanted: Filters) => withinBudget([...wanted.values()]))
+
+/** Returns a follower's filters on a map. If it does not load that on demand, it gets all rows that it may read. */
+export function filtersIn({ want, wanted }: Sink, map: RowMap): Filter[] {
+  return want?.onDemand.includes(map.name)
+    ? admitted(wanted).filter(({ field }) => field === map.name)
+    : [everyRow(map)]
 }
 
 export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
@@ -135,6 +128,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
       mode,
       hasPatch: false,
       served: noFilters,
+      holdings: new Map(),
       base: undefined,
       isDue: true,
       needed: seen,
@@ -142,7 +136,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
       sent: seen,
       series: undefined,
     }
-    const resumed = resume(context, settings[of], peer, stream, resumes[of])
+    const resumed = resume(context, settings, of, peer, stream, resumes[of])
     for (const item of resumed?.queue ?? []) queue.push(item)
     return resumed?.stream ?? stream
   }

@@ -11,23 +11,44 @@ import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { NodeEffect } from '../node-event'
-import type { ClassMessage, DataClass } from '../node-message'
+import { type ClassMessage, classes, type DataClass } from '../node-message'
+import { findContact } from '../outbox/context'
 import type { OutboxState } from '../outbox/state'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
-import type { Filter, Filters } from '../selection/filter'
+import { type Filter, type Filters, isSameCut } from '../selection/filter'
+import type { Selection } from '../selection/selection'
+import type { Selector } from '../selection/selector'
+import { knowsTransfers } from '../traffic'
 import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, RepairRows, Resume, Returning, StaleRows, Want } from './messages'
-import type { Holder } from './updates'
+import type { Holding } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
 
 /** Returns the filters of `a` that `b` lacks. */
 export const onlyIn = (a: Filters, b: Filters): Filter[] => [...a.values()].filter(({ id }) => !b.has(id))
 
+/** Returns the filters of `a` that `b` lacks, or has with another cut. */
+export const newIn = (a: Filters, b: Filters): Filter[] =>
+  [...a.values()].filter(({ id, cut }) => !b.has(id) || !isSameCut(cut, b.get(id)?.cut))
+
+export const haveSameIds = (a: Filters, b: Filters): boolean =>
+  a === b || (a.size === b.size && onlyIn(a, b).length === 0)
+
 export const noFilters: Filters = /* @__PURE__ */ new Map()
+
+/** Returns true if a peer's release knows filters that are not basic. They came with the same level as transfers. */
+export const knowsWindows = (context: StepContext, peer: string): boolean =>
+  knowsTransfers(findContact(context, peer)?.event)
+
+/** Returns why this store cannot load a filter, or undefined if it can. */
+export const refusalOf = ({ refused, refusedUpstream }: RowsState, { id }: Filter): string | undefined =>
+  refused.get(id) ?? refusedUpstream.get(id)
+
+export const streamsOf = ({ streams }: Sink): Stream[] => classes.flatMap(of => streams?.[of] ?? [])
 
 /** Returns a key that identifies a row across all maps. */
 export const rowId = ({ of, at }: Pick<RowMap, 'of' | 'at'>, key: string): string => `${of} ${at} ${key}`
@@ -35,7 +56,7 @@ export const rowId = ({ of, at }: Pick<RowMap, 'of' | 'at'>, key: string): strin
 /** The confirmed rows of one class that a follower holds. Its confirmed state has none of them. */
 export interface Cache {
   readonly table: Table
-  /** The filters of which it has all rows. */
+  /** The filters of which it has all rows. Windows have their cuts. */
   readonly loaded: Filters
   /** The number of dots that the server had when it sent the last patch. */
   readonly position: number
@@ -101,6 +122,8 @@ export interface Patch {
 export interface Sink {
   readonly want: Want | undefined
   readonly wanted: Filters
+  /** The ids of its filters that this store cannot load. */
+  readonly refused: readonly string[]
   /** Undefined until it follows. */
   readonly streams: Readonly<Record<DataClass, Stream | undefined>> | undefined
   /** The parts that wait for a slow connection, and the messages that must not overtake them. */
@@ -122,14 +145,13 @@ export interface Series {
   readonly usedMs: number
 }
 
-export interface PinnedPatch {
+export interface PinnedPatch extends Pick<Stream, 'served' | 'holdings'> {
   /** The number of earlier parts in its series. */
   readonly first: number
   readonly parts: readonly Unsent[]
-  /** The version, the dots of the other fields, and the filters that it leads to. */
+  /** The version and the dots of the other fields that it leads to. */
   readonly needed: CausalContext
   readonly version: Delta<AnyCrdt>
-  readonly served: Filters
 }
 
 /** The sequence of patches that a follower gets for its eventual or its causal maps. */
@@ -140,8 +162,9 @@ export interface Stream {
   readonly mode: PatchEnd['mode']
   /** False until the first patch of this handshake is made. */
   readonly hasPatch: boolean
-  /** The filters whose rows it has. */
+  /** The filters whose rows it has, with the cuts that it knows. */
   readonly served: Filters
+  readonly holdings: ReadonlyMap<RowMap, Holding>
   /** The version of its last patch, if that is older than the version before this step. */
   readonly base: Delta<AnyCrdt> | undefined
   /** True if it needs a patch even if no row changes. */
@@ -190,6 +213,14 @@ export interface LostRow {
   readonly dots: CausalContext
 }
 
+/** A follower's selection of one map. A change tests all of these, so each is one flat object. */
+export interface Holder {
+  readonly peer: string
+  readonly map: RowMap
+  /** Undefined stands for all rows. */
+  readonly selection: Selection | undefined
+}
+
 export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly own: ReadonlyMap<string, OwnFilter>
   /** The latest rows that an undo history may need, each as a filter. */
@@ -201,6 +232,12 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly repairs: readonly ((RepairRows | Returning) & { readonly from: string })[]
   /** The filters that the upstream was sent since the handshake `round`, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
+  /** The reasons for the filters that exceed this store's limits, and those of its upstream. The keys are ids. */
+  readonly refused: ReadonlyMap<string, string>
+  readonly refusedUpstream: ReadonlyMap<string, string>
+  /** The indexes for the sinks, and the classes whose timer continues building them. */
+  readonly selectors: Readonly<Partial<Record<DataClass, Selector>>>
+  readonly working: readonly DataClass[]
   /** The lost rows that are not reported yet. */
   readonly lost: readonly LostRows[]
   readonly patches: readonly Patch[]
@@ -226,6 +263,8 @@ export interface RowsContext extends StepContext, WithRows {
   rowGains?: Map<object, { readonly of: DataClass; readonly delta: Delta<AnyCrdt> | undefined }>
   /** True if a follower of this store has changed its filters. */
   hasNewDemand?: boolean
+  /** True if an index or a count is ready that a follower may wait for. */
+  hasFinishedWork?: boolean
 }
 
 export function emptyRows(): RowsState {
@@ -249,6 +288,10 @@ export function emptyRows(): RowsState {
     theirs: new Map(),
     informed: [],
     repairs: [],
+    refused: new Map(),
+    refusedUpstream: new Map(),
+    selectors: {},
+    working: [],
     lost: [],
     asked: undefined,
     patches: [],

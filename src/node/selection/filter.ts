@@ -1,115 +1,197 @@
 /**
- * Filters, which select some rows of a map. They are plain data, so a server can run those of its clients.
+ * Filters, which select some rows of a map. They are plain data, so a server can run those of its clients. A filter
+ * with a limit is a *window*.
  */
 
 import { DecodeError } from '../../codec/format'
 import { isDate, isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
-import { isObject } from '../../core/base/objects'
+import { memoByIdentity } from '../../core/base/memo'
 import type { Scalar } from '../../core/collections/key'
-import { storedFormOf } from '../../types/schema'
+import { compareRanks } from '../../views/rank'
+import { type Condition, depthMax, type Expect, implies, isText, meets, readConditions } from './conditions'
+import { isScalar, type Path, rankAt } from './properties'
+import type { WindowQuery } from './query-types'
 
-/**
- * Selects rows of a map. A row must meet all conditions, so `{}` selects every row.
- *
- * @see docs/rows.md#load-some-rows
- */
-export interface RowFilter<Row = { readonly [property: string]: Scalar }> {
-  /** The keys of the rows. */
-  readonly keys?: readonly string[]
-  /** The start of their keys. */
-  readonly prefix?: string
-  /** Properties that must have exactly these strings, numbers, booleans or nulls. */
-  readonly where?: Conditions<Row extends readonly (infer Sibling)[] ? Sibling : Row>
+/** The tests that a filter applies to each row. */
+export interface Criteria {
+  readonly keys: ReadonlySet<string> | undefined
+  readonly prefix: string
+  readonly where: readonly Condition[]
 }
 
-type Conditions<Row> = { readonly [Name in keyof Row]?: Extract<Row[Name], Scalar> }
-
 /** A checked filter on one field. */
-export interface Filter {
-  /** JSON of the other properties, and the form in messages and records. Equal filters have equal ids. */
+export interface Filter extends Criteria {
+  /** Its JSON, which is its form in messages and records. Equal filters have equal ids. */
   readonly id: string
   /** The stored name of the field. */
   readonly field: string
-  readonly keys: ReadonlySet<string> | undefined
-  readonly prefix: string
-  readonly where: readonly (readonly [property: string, value: Scalar])[]
+  readonly sortBy: Path | undefined
+  readonly descending: boolean
+  readonly limit: number | undefined
+  /** Set once a window has been counted, if it has more rows than its limit. It is not a part of the id. */
+  readonly cut: Cut | undefined
+}
+
+/** The position of a row in the order of a window. */
+export interface Ranked {
+  readonly key: string
+  readonly rank: Scalar
+}
+
+/** The end of a window in one version of its map. With it, one row suffices to decide if that row is inside. */
+export interface Cut {
+  /** The last row inside. Undefined if the limit is 0. */
+  readonly last: Ranked | undefined
+  /** The number of matching rows after it. */
+  readonly rest: number
 }
 
 /** Filters by their ids. */
 export type Filters = ReadonlyMap<string, Filter>
 
-const isText = (value: unknown): value is string => typeof value === 'string' && !/\p{Surrogate}/u.test(value)
-const isScalar = (value: unknown): value is Scalar =>
-  value === null || typeof value === 'boolean' || isText(value) || Number.isFinite(value)
+const optionNames: readonly string[] = ['keys', 'prefix', 'where', 'sortBy', 'descending', 'limit']
 
 /**
- * Checks a filter for the field that is stored as `field`, and that the application calls `label`.
+ * Checks a filter for the field that is stored as `field`. An error starts with `caller`.
  *
  * @throws InvariantError `argument`
  */
-export function filterOf(field: string, given: unknown, label = field): Filter {
-  const expect = (fact: boolean, what: string, got: unknown): void =>
-    invariant(fact, 'argument', () => `${label}.rows: ${what}, got ${isDate(got) ? 'a Date' : show(got)}.`)
+export function filterOf(field: string, given: unknown, caller = `${field}.rows`): Filter {
+  const expect: Expect = (fact, what, got) =>
+    invariant(fact, 'argument', () => `${caller}: ${what}, got ${isDate(got) ? 'a Date' : show(got)}.`)
   expect(isPlainObject(given), 'expected a filter such as { prefix: "A-" }', given)
   for (const [name, value] of Object.entries(given as object)) {
-    expect(['keys', 'prefix', 'where'].includes(name), 'a filter has only keys, prefix and where', name)
+    expect(optionNames.includes(name), 'a filter has only keys, prefix, where, sortBy, descending and limit', name)
     // Otherwise a value that is not there yet would load the whole map.
     expect(value !== undefined, `${name} needs a value`, value)
   }
-  const { keys, prefix = '', where = {} } = given as RowFilter
+  const { keys, prefix = '', where = {}, sortBy, descending = false, limit } = given as WindowQuery
   expect(keys === undefined || (Array.isArray(keys) && [...keys].every(isText)), 'keys must be strings', keys)
   expect(isText(prefix), 'prefix must be a string', prefix)
   expect(isPlainObject(where), 'where must be an object such as { owner: "ann" }', where)
-  const conditions = Object.entries(where).sort(([a], [b]) => (a < b ? -1 : 1))
-  for (const [name, value] of conditions)
-    expect(isText(name) && isScalar(value), `where.${name} must be a string, a number, a boolean or null`, value)
+  const path = isText(sortBy) ? sortBy.split('.') : undefined
+  const isPath = path !== undefined && path.length <= depthMax && !path.includes('')
+  expect(sortBy === undefined || isPath, 'sortBy must name one property, such as "position.rank"', sortBy)
+  expect(typeof descending === 'boolean', 'descending must be true or false', descending)
+  expect(limit === undefined || isCount(limit), 'limit must be a whole number from 0', limit)
+  const conditions: Condition[] = []
+  const entries = readConditions(where, conditions, expect)
   const sorted = keys && [...new Set(keys)].sort()
-  const id = JSON.stringify([field, sorted, prefix, conditions])
-  return { id, field, keys: sorted && new Set(sorted), prefix, where: conditions as Filter['where'] }
+  const order = sortBy === undefined && limit === undefined ? [] : [sortBy, descending, limit]
+  return {
+    id: JSON.stringify([field, sorted, prefix, entries, ...order]),
+    field,
+    keys: sorted && new Set(sorted),
+    prefix,
+    where: conditions,
+    sortBy: path,
+    descending,
+    limit,
+    cut: undefined,
+  }
+}
+
+const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
+
+/** Returns the filter with an id, in the form that `rows` accepts. */
+export function queryOf(id: string): WindowQuery {
+  const [, keys, prefix, where, sortBy, descending, limit] = JSON.parse(id)
+  const options = Object.entries({ keys, prefix, where: Object.fromEntries(where), sortBy, descending, limit })
+  return Object.fromEntries(options.filter(([, value]) => value !== null && value !== undefined))
 }
 
 /** Returns the filter with an id. Throws `DecodeError`. */
 export function parseFilter(id: unknown): Filter {
   try {
-    const [field, keys, prefix, where] = JSON.parse(id as string)
-    const filter = filterOf(field, { ...(keys && { keys }), prefix, where: Object.fromEntries(where) })
-    if (isText(field) && filter.id === id) return filter
+    const filter = filterOf(JSON.parse(id as string)[0], queryOf(id as string))
+    if (isText(filter.field) && filter.id === id) return filter
   } catch {
     // Every mistake gets the error below.
   }
   throw new DecodeError('malformed', 0, 'a filter of rows', id)
 }
 
-/** Returns true if a filter selects a row. The row of an `mvMap` is selected if one of its values is. */
-export function matches({ keys, prefix, where }: Filter, key: string, row: unknown): boolean {
-  if (keys?.has(key) === false || !key.startsWith(prefix)) return false
+/** Returns the form of a cut in messages and records. */
+export const cutText = (cut: Cut | undefined): string =>
+  cut ? JSON.stringify([cut.rest, ...(cut.last ? [cut.last.key, cut.last.rank] : [])]) : ''
+
+/** Reverses `cutText`. Throws `DecodeError`. */
+export function parseCut(text: unknown): Cut | undefined {
+  if (text === '') return undefined
+  try {
+    const [rest, key, rank] = JSON.parse(text as string)
+    const cut = { rest, last: typeof key === 'string' && isScalar(rank) ? { key, rank } : undefined }
+    if (isCount(rest) && cutText(cut) === text) return cut
+  } catch {
+    // Every mistake gets the error below.
+  }
+  throw new DecodeError('malformed', 0, 'the end of a window', text)
+}
+
+export const isSameCut = (a: Cut | undefined, b: Cut | undefined): boolean =>
+  a?.rest === b?.rest && a?.last?.key === b?.last?.key && a?.last?.rank === b?.last?.rank
+
+export const isOrdered = ({ sortBy, limit }: Filter): boolean => sortBy !== undefined || limit !== undefined
+
+/** Returns an id that all limits of one window share. */
+export const listIdOf = ({ id }: Filter): string => id.slice(0, id.lastIndexOf(','))
+
+/** Returns the window with the highest limit among those that differ from `filter` in nothing else. */
+export function longestOf(filter: Filter, among: Filters): Filter | undefined {
+  if (filter.limit === undefined) return undefined
+  const list = listIdOf(filter)
+  let longest: Filter | undefined
+  for (const other of among.values())
+    if ((other.limit ?? -1) > (longest?.limit ?? -1) && listIdOf(other) === list) longest = other
+  return longest
+}
+
+/** Returns the filter for all rows that a window counts. */
+export const withoutLimit: (filter: Filter) => Filter = /* @__PURE__ */ memoByIdentity((filter: Filter) => {
+  if (!isOrdered(filter)) return filter
+  const { sortBy: _sortBy, limit: _limit, ...rest } = queryOf(filter.id)
+  return filterOf(filter.field, rest)
+})
+
+/** Returns true if peers below handshake level 6 know a filter: it has no order, and only equal top-level values. */
+export const isBasic = (filter: Filter): boolean =>
+  !isOrdered(filter) && filter.where.every(({ path, values }) => path.length === 1 && values?.size === 1)
+
+/** Returns the narrowest basic filter that selects all rows of a filter. */
+export const basicOf: (filter: Filter) => Filter = /* @__PURE__ */ memoByIdentity((filter: Filter) => {
+  if (isBasic(filter)) return filter
+  const { where = {}, ...rest } = queryOf(withoutLimit(filter).id)
+  const equalities = Object.entries(where).filter(([, given]) => isScalar(given))
+  return filterOf(filter.field, { ...rest, where: Object.fromEntries(equalities) })
+})
+
+/** Returns true if a row passes a filter's tests. The row of an `mvMap` does if one of its values does. */
+export function matches({ keys, prefix, where }: Criteria, key: string, row: unknown): boolean {
+  if (keys?.has(key) === false || (prefix !== '' && !key.startsWith(prefix))) return false
   return where.length === 0 || (Array.isArray(row) ? row.some(value => meets(where, value)) : meets(where, row))
 }
 
-function meets(where: Filter['where'], value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false
-  for (const { 0: name, 1: wanted } of where) if (propertyOf(value, name) !== wanted) return false
-  return true
+export const rankOf = ({ sortBy }: Filter, key: string, row: unknown): Scalar => (sortBy ? rankAt(row, sortBy) : key)
+
+/** The order of a window. */
+export const compareIn = ({ descending }: Filter, a: Ranked, b: Ranked): number =>
+  (descending ? -1 : 1) * compareRanks(a.rank, b.rank) || compareRanks(a.key, b.key)
+
+/** Returns true if a position is not past the cut of a window. */
+export function isInside(filter: Filter, position: Ranked): boolean {
+  const { cut } = filter
+  return cut === undefined || (cut.last !== undefined && compareIn(filter, position, cut.last) <= 0)
 }
 
-/**
- * Reads a property for a filter. If the validator drops it or makes it an object, the stored one counts: a client with
- * another validator may filter by it.
- */
-function propertyOf(row: object, name: string): unknown {
-  const property = (row as Record<string, unknown>)[name]
-  if (property !== undefined && !isObject(property)) return property
-  return (storedFormOf(row) as Record<string, unknown> | undefined)?.[name]
-}
-
-/** Returns true if some filters together select every row that `filter` can select. */
+/** Returns true if some filters together select every row that `filter` can select. A window covers only itself. */
 export function isCovered(filter: Filter, by: Filters): boolean {
   if (by.has(filter.id)) return true
   const { field, keys, prefix, where } = filter
-  const isImplied = ([name, value]: Filter['where'][number]): boolean =>
-    where.some(own => own[0] === name && own[1] === value)
-  const wider = [...by.values()].filter(other => other.field === field && other.where.every(isImplied))
+  const isImplied = (condition: Condition): boolean => where.some(own => implies(own, condition))
+  const wider = [...by.values()].filter(
+    other => other.field === field && other.limit === undefined && other.where.every(isImplied),
+  )
   if (keys === undefined) return wider.some(other => other.keys === undefined && prefix.startsWith(other.prefix))
   return [...keys].every(key => wider.some(other => other.keys?.has(key) !== false && key.startsWith(other.prefix)))
 }

@@ -7,7 +7,7 @@ import { InvariantError, show } from '../../core/base/error'
 import type { ChangeFilter } from '../../node/change-filter'
 import { historyOf, isHidden, ruleOf } from '../../node/field-set'
 import { classes } from '../../node/node-message'
-import type { RowReaders } from '../../node/rows/markers'
+import type { ReadRules } from '../../node/selection/rights'
 import { FewMap, setNewest } from '../collections'
 import { type Grant, includes, type Permissions } from '../connections/handshake'
 import type { Gate } from '../connections/link'
@@ -20,7 +20,7 @@ import type { PrivateMap } from './private-maps'
 
 /** The rows that a peer may read. */
 export interface RowAccess {
-  readonly readers: RowReaders
+  readonly readers: ReadRules
   /** Additions to the peer's hidden fields: the markers of filtered maps, and the withheld strong maps. */
   readonly markers: readonly string[]
 }

@@ -187,25 +187,19 @@ export const mutants: readonly Mutant[] = [
     name: 'a changed row is sent without asking the read rule',
     seed: 2_000_012,
     kind: 'leak',
-    apply: replacing(
-      rowUpdates,
-      'nextUpdate',
-      real =>
-        (reader, ...rest) =>
-          real({ ...reader, canRead: undefined }, ...rest),
-    ),
+    apply: replacing(rowUpdates, 'nextUpdate', real => (reader, span, { selection }, after, writers) => {
+      const rights = { rule: { field: reader.map.name }, filters: undefined, parent: undefined }
+      return real(reader, span, { selection: { ...selection, rights } }, { ...after, rights }, writers)
+    }),
   },
   {
     name: 'the rows of a new filter are not sent',
     seed: 2_000_012,
     kind: 'diverged',
-    apply: replacing(
-      rowUpdates,
-      'nextUpdate',
-      real =>
-        (reader, [before, after], ...rest) =>
-          real(reader, [new Map([...before, ...after]), after], ...rest),
-    ),
+    apply: replacing(rowUpdates, 'nextUpdate', real => (reader, span, { selection }, after, writers) => {
+      const filters = [...selection.filters, ...after.filters]
+      return real(reader, span, { selection: { ...selection, filters } }, after, writers)
+    }),
   },
   {
     name: 'a writer keeps counting after it has lost the row with its total',

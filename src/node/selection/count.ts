@@ -1,0 +1,93 @@
+/** Counts the rows of a window, and keeps the first ones. That visits each match, so sorting needs no index. */
+
+import { type Cut, compareIn, type Filter, matches, type Ranked, rankOf } from './filter'
+import { mayRead, type Rights } from './rights'
+import type { Candidates } from './row-index'
+import { eachWithChanged } from './search'
+import { type Change, liveRow, type Version } from './version'
+
+export interface Count {
+  readonly total: number
+  /** The first rows in order. Those past the limit are spare: they move up when a row leaves. */
+  readonly first: readonly Ranked[]
+}
+
+export const noRows: Count = { total: 0, first: [] }
+
+type PositionOf = (cell: unknown, key: string) => Ranked | undefined
+
+/** Returns the function that finds the position of a row, if a window counts it. */
+function positionsIn(version: Version, rights: Rights, filter: Filter): PositionOf {
+  const info = version.infoOf(filter.field)
+  return (cell, key) => {
+    const row = liveRow(info, cell, key)
+    const counts = row !== undefined && matches(filter, key, row) && mayRead(version, rights, key, row, cell)
+    return counts ? { key, rank: rankOf(filter, key, row) } : undefined
+  }
+}
+
+/** A window in one version, for one user. */
+export interface Counted {
+  readonly version: Version
+  readonly rights: Rights
+  readonly filter: Filter
+  readonly count: Count
+}
+
+/** Adds further rows to a count. */
+export function countMore({ version, rights, filter, count }: Counted, rows: Candidates, spare: number): Count {
+  const positionOf = positionsIn(version, rights, filter)
+  const lengthMax = (filter.limit as number) + spare
+  let { total } = count
+  let first = [...count.first]
+  let last = first[lengthMax - 1]
+  rows.each((cell, key) => {
+    const position = positionOf(cell, key)
+    if (position === undefined) return
+    total++
+    if (last === undefined || compareIn(filter, position, last) < 0) first.push(position)
+    if (first.length <= 2 * lengthMax) return
+    first = sortedStart(filter, first, lengthMax)
+    last = first.at(-1)
+  })
+  return { total, first: sortedStart(filter, first, lengthMax) }
+}
+
+const sortedStart = (filter: Filter, rows: Ranked[], length: number): Ranked[] =>
+  rows.sort((a, b) => compareIn(filter, a, b)).slice(0, length)
+
+/**
+ * Returns a count after a change, and for other rights. It may have too few rows left.
+ *
+ * @param differing includes the unchanged rows that only one side may read.
+ */
+export function countAfter(old: Counted, change: Change, rights: Rights, differing: Candidates, spare: number): Count {
+  const { filter, count } = old
+  const before = positionsIn(change.from, old.rights, filter)
+  const after = positionsIn(change.to, rights, filter)
+  const last = count.first.at(-1)
+  // Past the last known row, there may be unknown ones.
+  const isKnown = (position: Ranked): boolean =>
+    count.first.length === count.total || (last !== undefined && compareIn(filter, position, last) <= 0)
+  const removed = new Set<string>()
+  const added: Ranked[] = []
+  let { total } = count
+  eachWithChanged(change, filter.field, differing, (key, was, now) => {
+    const from = before(was, key)
+    const to = after(now, key)
+    if (from?.rank === to?.rank) return
+    if (from && isKnown(from)) removed.add(key)
+    if (to && isKnown(to)) added.push(to)
+    total += Number(to !== undefined) - Number(from !== undefined)
+  })
+  if (removed.size + added.length === 0) return total === count.total ? count : { total, first: count.first }
+  const rows = count.first.filter(({ key }) => !removed.has(key)).concat(added)
+  return { total, first: sortedStart(filter, rows, (filter.limit as number) + spare) }
+}
+
+/** Returns true if a count has all rows of a window. */
+export const fills = ({ total, first }: Count, { limit = total }: Filter): boolean =>
+  first.length >= Math.min(limit, total)
+
+export const cutOf = ({ total, first }: Count, { limit = total }: Filter): Cut | undefined =>
+  total > limit ? { last: first[limit - 1], rest: total - limit } : undefined

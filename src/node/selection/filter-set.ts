@@ -1,0 +1,77 @@
+/** A client's filters on one map, arranged for testing single rows. */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { getOrAdd } from '../../core/base/objects'
+import { type Filter, isInside, matches, rankOf } from './filter'
+import { isDeclared } from './properties'
+import type { MapInfo } from './version'
+
+export interface FilterSet {
+  readonly info: MapInfo
+  readonly byKey: ReadonlyMap<string, readonly Filter[]>
+  /** Those without keys. */
+  readonly searching: readonly Filter[]
+}
+
+const widened = /* @__PURE__ */ memoByIdentity(({ shownType }: MapInfo) =>
+  memoByIdentity(
+    (filter: Filter): Filter => ({
+      ...filter,
+      where: filter.where.filter(({ path }) => isDeclared(shownType, path)),
+      limit: undefined,
+      cut: undefined,
+    }),
+  ),
+)
+
+/**
+ * Returns the part of a client's filter that this schema can test. A client with another schema version gets more rows
+ * and no limit, and finishes the work itself.
+ */
+export function testablePart(info: MapInfo, filter: Filter): Filter {
+  const { where, sortBy = [] } = filter
+  const isKnown = isDeclared(info.shownType, sortBy) && where.every(({ path }) => isDeclared(info.shownType, path))
+  return isKnown ? filter : widened(info)(filter)
+}
+
+/** Ignores the filters on other maps. */
+export function filterSetOf(info: MapInfo, filters: Iterable<Filter>): FilterSet {
+  const byKey = new Map<string, Filter[]>()
+  const searching: Filter[] = []
+  for (const given of filters) {
+    if (given.field !== info.name) continue
+    const filter = testablePart(info, given)
+    if (filter.keys === undefined) searching.push(filter)
+    for (const key of filter.keys ?? []) getOrAdd(byKey, key, () => []).push(filter)
+  }
+  return { info, byKey, searching }
+}
+
+const none: readonly Filter[] = []
+
+/**
+ * Returns the row in a cell if a filter selects it. The row is built only if its key fits.
+ *
+ * @param ignoresCuts true to also accept the rows that a window only counts.
+ */
+export function selectedRow(set: FilterSet, key: string, cell: unknown, ignoresCuts = false): unknown {
+  if (cell === undefined) return undefined
+  const { info, byKey, searching } = set
+  const found = rowOfAny(info, searching, key, cell, ignoresCuts)
+  return found !== undefined || byKey.size === 0
+    ? found
+    : rowOfAny(info, byKey.get(key) ?? none, key, cell, ignoresCuts)
+}
+
+function rowOfAny(info: MapInfo, all: readonly Filter[], key: string, cell: unknown, ignoresCuts: boolean): unknown {
+  let row: unknown
+  for (const filter of all) {
+    if (!key.startsWith(filter.prefix)) continue
+    row ??= info.rowIn(cell, key)
+    if (row === undefined) return undefined
+    if (!matches(filter, key, row)) continue
+    if (filter.limit === undefined) return row
+    if (info.show.shows(cell) && (ignoresCuts || isInside(filter, { key, rank: rankOf(filter, key, row) }))) return row
+  }
+  return undefined
+}

@@ -1,0 +1,55 @@
+/** Reads the properties that filters compare and sort by. */
+
+import { isDate } from '../../codec/value'
+import { isObject } from '../../core/base/objects'
+import type { Scalar } from '../../core/collections/key'
+import type { AnyCrdt } from '../../types/contract'
+import { storedFormOf } from '../../types/schema'
+
+/** The names that lead from a row to one of its properties. */
+export type Path = readonly string[]
+
+export const isScalar = (value: unknown): value is Scalar =>
+  typeof value === 'string' || value === null || typeof value === 'boolean' || Number.isFinite(value)
+
+/**
+ * Returns the scalar at a path, or undefined. If a validator drops it or makes it an object, the stored one counts: a
+ * client with another validator may filter by it.
+ */
+export function scalarAt(row: unknown, path: Path, depth = 0): Scalar | undefined {
+  if (depth === path.length) return isScalar(row) ? row : undefined
+  if (!isObject(row)) return undefined
+  const shown = scalarAt(Reflect.get(row, path[depth] as string), path, depth + 1)
+  if (shown !== undefined) return shown
+  const stored = valueAt(storedFormOf(row), path, depth)
+  return isScalar(stored) ? stored : undefined
+}
+
+function valueAt(row: unknown, path: Path, depth = 0): unknown {
+  let value = row
+  for (let at = depth; at < path.length; at++)
+    value = isObject(value) ? (value as Record<string, unknown>)[path[at] as string] : undefined
+  return value
+}
+
+/** Returns the value that orders a row: a date counts as its time, and anything without an order as null. */
+export function rankAt(row: unknown, path: Path): Scalar {
+  const value = valueAt(row, path)
+  if (isScalar(value)) return value
+  return isDate(value) && Number.isFinite(+value) ? +value : (scalarAt(row, path) ?? null)
+}
+
+/** Returns a type as the application sees it after its migrations. */
+export const shapeOf = (type: AnyCrdt | undefined): Pick<AnyCrdt, 'tag' | 'children'> | undefined =>
+  type?.lens?.shape ?? type
+
+/** Returns false if a path leaves the structs that a map's type declares for its rows. */
+export function isDeclared(map: AnyCrdt, path: Path): boolean {
+  let shape = shapeOf(map.children[0]?.[1])
+  for (const name of path) {
+    if (shape?.tag !== 'struct') return true
+    shape = shapeOf(shape.children.find(([label]) => label === name)?.[1])
+    if (shape === undefined) return false
+  }
+  return true
+}

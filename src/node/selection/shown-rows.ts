@@ -1,0 +1,59 @@
+/** Computes the rows of a filter that a store shows, from the rows that it holds. Lazy views skip unchanged rows. */
+
+import { bTreeBisect, bTreeItems } from '../../core/collections/b-tree-search'
+import type { Item } from '../../views/item-tree'
+import { filter as filterView } from '../../views/map-values'
+import { sortBy } from '../../views/sort-by'
+import { type Parts, partOf, type SortedTable } from '../../views/sorted-table'
+import { newSeries, publish, type Step, stepOf, withRows } from '../../views/table'
+import { type Cut, type Filter, isInside, isOrdered, matches, type Ranked, rankOf } from './filter'
+
+export type AnyRows = ReadonlyMap<string, unknown>
+
+/** The rows of a map that a store holds. */
+export interface HeldRows {
+  /** The rows with the pending changes. */
+  readonly shown: AnyRows
+  /** Returns the rows without them. Default: `shown`. */
+  readonly confirmed?: () => AnyRows
+  /** The server's end of the window. */
+  readonly cut?: Cut | undefined
+  readonly isComplete: boolean
+}
+
+/** Only an ordered filter has `keys` and `total`. */
+export interface ShownRows {
+  readonly value: AnyRows
+  readonly isComplete: boolean
+  readonly keys?: readonly string[]
+  readonly total?: number | undefined
+}
+
+/** Returns the view of a filter. `value` and `keys` keep their references until they change. */
+export function shownRowsOf(filter: Filter): (held: HeldRows) => ShownRows {
+  const matching = filterView((row: unknown, key: string) => matches(filter, key, row))
+  if (!isOrdered(filter)) return ({ shown, isComplete }) => ({ value: matching(shown), isComplete })
+  const { descending, limit = Infinity } = filter
+  const sort = stepOf(sortBy((row: unknown, key: string) => rankOf(filter, key, row), { descending })) as Step
+  const sorted = (rows: AnyRows): SortedTable => sort(matching(rows)) as SortedTable
+  const parts: Parts = {}
+  let rows = newSeries(false, item => (item as Item).row)
+  let keys: readonly string[] = Object.freeze([])
+  return ({ shown, confirmed, cut, isComplete }) => {
+    const window = { ...filter, cut }
+    const countInside = ({ tree }: SortedTable): number => bTreeBisect(tree, item => !isInside(window, item as Ranked))
+    const all = sorted(shown)
+    // Past the cut, the store has only the rows of other filters. Showing them would leave gaps.
+    const part = partOf(all, parts, () => [0, Math.min(limit, countInside(all))])
+    if (part.map !== rows.map) {
+      rows = withRows(rows, part.map)
+      const next = Array.from(bTreeItems(part.tree, 0, part.tree.root.count), ({ key }) => key as string)
+      if (next.length !== keys.length || next.some((key, at) => key !== keys[at])) keys = Object.freeze(next)
+    }
+    // The server has counted the confirmed rows past the cut, so only those that are not held are added.
+    const counted = cut && confirmed ? sorted(confirmed()) : all
+    const notHeld = cut ? Math.max(0, cut.rest - (counted.tree.root.count - countInside(counted))) : 0
+    const total = isComplete ? all.tree.root.count + notHeld : undefined
+    return { value: publish(rows) as AnyRows, isComplete, keys, total }
+  }
+}

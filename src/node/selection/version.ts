@@ -1,0 +1,56 @@
+/** The data that rows are selected from. A *cell* is the CRDT state under one key of a map. */
+
+import { getOrAdd } from '../../core/base/objects'
+import type { Champ } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import type { Show } from '../../types/champ-view'
+import type { AnyCrdt } from '../../types/contract'
+
+export type Cells = Champ<string, unknown>
+
+/** Describes a map. It is the same for all versions. */
+export interface MapInfo {
+  /** Its stored name. */
+  readonly name: string
+  /** Its type, with the names that the application uses. */
+  readonly shownType: AnyCrdt
+  readonly show: Show<unknown, unknown>
+  /** Returns the row in a cell, or undefined. For a deleted row, it may return content that can be restored. */
+  readonly rowIn: (cell: unknown, key: string) => unknown
+}
+
+/** One version of the fields that commit together: all eventual ones, all causal ones, or a strong group. */
+export interface Version {
+  /** Returns the value under a stored name. Undefined if that is not one of these fields, or is not held whole. */
+  readonly field: (name: string) => { readonly value: unknown } | undefined
+  readonly infoOf: (map: string) => MapInfo
+  readonly cellsOf: (map: string) => Cells
+}
+
+/** Returns the row in a cell, unless it is absent or deleted. */
+export const liveRow = ({ show }: MapInfo, cell: unknown, key: string): unknown =>
+  cell !== undefined && show.shows(cell) ? show.value(cell, key) : undefined
+
+export interface ChangedCell {
+  readonly key: string
+  readonly was: unknown
+  readonly now: unknown
+}
+
+/** Two versions and their differences. All clients that had the older one share it. */
+export interface Change {
+  readonly from: Version
+  readonly to: Version
+  readonly changedIn: (map: string) => readonly ChangedCell[]
+}
+
+export function changedCells(from: Cells, to: Cells): ChangedCell[] {
+  const changed: ChangedCell[] = []
+  eachDifference(from, to, (key, was, now) => changed.push({ key, was, now }))
+  return changed
+}
+
+export function changeBetween(from: Version, to: Version): Change {
+  const known = new Map<string, readonly ChangedCell[]>()
+  return { from, to, changedIn: map => getOrAdd(known, map, () => changedCells(from.cellsOf(map), to.cellsOf(map))) }
+}
