@@ -10,7 +10,7 @@ import { includeInnerImports, lazyModules, linkImports, relatedModules, withLazy
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
 import { addSingleValues } from './single-values.mjs'
 import { checkSourceRules } from './source-rules.mjs'
-import { compile, nodesIn, parse, reach, sortedByKind, textOfAll } from './statements.mjs'
+import { compile, integersIn, nodesIn, parse, reach, sortedByKind, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
@@ -33,7 +33,7 @@ function programOf(code) {
     statements.filter(({ source }) => source === command),
   )
   const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
-  return { ...program, roots, open, published: reach([...roots.values()].flat()) }
+  return { ...program, code, roots, open, published: reach([...roots.values()].flat()) }
 }
 
 /**
@@ -52,8 +52,10 @@ const besideStore = /^meldkit\/(document|import)\b/
  * needs, is split less.
  */
 function forBundlers(program) {
-  const { statements, declared, roots, open, published } = program
-  const later = lazyModules(program, reach([open]), relatedModules)
+  const { statements, declared, code, roots, open, published } = program
+  const integers = integersIn(published, code)
+  const withoutIntegers = some => [...some].filter(statement => !integers.has(statement))
+  const later = lazyModules(program, new Set(withoutIntegers(reach([open]))), relatedModules)
   for (const statement of published) {
     linkImports(statement, later, declared)
     addShortMessages(statement, declared)
@@ -66,12 +68,15 @@ function forBundlers(program) {
     const all = reach(some)
     return needsMost(all) || besideStore.test(name) ? new Set([...all, ...kernel]) : all
   })
-  const chunks = groupsOf(statements, statement =>
+  const chunks = groupsOf(withoutIntegers(statements), statement =>
     kernel.has(statement) && primitives.test(statement.source)
       ? 'primitives'
       : reached.flatMap((all, i) => (all.has(statement) ? i : [])).join(),
   )
   const files = entryFiles(program, distName)
+  // esbuild inlines the constants of a file only if that has no imports, and no other code or long fraction.
+  for (const [statement, value] of integers) statement.text = `const ${statement.names[0]} = ${value};`
+  addFile(files, 'shared/integers', { statements: statements.filter(statement => integers.has(statement)) })
   for (const chunk of chunks.values()) {
     const { source } = chunk.at(-1)
     if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: sortedByKind(chunk) })

@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
+import { runInThisContext } from 'node:vm'
 import { parseAst } from 'rollup/parseAst'
 import { build } from 'tsup'
 import { root } from '../ensure-install.mjs'
@@ -105,6 +106,18 @@ export function isComputed(node) {
   return (
     /Call|New|Member|Binary|Spread|Template/.test(node.type) || node.computed || Object.values(node).some(isComputed)
   )
+}
+
+/** Returns the value of each statement that declares an integer without using a variable, such as `64 * 1024`. */
+export function integersIn(statements, code) {
+  const isArithmetic = ({ type, value }) => /Unary|Binary/.test(type) || typeof value === 'number'
+  const integers = new Map()
+  for (const statement of statements) {
+    const init = statement.node?.declarations?.[0].init
+    const value = init && nodesIn(init).every(isArithmetic) && runInThisContext(code.slice(init.start, init.end))
+    if (Number.isSafeInteger(value) && !Object.is(value, -0)) integers.set(statement, value)
+  }
+  return integers
 }
 
 /** Returns the statements with all that they need. */

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { lazyModules } from '../../scripts/build/lazy-modules.mjs'
 import { addSingleValues } from '../../scripts/build/single-values.mjs'
 import { checkSourceRules } from '../../scripts/build/source-rules.mjs'
-import { parse, reach, sortedByKind, textOfAll } from '../../scripts/build/statements.mjs'
+import { integersIn, parse, reach, sortedByKind, textOfAll } from '../../scripts/build/statements.mjs'
 
 /** Returns code in the form that the compiler writes. Each module exports the name of its file. */
 function compiled(modules: Record<string, string>): string {
@@ -27,6 +27,12 @@ test('sorting by kind keeps the order of all declarations that run code', () => 
   addSingleValues(program, code)
   const names = sortedByKind(program.statements).flatMap(({ names }) => names)
   expect(names).toEqual(['one', 'main', 'get', '$single', 'main_exports', 'b', 'a', 'form'])
+})
+
+test('only integers that need no variable are inlined', () => {
+  const values = ['64 * 1024', '-1', 'v0 + 1', '0.1', '-0', 'void 0', '!0', '"1"', '1n', '2 ** 60']
+  const code = compiled({ main: `${values.map((value, i) => `var v${i} = ${value};`).join('\n')}\nfunction main() {}` })
+  expect([...integersIn(parse(code).statements, code).values()]).toEqual([65_536, -1])
 })
 
 describe('one value for each declaration', () => {
