@@ -11,10 +11,19 @@ import { damaged, splices, unlessRefused, withChecksum } from '../outbox/damage'
 import { byDepth } from '../support/depth'
 import { keysOf, rowStory } from './stories'
 
-const filters = [filterOf('cards', { keys: ['b', 'a'] }), filterOf('cards', { prefix: 'é', where: { n: 1, is: null } })]
+const window = filterOf('cards', { where: { at: { n: { $gt: 1 } }, is: [1, 'a'] }, sortBy: 'at.n', limit: 5 })
+const filters = [
+  window,
+  filterOf('cards', { keys: ['b', 'a'] }),
+  filterOf('cards', { prefix: 'é', where: { n: 1, is: null } }),
+]
+const loaded = [
+  ...filters,
+  ...[{ key: 'a', rank: null }, undefined].map(last => ({ ...window, cut: { last, rest: 9 } })),
+]
 const dots = rangeContext(replicaId('ann', 2), 1, 9)
 const bytes = Uint8Array.of(1, 2, 3)
-const end = { mode: 'next', position: 7, needs: dots, edits: bytes, added: filters, removed: [] } as const
+const end = { mode: 'next', position: 7, needs: dots, edits: bytes, added: loaded, removed: [] } as const
 const bodies: readonly RowsBody[] = [
   {
     kind: 'want',
@@ -28,7 +37,8 @@ const bodies: readonly RowsBody[] = [
   ...(['resume', 'series', 'resumed'] as const).map(
     kind => ({ kind, of: 'causal', round: 2, id: 9, count: 4 }) as const,
   ),
-  { kind: 'repair', of: 'eventual', rows: bytes, loaded: filters, position: 5 },
+  { kind: 'repair', of: 'eventual', rows: bytes, loaded, position: 5 },
+  { kind: 'refused', refusals: [{ id: window.id, reason: 'Too many' }] },
   { kind: 'interest', loaded: filters, loading: [] },
   { kind: 'patch', of: 'causal', round: 1, rows: bytes, end: undefined },
   {
@@ -54,8 +64,10 @@ test.each(bodies)('the message $kind reads back, and its damaged bytes are refus
 test('filters that cover another one select all of its rows', () => {
   const key = fc.constantFrom('', 'a', 'ab', 'b')
   const row = fc.record({ x: fc.nat(1), y: fc.nat(1) }, { requiredKeys: [] })
+  const condition = fc.constantFrom<unknown>(0, 1, [0, 1], [], { $gt: 0 }, { $lt: 1 }, { $gt: 0, $lt: 1 })
+  const where = fc.record({ x: condition, y: condition }, { requiredKeys: [] })
   const filter = fc
-    .record({ keys: fc.array(key), prefix: key, where: row }, { requiredKeys: [] })
+    .record({ keys: fc.array(key), prefix: key, where }, { requiredKeys: [] })
     .map(each => filterOf('map', each))
   const property = fc.property(filter, fc.array(filter, { maxLength: 3 }), key, row, (narrow, wide, key, row) => {
     const isExpected = isCovered(narrow, filtersOf(wide)) && matches(narrow, key, row)
