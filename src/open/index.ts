@@ -20,7 +20,7 @@ export {
 } from '../guarantees/actions/handle-actions'
 export { type FollowUpSchedule, followUpsOf } from '../guarantees/actions/handle-follow-ups'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
-export type { LocalHandle, LocalQueries, LocalRows, RowOf } from '../guarantees/eventual/handle'
+export type { LocalHandle, LocalRows, RowOf } from '../guarantees/eventual/handle'
 export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
 export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'

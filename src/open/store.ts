@@ -5,7 +5,7 @@
 
 import type { OperationId, Outcome } from '../core/base/outcome'
 import type { BoundedHandle } from '../guarantees/bounded/handle'
-import type { LocalHandle, LocalQueries } from '../guarantees/eventual/handle'
+import type { LocalHandle, LocalRows } from '../guarantees/eventual/handle'
 import type { StoreMembers } from '../guarantees/membership/handle'
 import type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
 import type { SessionHandle } from '../guarantees/session/handle'
@@ -356,7 +356,7 @@ export type HandleOf<D> =
                 ? StrongRegisterHandle<V>
                 : StrongHandle<T> & ([T] extends [MapLike] ? StrongRows<T> : unknown)
               : G extends 'eventual' | 'causal'
-                ? LocalHandle<T, G> & ([T] extends [MapLike] ? LocalQueries<T> : unknown)
+                ? LocalHandle<T, G> & ([T] extends [MapLike] ? LocalRows<T> : unknown)
                 : D extends { readonly handle?: infer Handle }
                   ? Handle
                   : never

@@ -28,7 +28,7 @@ import type {
   Fresh,
   LiveValue,
   LocalHandle,
-  LocalQueries,
+  LocalRows,
   QuorumHandle,
   QuorumRegisterHandle,
   Receipt,
@@ -224,5 +224,5 @@ test('the handle of a map has rows, and a LocalHandle needs none', () => {
   prices.rows({ prefix: 'a' })
   expectTypeOf<Omit<typeof prices, 'rows'>>().toExtend<LocalHandle<Prices>>()
   expectTypeOf(prices).toExtend<LocalHandle<Prices>>()
-  expectTypeOf<LocalHandle<Prices> & LocalQueries<Prices>>().toExtend<typeof prices>()
+  expectTypeOf<LocalHandle<Prices> & LocalRows<Prices>>().toExtend<typeof prices>()
 })

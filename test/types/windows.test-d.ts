@@ -2,7 +2,16 @@
 
 import { expectTypeOf, test } from 'vitest'
 import { eventual, lwwMap, lwwRegister, mvMap, orMap, struct } from '../../src/index'
-import type { LocalRows, RowFilter, Rows, RowsHandle, RowWindow, Store, WindowQuery } from '../../src/open/index'
+import type {
+  LocalHandle,
+  LocalRows,
+  RowFilter,
+  Rows,
+  RowsHandle,
+  RowWindow,
+  Store,
+  WindowQuery,
+} from '../../src/open/index'
 
 type Issue = { created: number; due?: Date; tags: string[]; position: { status: 'todo' | 'done'; rank: string } }
 type Issues = ReadonlyMap<string, Issue>
@@ -54,6 +63,6 @@ test('programs for plain filters compile', () => {
   const filter: RowFilter<Issue> = { where: { created: 1 } }
   expectTypeOf(store.issues.rows(filter).value).toEqualTypeOf<Rows<Issues>>()
   expectTypeOf<ReturnType<typeof store.issues.rows>>().toEqualTypeOf<RowsHandle<Rows<Issues>>>()
-  expectTypeOf(store.issues).toExtend<LocalRows<typeof issues>>()
+  expectTypeOf(store.issues).toEqualTypeOf<LocalHandle<typeof issues, 'eventual'> & LocalRows<typeof issues>>()
   for (const name of ['issues', 'tasks'] as const) store[name].rows({ where: { created: 1 } })
 })

@@ -8,7 +8,7 @@ import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
 import { shownOf } from '../../node/outbox/context'
-import type { AnyQuery, IfOrdered, RowFilter, WindowQuery } from '../../node/selection/query-types'
+import type { AnyQuery, IfOrdered, WindowQuery } from '../../node/selection/query-types'
 import { why } from '../../replica/why'
 import type { Guarantee } from '../../schema/catalog'
 import type { Runtime } from '../../store/context'
@@ -79,14 +79,8 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
   readonly why: (path?: readonly Scalar[]) => Explanation
 }
 
-/** The method `rows` for a {@link RowFilter}. {@link LocalQueries} has all its forms. */
-export interface LocalRows<T extends AnyCrdt> {
-  /** Returns the rows that a filter selects. */
-  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<Rows<Value<T>>>
-}
-
 /** The additional method of an eventual or causal map. */
-export interface LocalQueries<T extends AnyCrdt> extends LocalRows<T> {
+export interface LocalRows<T extends AnyCrdt> {
   /**
    * Returns the rows that a filter selects. In a field that loads on demand, subscribing to them loads them.
    *

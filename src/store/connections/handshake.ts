@@ -63,7 +63,8 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
 /**
  * The feature level of this release. Level 1 adds short message forms. Level 2 adds room names, and tables that
  * abbreviate writer ids. Level 3 adds pending changes that a server accepts or rejects. Level 4 adds `owner` frames.
- * Level 5 adds the `rules` frame, and deadlines in the requests of clients. Level 6 adds acknowledged pieces.
+ * Level 5 adds the `rules` frame, and deadlines in the requests of clients. Level 6 adds acknowledged pieces, and
+ * windows of rows.
  */
 const ownLevel = 6
 
