@@ -58,5 +58,13 @@ todo.value.value.get('c1')?.title // => 'Buy tea'
 phone.cards.value.has('c2') // => false
 // #endregion
 
+// #region window
+const first = phone.cards.rows({ where: { column: ['todo', 'done'] }, sortBy: 'title', limit: 1 })
+first.subscribe(({ keys, total }) => console.log(`${keys.length} of ${total}`))
+await app.settle()
+first.value.keys // => ['c2']
+first.value.total // => 2
+// #endregion
+
 unsubscribe()
 await app.close()
