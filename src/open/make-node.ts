@@ -20,18 +20,18 @@ import { linkLimits } from '../store/connections/link-options'
 import type { StoreOptions } from '../store/options'
 import type { Plan } from '../store/plan'
 import { fieldsWith, keysOf } from '../store/plan'
+import type { RowOptions } from '../store/rows'
 import { features } from './features'
 import { hasSame } from './make-plan'
 import { versionsOf } from './versions'
 
 /** The settings that stores must have in common to share a node machine. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
+  RowOptions &
   Topology & {
     readonly isVolatile: boolean
     readonly isFiltered: boolean
     readonly fitting: number
-    /** As JSON, so that equal lists are equal. */
-    readonly onDemand: string | undefined
   }
 
 /** Nodes of one plan differ only in their names and change filters, so they share their parts. */
@@ -62,6 +62,7 @@ export function nodeMaker(
     isFiltered: changeFilter !== undefined,
     fitting,
     onDemand: JSON.stringify(options.onDemand),
+    keepRows: options.keepRows,
     ...topologyOf(options),
     ...(sync && { sync }),
     ...(limits && { limits }),
@@ -113,7 +114,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   function makePart(name: string): Part | undefined {
     if (name === 'recovery') return features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
     if (name === 'tabs') return features.serving.get().serving.tabsPart(options)
-    if (name === 'rows') return features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
+    if (name === 'rows') return features.rows.get().rowsPartOf(plan, how, options, replicatedCode)
     if (name === 'calls' || name === 'actions') return features.calls.get().partOf(name, options)
     const owner = name === 'strong rows' ? 'strong' : name
     const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === owner)

@@ -1,6 +1,7 @@
 /** The options of `open`, and their validation. */
 
 import { isReplicaId } from '../clocks/replica-id'
+import { type Duration, isDuration } from '../core/base/duration'
 import { explained, invariant, show } from '../core/base/error'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { IncomingChange } from '../node/change-filter'
@@ -106,6 +107,12 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    */
   readonly onDemand?: readonly string[]
   /**
+   * How long the rows of `onDemand` maps stay after their last subscriber, such as `'7d'`. Default: 30 s.
+   *
+   * @see docs/rows.md#load-some-rows
+   */
+  readonly keepRows?: Duration
+  /**
    * Actions from `actionsOf`, which this store runs for its clients. It must be the only member.
    *
    * @see docs/actions.md
@@ -169,6 +176,7 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   canApply: true,
   rules: true,
   onDemand: true,
+  keepRows: true,
   actions: true,
   onError: true,
   onRefused: true,
@@ -207,7 +215,10 @@ export function checkOptions(options: StoreOptions): void {
           show(name),
         ),
       )
-  const { replica, members = [], peers = [], storage, rules, actions } = options
+  const { replica, members = [], peers = [], storage, rules, actions, keepRows = 0 } = options
+  invariant(isDuration(keepRows), 'duration', () => {
+    return `Store: keepRows must be a duration such as "30s", "12h" or "7d", got ${show(keepRows)}.`
+  })
   if (replica !== undefined) checkNames([replica])
   if (options.user !== undefined) checkUser(options.user)
   checkNames(members)

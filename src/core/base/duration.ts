@@ -29,7 +29,7 @@ const textForm = /^([0-9]{1,15})(?:\.([0-9]{1,6}))?(ms|s|m|h|d)$/
  * ```
  */
 export function duration(length: Duration): number {
-  const ms = typeof length === 'number' ? length : typeof length === 'string' ? parse(length) : NaN
+  const ms = toMs(length)
   invariant(isUint(ms), 'duration', () => {
     const parsed = Number.isNaN(ms) ? '' : `, which is ${ms} ms`
     return (
@@ -39,6 +39,12 @@ export function duration(length: Duration): number {
   })
   return ms
 }
+
+/** Returns true if `duration` accepts a value. */
+export const isDuration = (length: unknown): boolean => isUint(toMs(length))
+
+const toMs = (length: unknown): number =>
+  typeof length === 'number' ? length : typeof length === 'string' ? parse(length) : NaN
 
 function parse(text: string): number {
   const parts = textForm.exec(text)

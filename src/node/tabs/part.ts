@@ -28,6 +28,7 @@ import { lacksOf } from '../replicated/partial-state'
 import { hasMarkedMaps } from '../rows/markers'
 import { knowsTransfers } from '../traffic'
 import { type Format, flag, number, recordOf, texts } from '../wire/formats'
+import { type UsedFilters, usedFiltersFormat, withReport } from './filters'
 import type { Dots, Sibling, Tabs, WithTabs } from './state'
 
 interface Bodies {
@@ -36,6 +37,7 @@ interface Bodies {
   readonly saved: { readonly dots: Dots; readonly isWhole: boolean }
   /** Names changes that the holder's server would skip, because they touch none of its rows. */
   readonly fetch: { readonly dots: Dots }
+  readonly filters: UsedFilters
 }
 
 type TabsMessage = { [Kind in keyof Bodies]: { readonly to: 'tabs'; readonly kind: Kind } & Bodies[Kind] }[keyof Bodies]
@@ -59,6 +61,7 @@ function tabsCodec(): MessageCodec<TabsMessage> {
     hello: recordOf({ storage: number, isHolder: flag, isAsking: flag, writers: texts }),
     saved: recordOf({ dots, isWhole: flag }),
     fetch: recordOf({ dots }),
+    filters: usedFiltersFormat(),
   }
   const kinds = Object.keys(formats) as (keyof Bodies)[]
   return {
@@ -138,10 +141,10 @@ function noteWriter(context: Context, of: DataClass): void {
 }
 
 function forget(context: Context, peer: string): void {
-  const { siblings, reported } = context.tabs
+  const { siblings, reported, filters } = context.tabs
   if (!siblings.has(peer)) return
   const without = <Value>(map: ReadonlyMap<string, Value>) => new Map([...map].filter(([name]) => name !== peer))
-  setTabs(context, { siblings: without(siblings), reported: without(reported) })
+  setTabs(context, { siblings: without(siblings), reported: without(reported), filters: filters && without(filters) })
 }
 
 function receive(context: Context, isHolder: boolean, from: string, message: TabsMessage): void {
@@ -161,6 +164,8 @@ function receive(context: Context, isHolder: boolean, from: string, message: Tab
     })
   } else if (message.kind === 'fetch') {
     if (siblings.has(from)) for (const of of classes) requestSavedReports(context, of, message.dots[of])
+  } else if (message.kind === 'filters') {
+    if (siblings.has(from)) setTabs(context, { filters: withReport(context.tabs, from, message) })
   } else if (siblings.get(from)?.isHolder) {
     const { dots, isWhole } = message
     setTabs(context, { saved: isWhole || !saved ? dots : byClass(of => joinContexts(saved[of], dots[of])) })

@@ -20,6 +20,8 @@ export interface Tabs {
   readonly siblings: ReadonlyMap<string, Sibling>
   /** In the holder: the changes that it has reported to each sibling. */
   readonly reported: ReadonlyMap<string, Dots>
+  /** In the holder: the ids of the filters that have subscribers in each sibling. */
+  readonly filters?: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** In a waiting store: the changes on disk, by the reports of the latest holder. */
   readonly saved?: Dots
   readonly isAskTimed?: boolean
