@@ -2,6 +2,7 @@
  * The handles that `rows` returns. This is loaded on first use, together with the node's code for rows.
  */
 
+import { type Duration, duration } from '../core/base/duration'
 import { InvariantError, invariant, show } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
@@ -17,6 +18,7 @@ import { contentOf, whyNoRows } from '../node/rows/fields'
 import { markersFor, rowsMarker } from '../node/rows/markers'
 import { type RowsRequest, rowsPart } from '../node/rows/part'
 import { noFilters, refusalOf, type WithRows } from '../node/rows/state'
+import { keepMsDefault } from '../node/rows/subscriptions'
 import { type Filter, filterOf, isCovered, longestOf, queryOf } from '../node/selection/filter'
 import { shapeOf } from '../node/selection/properties'
 import type { WindowQuery } from '../node/selection/query-types'
@@ -212,8 +214,20 @@ function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
   return record?.children.find(([label]) => label === field.label)?.[1] ?? field.type
 }
 
+/** The options of a store that its node needs for rows. */
+export interface RowOptions {
+  /** As JSON, so that equal lists are equal. */
+  readonly onDemand: string | undefined
+  readonly keepRows: Duration | undefined
+}
+
 /** Makes the part of a node that sends and receives single rows. */
-export function rowsPartOf(plan: Plan, onDemand: string | undefined, options: NodeOptions, code: ReplicatedCode): Part {
+export function rowsPartOf(
+  plan: Plan,
+  { onDemand, keepRows = keepMsDefault }: RowOptions,
+  options: NodeOptions,
+  code: ReplicatedCode,
+): Part {
   const maps = mapsOf(plan)
   const names = onDemandFields(plan, onDemand && JSON.parse(onDemand)).map(({ name }) => name)
   return rowsPart({
@@ -221,6 +235,8 @@ export function rowsPartOf(plan: Plan, onDemand: string | undefined, options: No
     ...code,
     maps,
     onDemand: maps.flatMap(({ name }) => (names.includes(name) ? name : [])),
+    allOnDemand: names,
+    keepMs: duration(keepRows),
     markersOf: some => markersFor(some, plan.local),
   })
 }

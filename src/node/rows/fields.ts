@@ -63,6 +63,10 @@ export interface RowsSettings extends Replicated {
   readonly maps: readonly RowMap[]
   /** The stored names of the maps that this store loads on demand. */
   readonly onDemand: readonly string[]
+  /** The same with the strong maps. */
+  readonly allOnDemand: readonly string[]
+  /** How long a filter stays after its last subscriber. */
+  readonly keepMs: number
   /** Returns the markers (`markers.ts`) that flag some maps as partly loaded. */
   readonly markersOf: (maps: readonly string[]) => readonly string[]
 }

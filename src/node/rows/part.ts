@@ -33,7 +33,7 @@ import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
-import { endIdle, subscribe } from './subscriptions'
+import { endIdle, inheritFilters, restoreFilters, shareFilters, subscribe } from './subscriptions'
 
 /** A filter gains a subscriber, or loses one. */
 export interface RowsRequest {
@@ -74,11 +74,8 @@ export function rowsPart(settings: RowsSettings): Part {
       for (const of of classes) loadRows(context, settings, of, event)
       keepDeletions(context, settings, event)
     },
-    start(context) {
-      // The application may need a moment to subscribe again.
-      for (const of of classes)
-        for (const filter of context.rows[of].loaded.values())
-          if (settings.onDemand.includes(filter.field)) subscribe(context, filter, 0)
+    start(context, event) {
+      restoreFilters(context, settings, event)
       if (context.damaged.some(key => key.startsWith('rows/')) && context.handover)
         context.handover = { ...context.handover, found: undefined }
     },
@@ -95,7 +92,7 @@ export function rowsPart(settings: RowsSettings): Part {
       else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
     },
     timer(context, [, name, id]) {
-      if (name === 'idle') endIdle(context, id as string)
+      if (name === 'idle') endIdle(context, settings, id as string)
       else if (name === 'pause') endPause(context, id as DataClass)
       else if (name === 'lost') reportStillLost(context)
       else if (name === 'work') doWork(context, settings, id as DataClass)
@@ -121,6 +118,7 @@ export function rowsPart(settings: RowsSettings): Part {
       for (const of of classes) scheduleWork(context, of)
       if (!isFollower(context)) return
       for (const of of classes) trackProgress(context, of, before)
+      shareFilters(context, settings, before)
       requestRows(context, settings, before)
       if (context.outbox.isServing) requestDots(context)
       informNeighbors(context, settings, before)
@@ -165,13 +163,13 @@ function request(
     if (body.undoes !== undefined) keepWritten(context, settings, body.of)
     return
   }
-  if (body.kind === 'rows') subscribe(context, body.filter, body.count)
+  if (body.kind === 'rows') subscribe(context, settings, body.filter, body.count)
   else if (body.kind === 'written rows')
     for (const map of settings.maps) keepRows(context, map, map.name === body.field ? body.keys : [])
   else {
     const { own, written, lost } = body.rows
     for (const each of lost) reportLater(context, each)
-    for (const { filter, subscribers } of own.values()) subscribe(context, filter, subscribers)
+    inheritFilters(context, settings, own)
     for (const map of settings.maps)
       for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
     // The rows of another user, or of another read list, do not count.

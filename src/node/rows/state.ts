@@ -195,6 +195,8 @@ export interface Unsent {
 export interface OwnFilter {
   readonly filter: Filter
   readonly subscribers: number
+  /** The wall time at which it last gained or lost a subscriber. */
+  readonly usedMs: number
 }
 
 /** Rows of one map that the server has lost, and refuses for one reason. */
