@@ -5,7 +5,7 @@
  */
 
 import { callSite, withCaller } from '../codec/caller-stack'
-import { runtimeOf, runtimes } from '../guarantees/runtimes'
+import { runtimeOf, runtimes, strongCode } from '../guarantees/runtimes'
 import type { Schema } from '../schema/schema'
 import { type Loadable, loadAll, notLoaded } from '../store/lazy'
 import { checkOptions, type StoreOptions } from '../store/options'
@@ -92,6 +92,7 @@ export async function openWithParts(
   }
   // The engines check their types without the observer, since that is no operation of the application.
   await (context.engines?.around(begin, copy) ?? begin())
+  if (copy.keepRows && plan.guarantees.includes('strong')) strongCode.get().keepRows(context)
   const store = storeOf(context)
   return { store: observed?.observedStore(store, schema, options) ?? store, context }
 }

@@ -3,7 +3,6 @@
  * serves rows.
  */
 
-import { memoByIdentity } from '../../core/base/memo'
 import { failed } from '../../core/base/outcome'
 import type { Filter } from '../../node/selection/filter'
 import type { RowFilter } from '../../node/selection/query-types'
@@ -17,9 +16,10 @@ import type { Saveable } from '../live/handle'
 import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
 import { isVoter } from '../membership/operations'
 import { selectionName } from '../rows/selection'
-import { entryIn, selectionsPart } from './register-value'
+import { holdKeptSelections, keptSelection } from './handle-kept-rows'
+import { entryIn } from './register-value'
 import { rowServer } from './row-server'
-import { idleMs, type SelectRequest, selectionPart } from './selection-part'
+import { selectionPart } from './selection-part'
 
 export { rowServer, selectionPart }
 
@@ -73,7 +73,9 @@ export function strongRows<F extends Field>(
   return sharedRows(context, field, given, filter => {
     const select = shownRowsOf(filter)
     const loaded =
-      context.options.onDemand?.includes(field.label) && !context.strong && onDemand(context, source, filter)
+      context.options.onDemand?.includes(field.label) &&
+      !context.strong &&
+      keptSelection(context, filter, () => liveSelection(context, source, filter))
     // A member has all rows anyway.
     const chosen = (): LiveHandle<unknown> => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
     let [used, count] = [whole, 0]
@@ -103,53 +105,24 @@ export function strongRows<F extends Field>(
   })
 }
 
-/** A selection (the rows that match one filter) that is being kept up to date. */
-interface Held {
-  readonly live: LiveHandle<unknown>
-  readonly stop: () => void
-  count: number
-  cancelDrop?: () => void
-}
-
-/** By name, because a filter can have a second handle after `sharedRows` has forgotten the first. */
-const heldIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Held>())
-
 const notServed = 'The server sends only whole maps to this store. Update Meldkit on all members, or remove onDemand.'
 
-/** Returns the live value of a selection. It stays current for a while after its last subscriber. */
-function onDemand<F extends Field>(context: StoreContext, source: RowSource<F>, filter: Filter): LiveHandle<unknown> {
+/** Returns the live value of a selection: the rows that match one filter. */
+function liveSelection<F extends Field>(
+  context: StoreContext,
+  source: Omit<RowSource<F>, 'whole'>,
+  filter: Filter,
+): LiveHandle<unknown> {
   const name = selectionName(filter)
   const { read: readEntries, show } = source.saveable({ ...source.field, name })
   const read: typeof readEntries = async options => {
     const outcome = await readEntries(options)
     return outcome.kind !== 'ok' || entryIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
   }
-  const made = () => withLive(context, { ...source.field, name, key: `\u0001${filter.id}` }, {}, { read, show })
-  const request: SelectRequest = { to: selectionsPart, kind: 'select' }
-  const addPart = (): unknown => context.isClosed || context.currentNode().shell.request(request)
-  const all = heldIn(context)
-  let live = made()
-  return {
-    get value() {
-      return (all.get(name)?.live ?? live).value
-    },
-    subscribe() {
-      addPart()
-      const held: Held = all.get(name) ?? { live, stop: live.subscribe(() => {}), count: 0 }
-      // The next subscriber after the drop starts without these rows.
-      if (held.live === live) live = made()
-      all.set(name, held)
-      held.cancelDrop?.()
-      held.count++
-      function drop(): void {
-        // The store may have started another node since.
-        addPart()
-        held.stop()
-        all.delete(name)
-      }
-      return () => {
-        if (--held.count === 0 && !context.isClosed) held.cancelDrop = context.clock.after(idleMs, drop, false)
-      }
-    },
-  }
+  return withLive(context, { ...source.field, name, key: `\u0001${filter.id}` }, {}, { read, show })
+}
+
+/** Keeps the rows of a map up to date that were loaded before a reload, or in another tab. */
+export function keepRowsOf<F extends Field>(context: StoreContext, source: Omit<RowSource<F>, 'whole'>): void {
+  holdKeptSelections(context, source.field.name, filter => liveSelection(context, source, filter))
 }

@@ -12,7 +12,7 @@ import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outco
 import type { Strong } from '../../schema/fields/strong'
 import type { Runtime } from '../../store/context'
 import { checkFunction, refusePromise, type StoreContext, silenced } from '../../store/context'
-import { lazy } from '../../store/lazy'
+import { lazy, withCode } from '../../store/lazy'
 import { containsType, type Field, fieldsWith, keysOf, shownFields } from '../../store/plan'
 import { isDownloaded } from '../../store/platform'
 import type { AskOptions } from '../../store/receipt'
@@ -171,9 +171,28 @@ type StrongField = Field<Strong<AnyCrdt>>
 export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
 
 /** Returns the exports that a store uses. Also loads the code for rows, unless that needs a download. */
-export async function ready(): Promise<{ readonly runtime: typeof runtime; readonly updateGroup: typeof updateGroup }> {
+export async function ready(): Promise<{
+  readonly runtime: typeof runtime
+  readonly updateGroup: typeof updateGroup
+  readonly keepRows: typeof keepRows
+}> {
   if (!isDownloaded()) await rowsCode.load()
-  return { runtime, updateGroup }
+  return { runtime, updateGroup, keepRows }
+}
+
+const saveableIn =
+  (context: StoreContext) =>
+  (target: StrongField): Saveable<unknown> => ({
+    read: options => readEntries(context, target, options),
+    show: data => shown(context, target, data),
+  })
+
+/** Applies the option `keepRows` to the strong maps of a store that has just opened. */
+function keepRows(context: StoreContext): void {
+  const { plan, options, strong, onError } = context
+  for (const field of strong ? [] : fieldsWith(plan, 'strong'))
+    if (options.onDemand?.includes(field.label))
+      withCode(() => rowsCode.get().keepRowsOf(context, { field, saveable: saveableIn(context) })).catch(onError)
 }
 
 /** The code that `open` loads for strong fields. */
@@ -208,10 +227,7 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
   livePart,
   handle(context, field) {
     const type = shownType(field.type)
-    const saveable = (target: StrongField): Saveable<unknown> => ({
-      read: options => readEntries(context, target, options),
-      show: data => shown(context, target, data),
-    })
+    const saveable = saveableIn(context)
     const methods = isPlainType(type) ? registerHandle(context, field) : strongHandle(context, field)
     const rows = (filter: unknown) => rowsIn(context, { field, whole, saveable }, filter)
     const allMethods = /Map$/.test(type.tag) ? { ...methods, rows } : methods

@@ -6,11 +6,13 @@
  * longer hold from its cache and its disk.
  */
 
+import { memoByIdentity } from '../../core/base/memo'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
 import { send, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeMessage } from '../../node/node-message'
 import type { MessageCodec, Part } from '../../node/part'
+import type { WithRows } from '../../node/rows/state'
 import { parseFilter } from '../../node/selection/filter'
 import {
   dropLastValue,
@@ -28,6 +30,7 @@ import { sweepPins } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
 import { compacted, decodePatch } from '../rows/patch'
 import { logOf, RowLog, tailSince } from '../rows/row-log'
+import { selectionName } from '../rows/selection'
 import { writeTexts } from './codec'
 import { hasOwnLayout, rowTypeOf, versionsKnownTo, withoutLogs } from './field-data'
 import type { StrongMessage } from './messages'
@@ -63,14 +66,21 @@ import {
 } from './selection-state'
 import { acceptedValue, type StrongSettings } from './state'
 
-/** Rows without a subscriber are dropped after this time. */
-export const idleMs = 30_000
+/** Rows without a subscriber or a kept filter are dropped after this time. */
+const idleMs = 30_000
+
+const nameOfKept = /* @__PURE__ */ memoByIdentity(selectionName)
+
+/** Offline, saved rows are all that a store has, so they stay. */
+const isOnline = (context: SelectionContext): boolean =>
+  votersOf(context.members).some(name => isReached(context, name))
 
 const isRuled = ({ ruledMaps }: SelectionContext, name: string): boolean => ruledMaps.includes(mapOf(name))
 
-/** Returns the selections that this store holds without a subscriber in any tab. */
-function idleNames(context: SelectionContext): readonly string[] {
-  const watched = watchedInTabs(context)
+/** Returns the selections that this store holds without a subscriber in any tab, and whose filters have expired. */
+function idleNames(context: SelectionContext & Partial<WithRows>): readonly string[] {
+  const kept = Array.from(context.rows?.own.values() ?? [], ({ filter }) => nameOfKept(filter))
+  const watched = new Set([...watchedInTabs(context), ...kept])
   const copied = [...context.strong.rows.copies.values()].flatMap(({ whole }) => fieldsOfEntries(Object.keys(whole)))
   return [...context.lastValues.keys(), ...copied].filter(
     name => !watched.has(name) && (name !== mapOf(name) || isRuled(context, name)),
@@ -175,7 +185,8 @@ export function selectionPart(fields: Fields): Part {
     codec: selectionCodec,
     request(context, { request }) {
       // A filter's rows are dropped at once, because its handle has already waited after the last unsubscribe.
-      if (request.kind === 'unwatch' && request.field !== mapOf(request.field)) dropSelections(context, [request.field])
+      if (request.kind === 'unwatch' && request.field !== mapOf(request.field) && isOnline(context))
+        dropSelections(context, [request.field])
       sweepLater(context)
     },
     timer(context, [, name]) {
@@ -184,8 +195,7 @@ export function selectionPart(fields: Fields): Part {
         return
       }
       context.isSweepTimed = false
-      // Offline, saved rows are all that a store has.
-      if (votersOf(context.members).some(name => isReached(context, name))) dropIdle(context, false)
+      if (isOnline(context)) dropIdle(context, false)
     },
     message: (context, from, message) => receive(context, fields, from, message),
     refuses: (context, from, message) => takesOver(context, fields, from, message),
