@@ -27,7 +27,7 @@ export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/ha
 export type { SessionHandle, SessionOptions, SessionRead, SessionReceipt } from '../guarantees/session/handle'
 export type { CopyOptions, CopyRead } from '../guarantees/strong/engine-copies'
 export type { RecipeResult, StrongHandle, StrongRegisterHandle } from '../guarantees/strong/handle'
-export type { LiveRows, StrongRows } from '../guarantees/strong/handle-rows'
+export type { LiveRows, LiveWindow, StrongRows } from '../guarantees/strong/handle-rows'
 export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from '../guarantees/weak/handle'
 export type { IncomingChange } from '../node/change-filter'
 export type { DataClass } from '../node/node-message'

@@ -3,11 +3,12 @@
 import fc from 'fast-check'
 import { change, decode, lwwMap, replica, view } from 'meldkit'
 import { expect, test } from 'vitest'
+import { champOf } from '../../src/core/collections/champ'
 import { addPin, type Pins, pinnedFor, sweepPins } from '../../src/guarantees/membership/pins'
-import { type Rows, rowsOfLog, withState } from '../../src/guarantees/rows/patch'
+import { type Rows, rowsOfLog, someRows } from '../../src/guarantees/rows/patch'
 import { entryOfAnswer, resumedAnswer, sentAnswer } from '../../src/guarantees/rows/resumed-selection'
 import { extended, LogTail, type RowLog } from '../../src/guarantees/rows/row-log'
-import { entryFor, selectionOf } from '../../src/guarantees/rows/selection'
+import { entryFor } from '../../src/guarantees/rows/selection'
 import { stepContext } from '../guarantees/steps'
 
 test('a pin is for one peer and view, has a bound, and expires', () => {
@@ -39,22 +40,22 @@ test('a pin is for one peer and view, has a bound, and expires', () => {
 test('a resumed selection has the current rows and no hidden one, whichever answers are lost', () => {
   const type = lwwMap<string>()
   const rowType = { type, layout: undefined, decode: (bytes: Uint8Array) => decode(type, bytes) }
-  const wanted = {
-    field: 'map',
-    filter: undefined,
-    reader: { field: 'map', read: (_: string, row: unknown) => row !== 'hidden' },
-  }
+  const readable = (all: Rows) =>
+    someRows(
+      all,
+      [...view(type, all)].flatMap(([key, row]) => (row === 'hidden' ? [] : key)),
+    )
   const edits = fc.array(fc.tuple(fc.constantFrom(...'abcd'), fc.boolean()), { maxLength: 3 })
   fc.assert(
     fc.property(fc.array(fc.tuple(edits, fc.boolean())), steps => {
       let [all] = change(type, replica(type, 'strong'), map => map.set('a', 'row a'), { now: 1 })
-      const first = selectionOf(type, all, wanted)
-      let answer = sentAnswer(first, ...entryFor(type, first, all, 0))
+      const first = { id: 0, sent: champOf([]) }
+      let answer = sentAnswer(first, ...entryFor(type, first, readable(all), 0))
       let held: RowLog | undefined
       for (const [at, [changes, arrives]] of steps.entries()) {
         for (const [key, isShown] of changes)
           all = change(type, all, map => map.set(key, isShown ? `row ${key}${at}` : 'hidden'), { now: 1 })[0]
-        const now = withState(selectionOf(type, all, wanted).rows, all)
+        const now = readable(all)
         const shown = (rows: Rows) => new Map(view(type, rows))
         answer = resumedAnswer(type, answer, now, held?.last.id ?? 0)!
         const sent = Buffer.concat(answer.pieces.map(({ bytes }) => bytes))

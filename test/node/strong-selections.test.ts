@@ -9,7 +9,8 @@ import { strongCodec } from '../../src/guarantees/strong/message-codec'
 import type { FieldUse, RowsAsk } from '../../src/guarantees/strong/messages'
 import { type RegisterValue, selectionsPart } from '../../src/guarantees/strong/register-value'
 import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
-import { selectionCodec, selectionPart } from '../../src/guarantees/strong/selection-part'
+import { selectionCodec } from '../../src/guarantees/strong/selection-messages'
+import { selectionPart } from '../../src/guarantees/strong/selection-part'
 import type { NodeMessage } from '../../src/node/node-message'
 import type { MessageCodec, Part } from '../../src/node/part'
 import { filterOf } from '../../src/node/selection/filter'
@@ -63,7 +64,7 @@ function member(eve: object = { hasOutbox: true }) {
   const ask = (message: NodeMessage, from = 'eve') => take({ kind: 'message', from, message })
   take({ kind: 'start', members: ['a'], epoch: 1, records: new Map(), damaged: [] })
   ask(write('bob:1', 'A1', 'secret'), 'bob')
-  const readers = new Map([['seats', (_: string, row: unknown) => row === 'eve']])
+  const readers = new Map([['seats', { field: 'seats', read: (_: string, row: unknown) => row === 'eve' }]])
   take({ kind: 'connected', peer: 'eve', readers, ...eve })
   return { ask, data: () => state.strong.acceptors.get('seats')!.value!.value! }
 }

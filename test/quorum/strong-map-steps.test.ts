@@ -319,7 +319,7 @@ describe('a member', () => {
   })
 
   describe('with read rules and filters', () => {
-    const readers = new Map([['n', (_: string, buyer: unknown) => buyer === 'eve']])
+    const readers = new Map([['n', { field: 'n', read: (_: string, buyer: unknown) => buyer === 'eve' }]])
     const denial = ['denied > eve', 'refusal > eve']
     const watch = { to: 'live', kind: 'watch', key: 'n' }
     const fetch = (a: ScriptedNode, name = 'n') =>

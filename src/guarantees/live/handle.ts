@@ -3,7 +3,8 @@
 import { traced, tracedAsync } from '../../codec/caller-stack'
 import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
-import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
+import { memoByIdentity } from '../../core/base/memo'
+import { failed, mapOutcome, type Outcome, ok } from '../../core/base/outcome'
 import { isAlone, votersOf } from '../../node/members'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
@@ -177,6 +178,21 @@ export type Methods<Handle> = Omit<Handle, keyof LiveHandle<unknown>>
 
 type Read<V> = (options: AskOptions) => Promise<Outcome<V>>
 
+/** Call it when a read begins. It returns the function that decodes and saves the entries of that read. */
+type BeginRead<V> = () => (data: RegisterValue) => V
+
+/** A live value with subscribers. A read of several fields can update it. */
+export interface Followed {
+  readonly field: Field
+  /** Returns true if no read has been tried since the last notice. */
+  readonly isDue: () => boolean
+  readonly beginRead: BeginRead<void>
+}
+
+export const followedIn: (context: StoreContext) => Set<Followed> = /* @__PURE__ */ memoByIdentity(
+  (_: StoreContext) => new Set<Followed>(),
+)
+
 const noSubscribers = 'The field has no subscribers.'
 const firstNoticeMs = 1000
 /** The pause between two reads while changes keep coming. It doubles with each failure. */
@@ -198,14 +214,14 @@ export function withLive<V>(
   /** The stamp of this store's last read. */
   let readStamp = 0
   // Saves each value that is read for subscribers, so that it can be shown after a reload.
-  const read: Read<V> = async options => {
+  const beginRead: BeginRead<V> = () => {
     const stamp = Math.max(Math.floor(context.clock.wallMs()), savedStamp() + 1)
-    return mapOutcome(await saveable.read(options), data => {
+    return data => {
       const value = saveable.show(data)
       if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data, stamp })
-      readStamp = stamp
+      readStamp = Math.max(readStamp, stamp)
       return value
-    })
+    }
   }
   let follower: Follower<V> | undefined
   /** The value that this store has read itself. */
@@ -237,7 +253,7 @@ export function withLive<V>(
       return value()
     },
     subscribe(listener, options) {
-      if (count === 0 && !context.isClosed) follower = follow(context, field, read, own)
+      if (count === 0 && !context.isClosed) follower = follow(context, field, saveable.read, beginRead, own)
       count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {
@@ -286,17 +302,29 @@ interface Follower<V> {
 }
 
 /** Keeps a value up to date. `first` is shown as stale until the first read. */
-function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: LiveValue<V>): Follower<V> {
+function follow<V>(
+  context: StoreContext,
+  field: Field,
+  readEntries: Read<RegisterValue>,
+  beginRead: BeginRead<V>,
+  first: LiveValue<V>,
+): Follower<V> {
   const { clock, watchers } = context
   const source = sourceOf(context, field)
   let last: { readonly value: V } | undefined = first.kind === 'pending' ? undefined : first
   /** The value of `source.mark()` when the last read began, if that read succeeded. */
   let readAt: string | undefined
+  let triedAt: string | undefined
   let failure: string | undefined
   let [pageEvents, failures, endedMs] = [0, 0, -Infinity]
   let isReading = false
   let cancel = (): void => {}
   const mark = (): string => `${context.isClosed} ${pageEvents} ${source.mark()}`
+
+  const read: Read<V> = async options => {
+    const receive = beginRead()
+    return mapOutcome(await readEntries(options), receive)
+  }
 
   function readAfter(ms: number): void {
     cancel()
@@ -312,13 +340,37 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
     const outcome = await readPatiently(context, source, read, deadline).catch((error: Error) => failed(error.message))
     isReading = false
     if (ends.length === 0) return
+    endRead(at, outcome)
+    watchers.notify()
+  }
+
+  function endRead(at: string, outcome: Outcome<V>): void {
+    cancel()
+    triedAt = at
     endedMs = clock.monotonicMs()
     if (outcome.kind === 'ok') [last, readAt, failure, failures] = [outcome, at, undefined, 0]
     else [readAt, failure, failures] = [undefined, outcome.reason, failures + 1]
+    if (isReading) return
     if (mark() !== at) readAfter(pauseMs)
     else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))
-    watchers.notify()
   }
+
+  const followed: Followed = {
+    field,
+    isDue: () => triedAt !== mark(),
+    beginRead() {
+      const at = mark()
+      const receive = beginRead()
+      return data => {
+        try {
+          if (ends.length > 0) endRead(at, ok(receive(data)))
+        } catch (error) {
+          endRead(at, failed((error as Error).message))
+        }
+      }
+    },
+  }
+  followedIn(context).add(followed)
 
   function stop(): void {
     cancel()
@@ -327,6 +379,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
 
   const ends = [
     source.stop,
+    () => followedIn(context).delete(followed),
     watchers.watch(mark).subscribe(() => {
       if (context.isClosed) stop()
       else if (!isReading) readAfter(endedMs + pauseMs - clock.monotonicMs())

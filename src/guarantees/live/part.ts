@@ -15,7 +15,9 @@ import type { NodeState } from '../../node/node-state'
 import type { MessageCodec, Part, StepContext } from '../../node/part'
 import { keysChangedIn } from '../../node/part'
 import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
+import { knowsTransfers } from '../../node/traffic'
 import { recordOf, text } from '../../node/wire/formats'
+import { connectionOf } from '../membership/operations'
 import { selectionsPart } from '../strong/register-value'
 import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues } from './last-values'
 import { type TabMessage, tabFormats } from './tab-messages'
@@ -193,9 +195,13 @@ function listed(names: readonly string[], name: string, isIn: boolean): readonly
 }
 
 function sendTo(context: Context, peers: readonly string[], kind: LiveMessage['kind'], key: string): void {
-  // The key of a filter is U+0001 and its id.
-  const message = key[0] === '\u0001' ? { to: selectionsPart, kind, names: [key.slice(1)] } : { to: 'live', kind, key }
-  for (const peer of peers) if (peer !== context.self) send<typeof message>(context, peer, message)
+  // The key of a filter is U+0001 and its id, or U+0002 if an earlier release would disconnect on reading it.
+  const isNew = key[0] === '\u0002'
+  const message =
+    isNew || key[0] === '\u0001' ? { to: selectionsPart, kind, names: [key.slice(1)] } : { to: 'live', kind, key }
+  for (const peer of peers)
+    if (peer !== context.self && (!isNew || knowsTransfers(connectionOf(context, peer))))
+      send<typeof message>(context, peer, message)
 }
 
 /**

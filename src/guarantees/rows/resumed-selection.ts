@@ -13,10 +13,7 @@ import { encode, encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
 import { patchOfKeys, type Rows, withState } from './patch'
 import { appended, idAfter, LogTail, logOf, type RowLog } from './row-log'
-import type { Selection } from './selection'
-
-/** The rows that a client has after an answer. The id is 0 before the first one. */
-type Version = Pick<Selection, 'id' | 'sent'>
+import type { SentRows } from './selection'
 
 /** A snapshot or patch, which sets some keys to their content in `rows`. */
 interface Piece {
@@ -28,16 +25,16 @@ interface Piece {
 
 /** If the id of `base` is 0, the first piece is a snapshot. */
 export interface SentAnswer {
-  readonly base: Version
+  readonly base: SentRows
   readonly pieces: readonly Piece[]
-  readonly result: Version
+  readonly result: SentRows
 }
 
 /** The memory of the rows in one patch. */
 const pieceBytes = 16 * 1024
 
 /** Describes an answer of `entryFor`. */
-export function sentAnswer(before: Version, entry: Uint8Array | LogTail, { id, sent }: Version): SentAnswer {
+export function sentAnswer(before: SentRows, entry: Uint8Array | LogTail, { id, sent }: SentRows): SentAnswer {
   const result = { id, sent }
   if (!(entry instanceof LogTail))
     return { base: { id: 0, sent: emptyChamp() }, pieces: [{ bytes: entry, rows: sent }], result }
@@ -53,11 +50,15 @@ function differingKeys(a: AnyChamp, b: AnyChamp): readonly Scalar[] {
 
 const has = (rows: AnyChamp, key: Scalar): boolean => champGet(rows, key) !== undefined
 
+/** Returns true if an answer is of use to a client that has the version `held`. */
+export const canResume = ({ base, result }: SentAnswer, held: number): boolean =>
+  held === result.id || held === base.id || base.id === 0
+
 /** Returns the answer that brings a client from the version `held` to `now`. Undefined if `last` is of no use. */
 export function resumedAnswer(type: AnyCrdt, last: SentAnswer, now: Rows, held: number): SentAnswer | undefined {
+  if (!canResume(last, held)) return undefined
   const hasArrived = held === last.result.id
   const base = hasArrived ? last.result : last.base
-  if (base.id !== 0 && base.id !== held) return undefined
   const rows: AnyChamp = now.state
   const changed = new Set(differingKeys(last.result.sent, rows))
   const pieces: Piece[] = []

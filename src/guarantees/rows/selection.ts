@@ -1,106 +1,112 @@
 /**
- * The rows of a strong map that one client receives: those that its filter selects and that its user may read.
+ * The rows of a strong map that one client receives for one filter. `node/selection/` decides which these are.
  *
  * The client sees a selection as a map with its own log, so version ids and patches reveal nothing about other rows.
  */
 
-import { type AnyChamp, champEach, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
-import type { Scalar } from '../../core/collections/key'
-import { type Filter, matches } from '../../node/selection/filter'
+import { memoByIdentity } from '../../core/base/memo'
+import { type AnyChamp, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
+import { refusalsOf } from '../../node/selection/budget'
+import { type Cut, type Filter, isSameCut, listIdOf } from '../../node/selection/filter'
 import type { ReadRule } from '../../node/selection/rights'
+import { eachMoved, eachRow, type Selection, select } from '../../node/selection/selection'
+import type { Selector } from '../../node/selection/selector'
+import { type Change, changeBetween, type Version } from '../../node/selection/version'
 import { withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
 import { isSameRow, patchBetween, type Rows, withState } from './patch'
 import { idAfter, LogTail } from './row-log'
 
-export interface Selection {
-  /** The stored name of the map. */
-  readonly field: string
-  readonly filter: Filter | undefined
-  readonly reader: ReadRule | undefined
-  readonly rows: AnyChamp
-  /** The rows of the last answer, and the id of that version. The id is 0 before the first answer. */
+/** The rows that a client has after an answer, and the id of that version. The id is 0 before the first answer. */
+export interface SentRows {
   readonly sent: AnyChamp
   readonly id: number
 }
 
+/** A selection with one filter, and its current rows. */
+export interface SelectedRows extends SentRows {
+  readonly selection: Selection
+  readonly rows: AnyChamp
+}
+
 /**
- * A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its CRDT state
- * keeps content.
+ * Returns the name under which the rows of a filter are read and saved. `mapOf` reverses it. The name of a window ends
+ * with its limit, so that a store finds the same window with other limits.
  */
-export interface StoredRow {
-  readonly key: string
-  readonly cell: unknown
-  readonly row: unknown
+export const selectionName: (filter: Filter) => string = /* @__PURE__ */ memoByIdentity((filter: Filter) => {
+  const { field, id, limit } = filter
+  const bytes = withBlobs(to => to.head.value(limit === undefined ? id : listIdOf(filter)))
+  return `${field}\u0001rows ${idAfter(0, bytes)}${limit === undefined ? '' : limitMark + limit}`
+})
+
+const limitMark = '\u0001limit '
+
+/** Returns the limit in the name of a window, and otherwise NaN. */
+export const limitIn = (name: string): number => Number(name.split(limitMark)[1])
+
+/** Returns the name with the highest limit among the other names of the same window. */
+export function longestLike(name: string, names: Iterable<string>): string | undefined {
+  if (!name.includes(limitMark)) return undefined
+  const start = name.split(limitMark)[0] + limitMark
+  return [...names].filter(each => each !== name && each.startsWith(start)).sort((a, b) => limitIn(b) - limitIn(a))[0]
 }
 
-/** Returns the name under which the rows of a filter are read and saved. `mapOf` reverses it. */
-export function selectionName({ field, id }: Filter): string {
-  const bytes = withBlobs(to => to.head.value(id))
-  return `${field}\u0001rows ${idAfter(0, bytes)}`
+/** Each filter has its own log and its own reads, even if it only names keys. */
+const filtersMax = 1000
+const tooMany =
+  'This store has too many filters: a strong field or group allows 1,000. Unsubscribe from some, or use lists.'
+
+/** Returns the reasons for a client's filters that do not fit in one register. Earlier filters take precedence. */
+export function refusalsInRegister(filters: readonly Filter[]): ReadonlyMap<string, string> {
+  const refusals = new Map(refusalsOf(filters))
+  for (const { id } of filters.filter(each => !refusals.has(each.id)).slice(filtersMax)) refusals.set(id, tooMany)
+  return refusals
 }
 
-/** Returns the function that looks up the rows of one version of a map. */
-export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => StoredRow {
-  const view = type.view(state) as ReadonlyMap<Scalar, unknown>
-  return key => ({ key: key as string, cell: champGet(state, key), row: view.get(key) })
-}
-
-/** The criteria of a selection. */
-export type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
-
-export const selects = ({ filter, reader }: Wanted, { key, row, cell }: StoredRow): boolean =>
-  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.read?.(key, row, cell) ?? true)
-
-/** Makes a selection. It scans the map, unless the filter has keys. */
-export function selectionOf(type: AnyCrdt, all: Rows, wanted: Wanted): Selection {
-  const { keys, prefix = '' } = wanted.filter ?? {}
-  const [owner, rowAt] = [{}, storedRows(type, all)]
+export function selectRows(selector: Selector, version: Version, rule: ReadRule, filter: Filter): SelectedRows {
+  const selection = select(selector, changeBetween(version, version), rule, [filter])
+  const owner = {}
   let rows: AnyChamp = emptyChamp()
-  const visit = (key: Scalar): void => {
-    const stored = (key as string).startsWith(prefix) ? rowAt(key) : undefined
-    if (stored && selects(wanted, stored)) rows = champUpdate(rows, key, () => stored.cell, owner)
-  }
-  if (keys === undefined) champEach(all.state as AnyChamp, (_, key) => visit(key))
-  else for (const key of keys) visit(key)
-  return { ...wanted, rows, sent: emptyChamp(), id: 0 }
+  eachRow(selector, version, selection, (cell, key) => {
+    rows = champUpdate(rows, key, () => cell, owner)
+  })
+  return { selection, rows, sent: emptyChamp(), id: 0 }
 }
 
-/** Returns a selection after some rows of its map have changed. It is the same object if none of its own has. */
-export function withChanges(
-  type: AnyCrdt,
-  selection: Selection,
-  changes: readonly StoredRow[],
-  salt: number,
-): Selection {
-  let { rows } = selection
-  for (const stored of changes) {
-    const { key } = stored
-    const [old, cell] = [champGet(rows, key), selects(selection, stored) ? stored.cell : undefined]
+/** Returns the rows after a change of their register. */
+export function rowsAfter(selector: Selector, change: Change, before: SelectedRows, salt: number): SelectedRows {
+  const { rights, wanted, set } = before.selection
+  const selection = select(selector, change, rights.rule, wanted, before.selection)
+  let { rows } = before
+  eachMoved(selector, change, before.selection, selection, (key, _, cell) => {
     // A map that has arrived whole from another member has copies of the same rows.
-    if (!isSameRow(type, key, old, cell, salt)) rows = champUpdate(rows, key, () => cell)
-  }
-  return rows === selection.rows ? selection : { ...selection, rows }
+    if (!isSameRow(set.info.shownType, key, champGet(rows, key), cell, salt)) rows = champUpdate(rows, key, () => cell)
+  })
+  return { ...before, selection, rows }
 }
+
+export const cutIn = ({ selection }: SelectedRows): Cut | undefined => selection.filters[0]?.cut
+
+/** Returns true if a client would see no difference. */
+export const lookSame = (a: SelectedRows, b: SelectedRows): boolean =>
+  a.rows === b.rows && isSameCut(cutIn(a), cutIn(b))
 
 /**
- * Returns the update for a client that has the version `held`, and the selection after sending it. The update contains
- * no overwritten values.
+ * Returns the update for a client that has the version `held`, and its version afterwards. The update contains no
+ * overwritten values.
  */
 export function entryFor(
   type: AnyCrdt,
-  selection: Selection,
-  all: Rows,
+  { sent, id }: SentRows,
+  now: Rows,
   held: number,
-): readonly [Uint8Array | LogTail, Selection] {
-  const { rows, sent, id } = selection
-  const now = withState(rows, all)
+): readonly [Uint8Array | LogTail, SentRows] {
   if (id === 0 || held !== id) {
     const bytes = encode(type, now)
     const next = idAfter(0, bytes)
-    return [held === next ? new LogTail(held, []) : bytes, { ...selection, sent: rows, id: next }]
+    return [held === next ? new LogTail(held, []) : bytes, { sent: now.state, id: next }]
   }
-  const patch = patchBetween(type, withState(sent, all), now)
-  return [new LogTail(id, patch ? [patch] : []), { ...selection, sent: rows, id: patch ? idAfter(id, patch) : id }]
+  const patch = patchBetween(type, withState(sent, now), now)
+  return [new LogTail(id, patch ? [patch] : []), { sent: now.state, id: patch ? idAfter(id, patch) : id }]
 }

@@ -14,6 +14,7 @@ import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { capSize, hasVote } from '../membership/operations'
 import { hasRows } from '../rows/used-keys'
 import type { RegisterChange, StrongRequest } from './messages'
+import type { RegisterValue } from './register-value'
 import { isDigest, resultDropped, withDigest } from './results'
 import { runShared, type SharedRecord, type SharedRun } from './shared-change'
 
@@ -41,6 +42,11 @@ const keysWithRows = /* @__PURE__ */ memoByIdentity(
   (plan: Plan) => new Set(fieldsWith(plan, 'strong').flatMap(({ key, type }) => (hasRows(type) ? [key] : []))),
 )
 
+function savedEntries(context: StoreContext, fields: readonly Field[]): RegisterValue | undefined {
+  const saved = fields.map(({ name }) => lastValueOf(context.state<WithLastValues>(), name)).filter(data => !!data)
+  return saved.length > 1 ? Object.fromEntries(saved.flatMap(Object.entries)) : saved[0]
+}
+
 /** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
 export function ask(
   context: StoreContext,
@@ -54,7 +60,7 @@ export function ask(
   const [key] = keys
   const rows =
     strong === undefined && keysWithRows(context.plan).has(key)
-      ? { fields, known: lastValueOf(context.state<WithLastValues>(), (fields[0] as Field).name) }
+      ? { fields, known: savedEntries(context, fields) }
       : undefined
   const about = { key, keys, otherwise, rows }
   const request: FieldRequest = change === undefined ? { kind: 'read', ...about } : { kind: 'update', change, ...about }

@@ -4,32 +4,35 @@
  */
 
 import { failed } from '../../core/base/outcome'
-import type { Filter } from '../../node/selection/filter'
-import type { RowFilter } from '../../node/selection/query-types'
-import { shownRowsOf } from '../../node/selection/shown-rows'
+import { isBasic, parseCut } from '../../node/selection/filter'
+import type { AnyQuery, IfOrdered } from '../../node/selection/query-types'
+import { type AnyRows, shownRowsOf } from '../../node/selection/shown-rows'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
-import { type Rows, type RowsHandle, sharedRows } from '../../store/rows'
+import { type Rows, type RowsHandle, type RowWindow, reused, sharedRows } from '../../store/rows'
 import type { AnyCrdt, Value } from '../../types/contract'
 import type { RowOf } from '../eventual/handle'
 import type { Saveable } from '../live/handle'
 import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
 import { isVoter } from '../membership/operations'
-import { selectionName } from '../rows/selection'
-import { holdKeptSelections, keptSelection } from './handle-kept-rows'
-import { entryIn } from './register-value'
+import { type KnownRowsSource, keptRowsOf, keptSelection, type LoadedMap, type LoadedRows } from './handle-kept-rows'
+import { readLinked } from './handle-linked-reads'
+import { cutEntry, entryIn, type RegisterValue } from './register-value'
 import { rowServer } from './row-server'
 import { selectionPart } from './selection-part'
 
-export { rowServer, selectionPart }
+export { readLinked, rowServer, selectionPart }
 
 /** The last known rows of a strong map that a filter selects. They are up to date only if `kind` is `current`. */
 export interface LiveRows<Shown> extends Rows<Shown> {
-  /** `pending` until rows have been read. The map is empty then, and `isComplete` is false. */
+  /** `pending` until rows have been read. `isComplete` is false then. */
   readonly kind: LiveValue<Shown>['kind']
   /** Why the rows are not current. It is absent while a read is in progress. */
   readonly reason?: string
 }
+
+/** The last known rows of a strong map, for a filter with `sortBy` or `limit`. */
+export interface LiveWindow<Shown> extends LiveRows<Shown>, Pick<RowWindow<Shown>, 'keys' | 'total'> {}
 
 /** The additional method of a strong map's handle. */
 export interface StrongRows<T extends AnyCrdt> {
@@ -50,10 +53,10 @@ export interface StrongRows<T extends AnyCrdt> {
    *
    * @see docs/guarantees/strong.md#some-rows
    */
-  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<LiveRows<Value<T>>>
+  readonly rows: <Sort, Limit>(
+    filter: AnyQuery<RowOf<T>, Sort, Limit>,
+  ) => RowsHandle<IfOrdered<Sort, Limit, LiveWindow<Value<T>>, LiveRows<Value<T>>>>
 }
-
-type AnyRows = ReadonlyMap<string, unknown>
 
 /** A strong map, and how its handle reads a field. */
 export interface RowSource<F extends Field> {
@@ -68,24 +71,23 @@ export function strongRows<F extends Field>(
   source: RowSource<F>,
   given: unknown,
 ): RowsHandle<LiveRows<AnyRows>> {
-  const { field, whole } = source
+  const { field } = source
   const empty = field.type.view(field.type.bottom)
   return sharedRows(context, field, given, filter => {
     const select = shownRowsOf(filter)
+    const whole = wholeMap(source.whole)
     const loaded =
       context.options.onDemand?.includes(field.label) &&
       !context.strong &&
-      keptSelection(context, filter, () => liveSelection(context, source, filter))
+      keptSelection(context, loadedMap(context, source), filter)
     // A member has all rows anyway.
-    const chosen = (): LiveHandle<unknown> => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
+    const chosen = (): KnownRowsSource => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
     let [used, count] = [whole, 0]
     let last: LiveRows<AnyRows> | undefined
     const current = (): LiveRows<AnyRows> => {
-      const live = count > 0 ? used : chosen()
-      const { kind, reason, value: all = empty } = live.value
-      const { value } = select({ shown: all as AnyRows, isComplete: kind !== 'pending' })
-      if (last?.value !== value || last.kind !== kind || last.reason !== reason)
-        last = Object.freeze({ value, isComplete: kind !== 'pending', kind, ...(reason !== undefined && { reason }) })
+      const { kind, reason, value } = (count > 0 ? used : chosen()).read()
+      const shown = select({ shown: value?.rows ?? empty, cut: value?.cut, isComplete: kind !== 'pending' })
+      last = reused(last, { ...shown, kind, ...(reason !== undefined && { reason }) })
       return last
     }
     const watched = context.watchers.watch(current)
@@ -95,7 +97,7 @@ export function strongRows<F extends Field>(
       },
       subscribe(listener, options) {
         if (count++ === 0) used = chosen()
-        const ends = [used.subscribe(() => {}), watched.subscribe(listener, options)]
+        const ends = [used.subscribe(), watched.subscribe(listener, options)]
         return () => {
           count--
           for (const end of ends) end()
@@ -105,24 +107,35 @@ export function strongRows<F extends Field>(
   })
 }
 
+const wholeMap = (live: LiveHandle<unknown>): KnownRowsSource => ({
+  read() {
+    const { kind, reason, value } = live.value
+    return { kind, reason, value: kind === 'pending' ? undefined : { rows: value as AnyRows, cut: undefined } }
+  },
+  subscribe: () => live.subscribe(() => {}),
+})
+
 const notServed = 'The server sends only whole maps to this store. Update Meldkit on all members, or remove onDemand.'
 
-/** Returns the live value of a selection: the rows that match one filter. */
-function liveSelection<F extends Field>(
-  context: StoreContext,
-  source: Omit<RowSource<F>, 'whole'>,
-  filter: Filter,
-): LiveHandle<unknown> {
-  const name = selectionName(filter)
-  const { read: readEntries, show } = source.saveable({ ...source.field, name })
-  const read: typeof readEntries = async options => {
-    const outcome = await readEntries(options)
-    return outcome.kind !== 'ok' || entryIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
+function loadedMap<F extends Field>(context: StoreContext, source: Omit<RowSource<F>, 'whole'>): LoadedMap {
+  const { field } = source
+  const make: LoadedMap['make'] = (name, filter) => {
+    const entries = source.saveable({ ...field, name })
+    const read: typeof entries.read = async options => {
+      const outcome = await entries.read(options)
+      return outcome.kind !== 'ok' || entryIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
+    }
+    const show = (data: RegisterValue): LoadedRows => ({
+      rows: entries.show(data) as AnyRows,
+      cut: parseCut(entryIn(data, cutEntry(name)) ?? ''),
+    })
+    const key = (isBasic(filter) ? '\u0001' : '\u0002') + filter.id
+    return withLive(context, { ...field, name, key }, {}, { read, show })
   }
-  return withLive(context, { ...source.field, name, key: `\u0001${filter.id}` }, {}, { read, show })
+  return { name: field.name, key: field.key, make }
 }
 
 /** Keeps the rows of a map up to date that were loaded before a reload, or in another tab. */
 export function keepRowsOf<F extends Field>(context: StoreContext, source: Omit<RowSource<F>, 'whole'>): void {
-  holdKeptSelections(context, source.field.name, filter => liveSelection(context, source, filter))
+  keptRowsOf(context).addMap(loadedMap(context, source))
 }

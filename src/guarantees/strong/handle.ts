@@ -40,10 +40,12 @@ import {
   entryIn,
   hasLogs,
   isPlainType,
+  mapOf,
   type RegisterValue,
   selectionsPart,
 } from './register-value'
 import { isDigest, keepRuns, resultDropped, takeRuns, withDigest } from './results'
+import type { WithSelections } from './selection-state'
 
 /** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
@@ -183,7 +185,11 @@ export async function ready(): Promise<{
 const saveableIn =
   (context: StoreContext) =>
   (target: StrongField): Saveable<unknown> => ({
-    read: options => readEntries(context, target, options),
+    async read(options) {
+      const isLinked = context.state<Partial<WithSelections>>().linkedMaps?.includes(mapOf(target.name))
+      const linked = isLinked && (await rowsCode.get().readLinked(context, target, options))
+      return linked || readEntries(context, target, options)
+    },
     show: data => shown(context, target, data),
   })
 
@@ -240,7 +246,9 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
 function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: unknown): RowsHandle<unknown> {
   const { type } = source.field
   // The empty value comes from the type, because derived views do not accept a plain `Map`.
-  const loading = { value: type.view(type.bottom), isComplete: false, kind: 'pending' }
+  const empty = { value: type.view(type.bottom), isComplete: false, kind: 'pending' }
+  const isOrdered = 'sortBy' in Object(filter) || 'limit' in Object(filter)
+  const loading = isOrdered ? { ...empty, keys: [], total: undefined } : empty
   const real = () => rowsCode.isLoaded() && rowsCode.get().strongRows(context, source, filter)
   const read = () => (real() || { value: loading }).value
   const late: RowsHandle<unknown> = {

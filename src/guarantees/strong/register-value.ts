@@ -141,8 +141,14 @@ export function layoutEntry(name: string): string {
   return layoutPrefix + name
 }
 
+const cutPrefix = '\u0001cut '
+
+/** Returns the name of the entry that holds the end and the total of a window. */
+export const cutEntry = (name: string): string => cutPrefix + name
+
 /** Returns the name of the field that an entry belongs to. */
 export function fieldOfEntry(entry: string): string {
+  if (entry.startsWith(cutPrefix)) return entry.slice(cutPrefix.length)
   return entry.startsWith(layoutPrefix) ? entry.slice(layoutPrefix.length) : entry
 }
 

@@ -147,9 +147,12 @@ function begin(context: StrongContext, settings: StrongSettings, call: RowCall):
   }
   const nowMs = timeOf(context)
   const hasCopy = rows.fields.some(({ name }) => entryIn(whole, name) !== undefined)
+  const { known = nothing } = rows
+  const onlySaved = rows.fields.filter(({ name }) => !Object.hasOwn(whole, name) && Object.hasOwn(known, name))
+  const copy = hasCopy && onlySaved.length > 0 ? replacing(whole, onlySaved, known) : whole
   askNext(context, settings, {
     ...call,
-    whole: hasCopy ? whole : (rows.known ?? nothing),
+    whole: hasCopy ? copy : known,
     partial: hasCopy ? undefined : recent.get((rows.fields[0] as TypedField).name),
     since: call.since ?? (nowMs - aliveMs < placeMs ? place : undefined),
     startMs: nowMs,

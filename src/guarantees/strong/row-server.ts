@@ -48,12 +48,13 @@ export interface WithRowGuard {
   rowGuard?: {
     /** Returns a version of `verdictOn` that also applies read rules and filters. */
     readonly verdicts: (context: StrongContext) => typeof verdictOn
+    /** Returns undefined to pause the request until `resumeRequests`. */
     readonly dataFor: (
       context: StrongContext,
       served: Served,
       request: RowRequest,
       data: RegisterValue | undefined,
-    ) => RowsAnswer['verdict']
+    ) => RowsAnswer['verdict'] | undefined
     /** Called before the requests of a round are answered. `agreed` is undefined if it has failed. */
     readonly ended: (context: StrongContext, key: string, agreed: CasState<RegisterValue> | undefined) => void
   }
@@ -146,10 +147,11 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   scheduleCheck(context, key)
   if (queue.batch.length > 0) return
   const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
-  const first = queue.waiting.filter(hasTurn)
-  const turns = queue.turns.filter(turn => isLasting(context, turn) && !first.some(each => each.from === turn.from))
   const startMs = timeOf(context)
-  const others = queue.waiting.filter(each => !hasTurn(each) && !mustWait(each, turns))
+  const ready = queue.waiting.filter(({ pausedUntilMs = startMs }) => pausedUntilMs <= startMs)
+  const first = ready.filter(hasTurn)
+  const turns = queue.turns.filter(turn => isLasting(context, turn) && !first.some(each => each.from === turn.from))
+  const others = ready.filter(each => !hasTurn(each) && !mustWait(each, turns))
   const free = Math.min(writesMax, Math.max(writesMin, queue.pace.limit)) - first.length
   const { started, refused } = admit(
     queue.pace,
@@ -215,8 +217,12 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
       answer(context, request, { is: 'done', result: verdict.result }, places, verdict.version)
     else if (verdict.is === 'lost') answer(context, request, { is: 'lost', reason: verdict.reason }, places, version)
     else {
+      const data = rowGuard ? rowGuard.dataFor(context, served, request, value) : dataFor(served, uses, value)
+      if (data === undefined) {
+        again.push({ ...request, pausedUntilMs: timeOf(context) + checkMs })
+        continue
+      }
       if (wantsTurn) turns = [...turns, { from, attempt: name.attempt, uses, untilMs: timeOf(context) + turnMs }]
-      const data = rowGuard?.dataFor(context, served, request, value) ?? dataFor(served, uses, value)
       answer(context, request, data, places, version)
     }
   }
@@ -230,6 +236,18 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     pace: afterUnevenRound(pace, round),
   })
   startBatch(context, settings, key)
+}
+
+/** Lets the paused requests of one client, or of all, join the next round. */
+export function resumeRequests(context: StrongContext, key: string, peer?: string): void {
+  const { waiting } = queueOf(context, key)
+  const resumes = ({ from, pausedUntilMs }: RowRequest): boolean =>
+    pausedUntilMs !== undefined && (peer ?? from) === from
+  if (!waiting.some(resumes)) return
+  setQueue(context, key, {
+    waiting: waiting.map(each => (resumes(each) ? { ...each, pausedUntilMs: undefined } : each)),
+  })
+  setTimer(context, ['strong', 'rows', key], 0)
 }
 
 function refuseExpiring(context: StrongContext, key: string): void {

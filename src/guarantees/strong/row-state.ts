@@ -12,6 +12,7 @@ import { hasRows } from '../rows/used-keys'
 import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from './field-data'
 import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
 import {
+  cutEntry,
   entriesOf,
   entryIn,
   isBytesOrLog,
@@ -25,6 +26,8 @@ import { completed, type Entries } from './state-diff'
 /** A request, with the client that waits for its answer. */
 export interface RowRequest extends RowsAsk, Timing {
   readonly from: string
+  /** Set if its answer needs work outside of rounds. It joins no round until that is done, or until this time. */
+  readonly pausedUntilMs?: number | undefined
 }
 
 /** Reserves some rows for one client until `untilMs`. */
@@ -131,6 +134,8 @@ export function answeredFields(
     // An unchanged field keeps its identity.
     const isSame = isSameEntry(own, content)
     data = withEntry(data, name, isSame ? (own as RegisterEntry) : content, layout)
+    const cut = entryIn(entries, cutEntry(name))
+    if (typeof cut === 'string') data = { ...data, [cutEntry(name)]: cut }
     if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
   }
   return data

@@ -1,5 +1,5 @@
 /**
- * Applies read rules and filters to a client's requests, before `row-batch.ts` handles them. A selection is the part of
+ * Applies read rules to a client's writes, before `row-batch.ts` handles them. A selection is the part of
  * a map that they let through.
  *
  * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
@@ -8,58 +8,45 @@
 import { DecodeError } from '../../codec/format'
 import { valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
-import { type AnyChamp, champEach } from '../../core/collections/champ'
+import { type AnyChamp, champEach, champGet } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import type { ReadRule } from '../../node/selection/rights'
+import { isReadable, type ReadRule, rightsIn } from '../../node/selection/rights'
+import { changeBetween, liveRow, type Version } from '../../node/selection/version'
 import type { TypedField } from '../membership/field-types'
-import { connectionOf, deny } from '../membership/operations'
-import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
-import { decodePatch, type Rows, withState } from '../rows/patch'
-import { entryOfAnswer, resumedAnswer, type SentAnswer, sentAnswer } from '../rows/resumed-selection'
+import { decodePatch } from '../rows/patch'
 import { LogTail } from '../rows/row-log'
-import { entryFor, type Selection, selectionOf, storedRows, withChanges } from '../rows/selection'
-import {
-  decoded,
-  digestOfKeys,
-  digestOfWhole,
-  isReadable,
-  layoutHash,
-  layoutText,
-  rowTypeOf,
-  versionsKnownTo,
-} from './field-data'
-import { type FieldUse, type RowsAnswer, writerOf } from './messages'
-import { entryIn, layoutEntry, mapOf, type RegisterValue, selectionsPart } from './register-value'
-import { dataFor, denial, type Served, type Verdict, verdictOn } from './row-batch'
+import { rowsAfter } from '../rows/selection'
+import { digestOfKeys, digestOfWhole, rowTypeOf, versionsKnownTo } from './field-data'
+import { type FieldUse, writerOf } from './messages'
+import { entryIn, type RegisterValue } from './register-value'
+import { denial, type Served, type Verdict, verdictOn } from './row-batch'
 import type { RowRequest } from './row-state'
-import { changedRows, filtersMax, mapNamed, selectorOf, setSelector, startSelecting } from './selection-server'
 import { readersOf, type SelectionContext } from './selection-state'
-import { type Entries, entriesFrom } from './state-diff'
+import { type RegisterVersion, registerVersion } from './selection-version'
 
 type Known = Pick<SelectionContext, 'members' | 'outbox' | 'selected' | 'life'>
 
-/** A version of a map. */
-interface MapVersion {
-  readonly field: TypedField
-  readonly rows: Rows
+export function versionOf(
+  { selected }: Known,
+  { context, settings, key }: Served,
+  data: RegisterValue,
+): RegisterVersion {
+  const current = selected.get(key)?.version
+  return current?.data === data ? current : registerVersion(settings.fields, key, data, versionsKnownTo(context))
 }
 
-/** Returns undefined if this member does not declare the map in this register, or cannot decode it. */
-function versionOf({ context, settings, key }: Served, name: string, data: RegisterValue): MapVersion | undefined {
-  const field = mapNamed(settings.fields, name)
-  const versions = versionsKnownTo(context)
-  if (field?.key !== key || !isReadable(field, data, versions)) return undefined
-  return { field, rows: decoded(field, data, versions) }
+export function readableKeys(version: Version, rule: ReadRule, keys: readonly Scalar[]): readonly Scalar[] {
+  const rights = rightsIn(version, rule)
+  return keys.filter(key => isReadable(version, rights, key as string))
 }
 
-/** Returns true or false for an existing row, and undefined for an absent one. */
-function mayRead({ field, rows }: MapVersion, reader: ReadRule, key: Scalar): boolean | undefined {
-  const stored = storedRows(field.type, rows)(key)
-  return stored.row === undefined ? undefined : reader.read?.(stored.key, stored.row, stored.cell)
+/** Returns true if one of the keys has a row that exists, and that may not be read. */
+function hasHiddenRow(version: Version, rule: ReadRule, keys: readonly Scalar[]): boolean {
+  const info = version.infoOf(rule.field)
+  const cells = version.cellsOf(rule.field)
+  const taken = (keys as readonly string[]).filter(key => liveRow(info, champGet(cells, key), key) !== undefined)
+  return readableKeys(version, rule, taken).length < taken.length
 }
-
-const readableKeys = (map: MapVersion, reader: ReadRule, keys: readonly Scalar[]): readonly Scalar[] =>
-  keys.filter(key => mayRead(map, reader, key))
 
 const otherSchema = 'This map has a read rule, so it needs the same schema as the server. Update the application.'
 
@@ -104,28 +91,30 @@ function trueDigest(
   reader: ReadRule,
   data: RegisterValue = {},
 ): number | string {
-  const map = versionOf(served, use.name, data)
+  const version = versionOf(known, served, data)
+  const map = version.map(use.name)
   if (map === undefined) return otherSchema
   const { field, rows } = map
   const { keys, digest } = use
+  const readable = new Set(keys && readableKeys(version, reader, keys))
   const isCurrent = keys
-    ? digest === digestOfKeys(field, rows, readableKeys(map, reader, keys), name.attempt)
-    : hasSelection(known, served, from, use, map)
+    ? digest === digestOfKeys(field, rows, [...readable], name.attempt)
+    : hasSelection(known, served, from, use, version)
   if (!isCurrent) return wrongDigest
   const entry = write && entryIn(write.entries, use.name)
   // A whole value would delete the hidden rows.
   if (entry !== undefined && !(entry instanceof LogTail)) return otherSchema
-  if (entry && keysIn(served, field, entry).some(key => mayRead(map, reader, key) === false))
-    return 'There is no permission to change this row.'
+  const unchecked = entry ? keysIn(served, field, entry).filter(key => !readable.has(key)) : []
+  if (hasHiddenRow(version, reader, unchecked)) return 'There is no permission to change this row.'
   return keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(entryIn(data, use.name))
 }
 
 /** Returns true if a client has the rows that it may read of this version of a map. */
-function hasSelection(known: Known, served: Served, peer: string, use: FieldUse, { field, rows }: MapVersion): boolean {
-  const selection = selectorOf(known, served.key, peer).selections.get(use.name)
-  if (selection?.id !== use.digest) return false
-  const before = versionOf(served, use.name, known.selected.get(served.key)?.data ?? {}) as MapVersion
-  return withChanges(field.type, selection, changedRows(field, before.rows, rows), known.life).rows === selection.sent
+function hasSelection({ selected, life }: Known, { key }: Served, peer: string, use: FieldUse, to: Version): boolean {
+  const register = selected.get(key)
+  const own = register?.clients.get(peer)?.selections.get(use.name)
+  if (register === undefined || own?.id !== use.digest) return false
+  return rowsAfter(register.selector, changeBetween(register.version, to), own, life).rows === own.sent
 }
 
 /** Returns the keys that some patches write. `verdictOn` denies a patch that cannot be decoded. */
@@ -163,85 +152,4 @@ function withOwnResult(request: RowRequest, verdict: Verdict): Verdict {
     : typeof sent === 'object' && result === sent
   // The client takes this digest for a result that is no longer stored.
   return isOwn || isEmpty || isSent ? verdict : { ...verdict, result: { digest: [0, 0] } }
-}
-
-/** Like `entryFor`, but pins a large answer. The first one on a connection continues from such a pin. */
-function answerSelection(
-  context: SelectionContext,
-  peer: string,
-  { name, keys, digest }: FieldUse,
-  { field: { type }, rows }: MapVersion,
-  before: Selection,
-): readonly [Entries[string], Selection] {
-  const held = keys ? 0 : digest
-  const last = pinnedFor(context, context.sentAnswers, peer, name)
-  function pin(value: SentAnswer): void {
-    const bytes = value.pieces.reduce((sum, piece) => sum + piece.bytes.length, 0)
-    if (last !== undefined || bytes >= pinnedBytesMin)
-      context.sentAnswers = addPin(context, selectionsPart, context.sentAnswers, { peer, name, value, bytes })
-  }
-  const resumed = last && before.id === 0 && resumedAnswer(type, last, withState(before.rows, rows), held)
-  if (resumed) {
-    pin(resumed)
-    return [entryOfAnswer(resumed), { ...before, ...resumed.result }]
-  }
-  const [entry, after] = entryFor(type, before, rows, held)
-  pin(sentAnswer(before, entry, after))
-  return [entry, after]
-}
-
-/** A client's selections may hold this many rows, and each row of the map four times. */
-const rowsMin = 10_000
-
-/** Returns what a client has asked for, with selections in place of maps. */
-export function selectedData(
-  context: SelectionContext,
-  served: Served,
-  { from, uses, name: asked }: RowRequest,
-  data: RegisterValue = {},
-): RowsAnswer['verdict'] {
-  const { key } = served
-  if (uses.length > 0 && !connectionOf(context, from)) return { is: 'failed', reason: 'The connection was lost.' }
-  /** After `failed` alone, the client would retry until its deadline. */
-  const denied = (reason: string): RowsAnswer['verdict'] => {
-    deny(context, from, 'strong', asked, reason)
-    return { is: 'failed', reason }
-  }
-  const readers = readersOf(context, from)
-  if (selectorOf(context, key, from).isWatching) startSelecting(context, key, from, data)
-  const plain: FieldUse[] = []
-  const entries = new Map<string, Entries[string]>()
-  let canPatch = true
-  for (const use of uses) {
-    const { name, keys, layout } = use
-    const field = mapOf(name)
-    const reader = readers?.get(field)
-    if (reader === undefined && field === name) {
-      plain.push(use)
-      continue
-    }
-    const map = versionOf(served, field, data)
-    if (map === undefined) return denied(`The server declares ${field.slice(0, 256)} differently.`)
-    const { type } = map.field
-    const isShared = layout === layoutHash(type)
-    if (reader && keys && isShared && field === name) {
-      plain.push({ ...use, keys: readableKeys(map, reader, keys) })
-      continue
-    }
-    const { filters, selections } = selectorOf(context, key, from)
-    const filter = filters.get(name)
-    const count = [...selections.values()].reduce((sum, { rows }) => sum + rows.size, 0)
-    if (field !== name && !selections.has(name) && (!filter || count > rowsMin + 4 * map.rows.state.size))
-      return denied(`This store has too many filters. Use at most ${filtersMax}, with few rows in common.`)
-    const before = selections.get(name) ?? selectionOf(type, map.rows, { field, filter, reader })
-    const [entry, after] = answerSelection(context, from, use, map, before)
-    startSelecting(context, key, from, data)
-    setSelector(context, key, from, { selections: new Map(selections).set(name, after) })
-    entries.set(name, entry)
-    if (!(entry instanceof LogTail)) entries.set(layoutEntry(name), layoutText(type))
-    canPatch &&= isShared || layout === 0
-  }
-  const rest = dataFor(served, plain, data)
-  const own = entriesFrom(entries)
-  return { ...rest, entries: { ...rest.entries, ...own }, canPatch: canPatch && rest.canPatch }
 }

@@ -6,7 +6,6 @@
  * longer hold from its cache and its disk.
  */
 
-import { memoByIdentity } from '../../core/base/memo'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
 import { send, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
@@ -14,6 +13,8 @@ import type { NodeMessage } from '../../node/node-message'
 import type { MessageCodec, Part } from '../../node/part'
 import type { WithRows } from '../../node/rows/state'
 import { parseFilter } from '../../node/selection/filter'
+import { knowsTransfers } from '../../node/traffic'
+import { tryDecode } from '../../node/wire/blobs'
 import {
   dropLastValue,
   erase,
@@ -25,13 +26,12 @@ import {
 } from '../live/last-values'
 import type { LiveMessage, LiveRequest } from '../live/part'
 import { watchedInTabs } from '../live/tab-values'
-import { connectionOf, deny, isVoter, readChoice } from '../membership/operations'
+import { connectionOf, deny, isVoter } from '../membership/operations'
 import { sweepPins } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
 import { compacted, decodePatch } from '../rows/patch'
 import { logOf, RowLog, tailSince } from '../rows/row-log'
 import { selectionName } from '../rows/selection'
-import { writeTexts } from './codec'
 import { hasOwnLayout, rowTypeOf, versionsKnownTo, withoutLogs } from './field-data'
 import type { StrongMessage } from './messages'
 import {
@@ -46,30 +46,27 @@ import {
   selectionsPart,
 } from './register-value'
 import { findMembers, setCopy } from './row-client'
-import { guardedVerdicts, selectedData } from './selection-guard'
+import { selectedData } from './selection-answer'
+import { guardedVerdicts } from './selection-guard'
+import { type SelectionMessage, selectionCodec, sendSelection } from './selection-messages'
+import { answerComparison, receiveHeldRows, seedWindow } from './selection-reuse'
 import {
+  cacheBytesOf,
+  doWork,
   followAcceptors,
-  mapNamed,
   notifyOfAll,
   readAgain,
   roundEnded,
-  setSelector,
+  scheduleWork,
+  setClient,
   watchFilter,
 } from './selection-server'
-import {
-  readersOf,
-  type SelectionContext,
-  type SelectionMessage,
-  selectionKinds,
-  sendSelection,
-  type WithSelections,
-} from './selection-state'
+import { readersOf, type SelectionContext, type WithSelections } from './selection-state'
+import { mapNamed } from './selection-version'
 import { acceptedValue, type StrongSettings } from './state'
 
 /** Rows without a subscriber or a kept filter are dropped after this time. */
 const idleMs = 30_000
-
-const nameOfKept = /* @__PURE__ */ memoByIdentity(selectionName)
 
 /** Offline, saved rows are all that a store has, so they stay. */
 const isOnline = (context: SelectionContext): boolean =>
@@ -79,7 +76,7 @@ const isRuled = ({ ruledMaps }: SelectionContext, name: string): boolean => rule
 
 /** Returns the selections that this store holds without a subscriber in any tab, and whose filters have expired. */
 function idleNames(context: SelectionContext & Partial<WithRows>): readonly string[] {
-  const kept = Array.from(context.rows?.own.values() ?? [], ({ filter }) => nameOfKept(filter))
+  const kept = Array.from(context.rows?.own.values() ?? [], ({ filter }) => selectionName(filter))
   const watched = new Set([...watchedInTabs(context), ...kept])
   const copied = [...context.strong.rows.copies.values()].flatMap(({ whole }) => fieldsOfEntries(Object.keys(whole)))
   return [...context.lastValues.keys(), ...copied].filter(
@@ -143,23 +140,6 @@ export interface SelectRequest {
   readonly kind: 'select'
 }
 
-export const selectionCodec: MessageCodec<SelectionMessage> = {
-  write(to, { kind, names }) {
-    to.head.uint(selectionKinds.indexOf(kind))
-    writeTexts(to, names)
-  },
-  read(from) {
-    const { head } = from
-    const kind = readChoice(from, selectionKinds, 'a kind of message', 'upgrade')
-    const names = head.list(() => {
-      const name = head.value()
-      if (kind === 'watch' || kind === 'unwatch') parseFilter(name)
-      return typeof name === 'string' ? name : head.refuse('a name', name)
-    })
-    return { to: selectionsPart, kind, names }
-  },
-}
-
 const wholeValues =
   'Update Meldkit and the schema of this store: a map of this field or group has a read rule, and cannot be sent whole.'
 
@@ -171,6 +151,8 @@ export function selectionPart(fields: Fields): Part {
     sentAnswers: [],
     renewing: [],
     ruledMaps: [],
+    linkedMaps: [],
+    listedIds: [],
     isSweepTimed: false,
     rowGuard: {
       verdicts: context => guardedVerdicts(context as SelectionContext),
@@ -180,16 +162,18 @@ export function selectionPart(fields: Fields): Part {
   }
   const part: Part<SelectionContext, SelectionMessage, SelectRequest | LiveRequest | KeepRequest> = {
     name: selectionsPart,
-    requests: ['select', 'unwatch', 'keep'],
+    requests: ['select', 'watch', 'unwatch', 'keep'],
     initial: initial as SelectionContext,
     codec: selectionCodec,
     request(context, { request }) {
+      if (request.kind === 'watch') return seedWindow(context, fields, request.field)
       // A filter's rows are dropped at once, because its handle has already waited after the last unsubscribe.
       if (request.kind === 'unwatch' && request.field !== mapOf(request.field) && isOnline(context))
         dropSelections(context, [request.field])
       sweepLater(context)
     },
-    timer(context, [, name]) {
+    timer(context, [, name, key]) {
+      if (name === 'work') return doWork(context, key as string)
       if (name === 'pins') {
         context.sentAnswers = sweepPins(context, selectionsPart, context.sentAnswers)
         return
@@ -203,7 +187,7 @@ export function selectionPart(fields: Fields): Part {
     disconnected(context, peer, isRenewed) {
       if (isRenewed) context.renewing = [...context.renewing, peer]
       for (const [key, { clients }] of context.selected) {
-        if (!isRenewed) setSelector(context, key, peer)
+        if (!isRenewed) setClient(context, key, peer)
         // The remaining members may be too few for a quorum. Clients find that out by reading again.
         if (isVoter(context, peer)) for (const client of clients.keys()) notifyOfAll(context, key, client, true)
       }
@@ -213,7 +197,9 @@ export function selectionPart(fields: Fields): Part {
       eraseLeftRows(context, fields, before as unknown as SelectionContext)
       if (context.exchanges !== (before as unknown as SelectionContext).exchanges) sweepLater(context)
       withholdStates(context)
+      scheduleWork(context)
     },
+    cacheBytes: cacheBytesOf,
   }
   return part as unknown as Part
 }
@@ -221,19 +207,24 @@ export function selectionPart(fields: Fields): Part {
 const toLive = (context: SelectionContext, from: string, kind: LiveMessage['kind'], key: string): void =>
   context.parts.find(({ name }) => name === 'live')?.message?.(context, from, { to: 'live', kind, key } as LiveMessage)
 
-function receive(context: SelectionContext, fields: Fields, from: string, { kind, names }: SelectionMessage): void {
-  if (kind === 'watch' || kind === 'unwatch')
-    for (const id of names) watchFilter(context, fields, from, parseFilter(id), kind === 'watch')
+function receive(context: SelectionContext, fields: Fields, from: string, message: SelectionMessage): void {
+  if (message.kind === 'watch' || message.kind === 'unwatch') {
+    // The read of an invalid filter is denied, and the connection stays.
+    const filters = message.names.flatMap(id => tryDecode(() => parseFilter(id)) ?? [])
+    for (const filter of filters) watchFilter(context, fields, from, filter, message.kind === 'watch')
+  } else if (message.kind === 'held') receiveHeldRows(context, from, message)
   else if (!isVoter(context, from) && connectionOf(context, from)?.denied === undefined) return
-  else if (kind === 'changed') {
-    const changed = new Set(names)
+  else if (message.kind === 'compare') answerComparison(context, from, message)
+  else if (message.kind === 'linked') context.linkedMaps = message.names
+  else if (message.kind === 'changed') {
+    const changed = new Set(message.names)
     for (const [key, watch] of context.live)
       if (watch.fields.some(name => changed.has(name))) toLive(context, from, 'changed', key)
   } else {
-    context.ruledMaps = names
+    context.ruledMaps = message.names
     dropIdle(context, true)
     // The member has sent nothing while it replaced the permissions.
-    if (kind === 'renewed') findMembers(context, from)
+    if (message.kind === 'renewed') findMembers(context, from)
   }
 }
 
@@ -244,6 +235,11 @@ function connected(context: SelectionContext, fields: Fields, peer: string): voi
   if (isRenewed) context.renewing = context.renewing.filter(name => name !== peer)
   const names = ruled.map(({ name }) => name)
   if (names.length > 0) sendSelection(context, peer, isRenewed ? 'renewed' : 'ruled', names)
+  const linked = names.flatMap(name => {
+    const parent = readers?.get(name)?.parent
+    return parent ? [name, parent.rule.field] : []
+  })
+  if (linked.length > 0 && knowsTransfers(connectionOf(context, peer))) sendSelection(context, peer, 'linked', linked)
   for (const { key } of ruled) if (context.live.get(key)?.peers.includes(peer)) watchRuled(context, key, peer, true)
   for (const key of context.selected.keys()) notifyOfAll(context, key, peer)
   if (isVoter(context, peer)) sweepLater(context)
@@ -252,7 +248,7 @@ function connected(context: SelectionContext, fields: Fields, peer: string): voi
 /** If a peer may read only some rows of a register, this part sends its change notifications. */
 function watchRuled(context: SelectionContext, key: string, peer: string, isWatching: boolean): void {
   toLive(context, peer, 'unwatch', key)
-  setSelector(context, key, peer, { isWatching })
+  setClient(context, key, peer, { isWatching })
 }
 
 const hasRuledEntry = (context: SelectionContext, peer: string, data: RegisterValue = {}): boolean =>

@@ -5,68 +5,65 @@
  * Another member's notice does not name the changed rows. So this member reads the register, and compares.
  */
 
-import type { AnyChamp } from '../../core/collections/champ'
-import { eachDifference } from '../../core/collections/champ-diff'
+import { getOrAdd } from '../../core/base/objects'
 import { orderedMap } from '../../core/collections/ordered-map'
-import { send } from '../../node/effects'
+import { send, setTimer } from '../../node/effects'
 import type { Filter } from '../../node/selection/filter'
+import { bytesOfSelection, isAffected } from '../../node/selection/selection'
+import { bytesOfSelector, follow, hasWork, newSelector, work } from '../../node/selection/selector'
+import { type Change, changeBetween } from '../../node/selection/version'
 import { type LiveMessage, watchField } from '../live/part'
-import type { TypedField } from '../membership/field-types'
 import { isVoter, newAttempt, ownId } from '../membership/operations'
-import type { Rows } from '../rows/patch'
-import {
-  type Selection,
-  type StoredRow,
-  selectionName,
-  selects,
-  storedRows,
-  type Wanted,
-  withChanges,
-} from '../rows/selection'
-import { hasRows } from '../rows/used-keys'
-import { decoded, isReadable, versionsKnownTo } from './field-data'
+import { lookSame, refusalsInRegister, rowsAfter, selectionName } from '../rows/selection'
+import { versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
-import { type RegisterValue, selectionsPart } from './register-value'
+import { mapOf, type RegisterValue, selectionsPart } from './register-value'
+import { resumeRequests } from './row-server'
+import { sendSelection } from './selection-messages'
 import {
+  type Client,
   type Interests,
   readersOf,
   type SelectedRegister,
   type SelectionContext,
-  type Selector,
-  sendSelection,
+  type ServedRows,
+  type WithSelections,
 } from './selection-state'
+import { mapNamed, type RegisterVersion, registerVersion } from './selection-version'
 import { acceptedValue, acceptorOf, type StrongSettings } from './state'
 import { changedData } from './state-diff'
 
 type Fields = StrongSettings['fields']
 
-/** A client can watch this many filters in one register. */
-export const filtersMax = 1000
+const idle: Client = { filters: new Map(), selections: new Map(), isWatching: false, hasRead: false }
 
-const idle: Selector = { filters: new Map(), selections: new Map(), isWatching: false, hasRead: false }
+const isWatcher = ({ filters, isWatching }: Client): boolean => isWatching || filters.size > 0
 
-const isWatcher = ({ filters, isWatching }: Selector): boolean => isWatching || filters.size > 0
-
-export const selectorOf = ({ selected }: Pick<SelectionContext, 'selected'>, key: string, peer: string): Selector =>
+export const clientOf = ({ selected }: Pick<SelectionContext, 'selected'>, key: string, peer: string): Client =>
   selected.get(key)?.clients.get(peer) ?? idle
 
+const newRegister = (key: string): SelectedRegister => ({
+  version: registerVersion([], key, {}, undefined),
+  selector: newSelector(),
+  isWorkTimed: false,
+  stored: undefined,
+  clients: orderedMap(),
+})
+
 function setRegister(context: SelectionContext, key: string, parts: Partial<SelectedRegister>): void {
-  const register = {
-    data: {},
-    stored: undefined,
-    clients: orderedMap<Selector>(),
-    ...context.selected.get(key),
-    ...parts,
-  }
-  const isUsed = register.clients.size > 0
-  if (isUsed !== context.selected.has(key)) watchField(context, key, selectionsPart, isUsed)
-  context.selected = isUsed ? context.selected.with(key, register) : context.selected.without(key)
+  const before = context.selected.get(key) ?? newRegister(key)
+  const register = { ...before, ...parts }
+  const { clients, selector } = register
+  const isUsed = clients.size > 0
+  if (isUsed !== before.clients.size > 0) watchField(context, key, selectionsPart, isUsed)
+  const isKept = isUsed || hasWork(selector) || bytesOfSelector(selector) > 0
+  context.selected = isKept ? context.selected.with(key, register) : context.selected.without(key)
 }
 
 /** Changes what a client selects. Without `parts`, it forgets the client. */
-export function setSelector(context: SelectionContext, key: string, peer: string, parts?: Partial<Selector>): void {
-  const { clients = orderedMap<Selector>() } = context.selected.get(key) ?? {}
-  const before = selectorOf(context, key, peer)
+export function setClient(context: SelectionContext, key: string, peer: string, parts?: Partial<Client>): void {
+  const { clients = orderedMap<Client>() } = context.selected.get(key) ?? {}
+  const before = clientOf(context, key, peer)
   const after = parts && { ...before, ...parts }
   setRegister(context, key, {
     clients: after ? clients.with(peer, after) : clients.without(peer),
@@ -74,10 +71,20 @@ export function setSelector(context: SelectionContext, key: string, peer: string
   })
 }
 
-const wantsSame = (a: Selector, b: Selector): boolean =>
+export function setSelection(
+  context: SelectionContext,
+  key: string,
+  peer: string,
+  name: string,
+  rows: ServedRows,
+): void {
+  setClient(context, key, peer, { selections: new Map(clientOf(context, key, peer).selections).set(name, rows) })
+}
+
+const wantsSame = (a: Client, b: Client): boolean =>
   a.isWatching === b.isWatching &&
   a.selections.size === b.selections.size &&
-  [...a.selections].every(([name, { reader }]) => b.selections.has(name) && b.selections.get(name)?.reader === reader)
+  [...a.selections].every(([name, { selection }]) => b.selections.get(name)?.selection.rights === selection.rights)
 
 function interestsOf({ clients }: SelectedRegister, fields: Fields, key: string): Interests {
   const all = [...clients]
@@ -85,15 +92,11 @@ function interestsOf({ clients }: SelectedRegister, fields: Fields, key: string)
     all.flatMap(([peer, { isWatching, selections }]) => (isWatching && !selections.has(name) ? peer : []))
   return {
     selections: all.flatMap(([peer, { selections }]) =>
-      [...selections.values()].map(({ field, filter, reader }) => ({ peer, field, filter, reader })),
+      Array.from(selections, ([name, { selection }]) => ({ peer, name, selection })),
     ),
     watchers: new Map(fields.filter(field => field.key === key).map(({ name }) => [name, watchersOf(name)])),
   }
 }
-
-/** Returns the declaration of a map whose rows can be selected. */
-export const mapNamed = (fields: Fields, name: string): Fields[number] | undefined =>
-  fields.find(field => field.name === name && hasRows(field.type) && field.type.tag.endsWith('Map'))
 
 /** A client starts or stops watching a filter. The notice confirms it. */
 export function watchFilter(
@@ -106,22 +109,16 @@ export function watchFilter(
   const key = mapNamed(fields, filter.field)?.key
   if (key === undefined) return
   const name = selectionName(filter)
-  const before = selectorOf(context, key, peer)
+  const before = clientOf(context, key, peer)
   const [filters, selections] = [new Map(before.filters), new Map(before.selections)]
   if (!isOn) for (const map of [filters, selections]) map.delete(name)
-  else if (filters.size < filtersMax) filters.set(name, filter)
-  setSelector(context, key, peer, { filters, selections })
+  else if (!filters.has(name) && refusalsInRegister([...filters.values(), filter]).size === 0) filters.set(name, filter)
+  setClient(context, key, peer, { filters, selections })
   if (isOn) sendSelection(context, peer, 'changed', [name])
 }
 
 /** Sends the notices for some selections or fields. */
-function notify(
-  context: SelectionContext,
-  key: string,
-  peer: string,
-  client: Selector,
-  names: readonly string[],
-): void {
+function notify(context: SelectionContext, key: string, peer: string, client: Client, names: readonly string[]): void {
   const filters = names.filter(name => client.filters.has(name))
   if (filters.length > 0) sendSelection(context, peer, 'changed', filters)
   if (client.isWatching && filters.length < names.length)
@@ -133,100 +130,85 @@ export function notifyOfAll(context: SelectionContext, key: string, peer: string
   const client = context.selected.get(key)?.clients.get(peer)
   if (client === undefined) return
   notify(context, key, peer, client, [key, ...client.filters.keys()])
-  if (!keepsRows) setSelector(context, key, peer, { selections: idle.selections, hasRead: false })
+  if (!keepsRows) setClient(context, key, peer, { selections: idle.selections, hasRead: false })
 }
 
-/** Returns the rows that differ between two versions of a map. */
-export function changedRows({ type }: TypedField, before: Rows, after: Rows): readonly StoredRow[] {
-  const changes: StoredRow[] = []
-  const rowAt = storedRows(type, after)
-  eachDifference(before.state as AnyChamp, after.state, key => changes.push(rowAt(key)))
-  return changes
-}
-
-/** The changed rows of a map. */
-interface MapChange {
-  readonly field: TypedField
-  readonly rows: readonly StoredRow[]
-  /** The same rows, before and after. A selection that has none of them stays as it is. */
-  readonly versions: readonly StoredRow[]
-}
-
-/** Returns undefined if the map cannot be decoded. */
-function changeOf(
-  context: SelectionContext,
-  field: TypedField,
-  before: RegisterValue,
-  after: RegisterValue,
-): MapChange | undefined {
-  const known = versionsKnownTo(context)
-  if (!isReadable(field, after, known)) return undefined
-  const old = decoded(field, before, known)
-  const [rows, oldAt] = [changedRows(field, old, decoded(field, after, known)), storedRows(field.type, old)]
-  return { field, rows, versions: rows.flatMap(row => [row, oldAt(row.key)]) }
-}
-
-/** The changes of the selected maps, by name. */
-type MapChanges = ReadonlyMap<string, MapChange | undefined>
-
-/** Adds the clients that have selected a changed row. That costs two rule calls per row and selection. */
-function addReaders(peers: Set<string>, { selections }: Interests, name: string, change: MapChange | undefined): void {
-  for (const each of selections) if (each.field === name && (!change || selectsAny(each, change))) peers.add(each.peer)
-}
-
-function selectsAny(wanted: Wanted, { versions }: MapChange): boolean {
-  for (let at = 0; at < versions.length; at++) if (selects(wanted, versions[at] as StoredRow)) return true
-  return false
-}
-
-/** Notifies a client of the changes that it can see, and returns it with its new selections. */
+/**
+ * Updates some selections of a client, and notifies it of the changes that it can see.
+ *
+ * @param changed the fields that differ.
+ */
 function updateClient(
   context: SelectionContext,
   key: string,
   peer: string,
-  changed: readonly string[],
-  changes: MapChanges,
-): Selector {
-  const client = selectorOf(context, key, peer)
+  { change, changed }: { readonly change: Change; readonly changed: readonly string[] },
+  affected: readonly string[],
+): void {
+  const { selector, version } = context.selected.get(key) as SelectedRegister
+  const client = clientOf(context, key, peer)
   const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
   const names = client.isWatching ? changed.filter(isUnruled) : []
-  let selections: Map<string, Selection> | undefined
-  for (const [name, selection] of client.selections) {
-    if (!changes.has(selection.field)) continue
-    const change = changes.get(selection.field)
-    const next = change && withChanges(change.field.type, selection, change.rows, context.life)
-    if (next === selection) continue
-    selections ??= new Map(client.selections)
-    if (next === undefined) selections.delete(name)
-    else selections.set(name, next)
-    names.push(name)
+  const selections = new Map(client.selections)
+  for (const name of affected) {
+    const before = selections.get(name) as ServedRows
+    const after = version.map(mapOf(name)) && rowsAfter(selector, change, before, context.life)
+    if (after === undefined) selections.delete(name)
+    else selections.set(name, after)
+    if (after === undefined || !lookSame(before, after)) names.push(name)
   }
   if (names.length > 0) notify(context, key, peer, client, names)
-  return selections ? { ...client, selections } : client
+  if (affected.length > 0) setClient(context, key, peer, { selections })
 }
 
-/** Moves all selections of a register to another version. */
+/** Moves all selections and indexes of a register to another version. */
 function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
-  const register = context.selected.get(key) as SelectedRegister
-  const changed = changedData(register.data, data)
-  if (changed.length === 0) {
-    setRegister(context, key, { data })
-    return
+  const register = context.selected.get(key)
+  if (register === undefined || register.version.data === data) return
+  const { clients, selector, interests = interestsOf(register, fields, key) } = register
+  const version = registerVersion(fields, key, data, versionsKnownTo(context))
+  const changed = changedData(register.version.data, data)
+  follow(selector, version)
+  setRegister(context, key, { version, interests })
+  if (changed.length === 0) return
+  const change = changeBetween(register.version, version)
+  const watchers = changed.flatMap(name => interests.watchers.get(name) ?? [...clients.keys()])
+  const affected = new Map<string, string[]>(watchers.map(peer => [peer, []]))
+  for (const { peer, name, selection } of interests.selections)
+    if (version.map(selection.set.info.name) === undefined || isAffected(change, selection))
+      getOrAdd(affected, peer, () => []).push(name)
+  for (const [peer, names] of affected) updateClient(context, key, peer, { change, changed }, names)
+}
+
+/** Sets a timer for each register with an unfinished index or count. */
+export function scheduleWork(context: SelectionContext): void {
+  for (const [key, { selector, isWorkTimed }] of context.selected) {
+    if (isWorkTimed || !hasWork(selector)) continue
+    setRegister(context, key, { isWorkTimed: true })
+    setTimer(context, [selectionsPart, 'work', key], 0)
   }
-  let { clients, interests } = register
-  interests ??= interestsOf(register, fields, key)
-  const { selections: wanted, watchers } = interests
-  const maps = changed.flatMap(name => (wanted.some(({ field }) => field === name) && mapNamed(fields, name)) || [])
-  const changes = new Map(maps.map(field => [field.name, changeOf(context, field, register.data, data)]))
-  const affected = new Set(changed.flatMap(name => watchers.get(name) ?? [...clients.keys()]))
-  for (const [name, change] of changes) addReaders(affected, interests, name, change)
-  for (const peer of affected) {
-    const before = clients.get(peer) as Selector
-    const after = updateClient(context, key, peer, changed, changes)
-    if (after !== before) clients = clients.with(peer, after)
-    if (after.selections.size < before.selections.size) interests = undefined
+}
+
+export function doWork(context: SelectionContext, key: string): void {
+  const register = context.selected.get(key)
+  if (register === undefined) return
+  if (work(register.selector, register.version)) resumeRequests(context, key)
+  setRegister(context, key, { isWorkTimed: false })
+}
+
+/** The memory that a selection needs to refer to one row. */
+const selectedRowBytes = 40
+
+/** Returns the memory of the indexes, windows and selected rows. */
+export function cacheBytesOf({ selected }: WithSelections): number {
+  let bytes = 0
+  for (const { selector, clients } of selected.values()) {
+    bytes += bytesOfSelector(selector)
+    for (const { selections } of clients.values())
+      for (const { selection, rows } of selections.values())
+        bytes += bytesOfSelection(selection) + rows.size * selectedRowBytes
   }
-  setRegister(context, key, { data, clients, interests })
+  return bytes
 }
 
 /**
@@ -267,12 +249,12 @@ export function roundEnded(
 }
 
 /**
- * Records that a client has read a register. For the first such client, tracking starts from the agreed value `data`.
+ * Records that a client has read a register. For the first such client, tracking starts from the agreed `version`.
  */
-export function startSelecting(context: SelectionContext, key: string, peer: string, data: RegisterValue): void {
+export function startSelecting(context: SelectionContext, key: string, peer: string, version: RegisterVersion): void {
   const isNew = !context.selected.has(key)
-  if (!selectorOf(context, key, peer).hasRead) setSelector(context, key, peer, { hasRead: true })
-  if (isNew) setRegister(context, key, { data })
+  if (!clientOf(context, key, peer).hasRead) setClient(context, key, peer, { hasRead: true })
+  if (isNew) setRegister(context, key, { version })
 }
 
 /**

@@ -1,51 +1,52 @@
-/**
- * The messages and state of `selection-part.ts`. A selection is the part of a map that a filter or read rule lets
- * through.
- */
+/** The state of `selection-part.ts`. A selection is the part of a map that a filter or read rule lets through. */
 
+import type { AnyChamp } from '../../core/collections/champ'
 import type { OrderedMap } from '../../core/collections/ordered-map'
-import { send } from '../../node/effects'
 import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import type { Filter } from '../../node/selection/filter'
 import type { ReadRules } from '../../node/selection/rights'
+import type { Selection } from '../../node/selection/selection'
+import type { Selector } from '../../node/selection/selector'
 import type { WithLive } from '../live/part'
 import { connectionOf, isVoter } from '../membership/operations'
 import type { Pins } from '../membership/pins'
+import type { BucketHashes } from '../rows/compared-rows'
 import type { SentAnswer } from '../rows/resumed-selection'
-import type { Selection, Wanted } from '../rows/selection'
-import { type RegisterValue, selectionsPart } from './register-value'
+import type { SelectedRows } from '../rows/selection'
+import type { RegisterValue } from './register-value'
 import type { WithRowGuard } from './row-server'
+import type { RegisterVersion } from './selection-version'
 import type { WithStrong } from './state'
 
-export const selectionKinds = ['watch', 'unwatch', 'changed', 'ruled', 'renewed'] as const
+/** The hashes of `rows`, which a client was asked to compare with its version `id`. */
+interface Comparison extends BucketHashes {
+  readonly id: number
+  readonly rows: AnyChamp
+  readonly untilMs: number
+}
 
-/**
- * `watch` and `unwatch` have ids of filters, and `changed` has names of selections. A member sends `ruled` with the
- * maps whose read rules apply to the receiver. It sends `renewed` instead if only the permissions are new, and not the
- * connection.
- */
-export interface SelectionMessage {
-  readonly to: typeof selectionsPart
-  readonly kind: (typeof selectionKinds)[number]
-  readonly names: readonly string[]
+export interface ServedRows extends SelectedRows {
+  readonly comparison?: Comparison
 }
 
 /** One client's selections and subscriptions in a register. */
-export interface Selector {
+export interface Client {
   /** Its watched filters, by the names of their selections. */
   readonly filters: ReadonlyMap<string, Filter>
   /** The selections that it has read from this member. That of a whole map has the name of the map. */
-  readonly selections: ReadonlyMap<string, Selection>
+  readonly selections: ReadonlyMap<string, ServedRows>
   /** True if it watches the whole register, and a read rule decides about its notices. */
   readonly isWatching: boolean
   /** True if it has read from this member, and so relies on its notices. */
   readonly hasRead: boolean
 }
 
-/** One selection of a client, without its rows. */
-export interface Interest extends Wanted {
+/** One selection of a client. Its cut may be outdated, which `isAffected` ignores. */
+interface Interest {
   readonly peer: string
+  readonly name: string
+  readonly selection: Selection
 }
 
 /** An index of all clients' subscriptions in a register. */
@@ -58,16 +59,19 @@ export interface Interests {
 /** A register with selections. */
 export interface SelectedRegister {
   /** The register value from which all its selections were computed. */
-  readonly data: RegisterValue
+  readonly version: RegisterVersion
+  /** Its indexes, which outlast the clients. */
+  readonly selector: Selector
+  readonly isWorkTimed: boolean
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
-  readonly clients: OrderedMap<Selector>
+  readonly clients: OrderedMap<Client>
   /** Derived from `clients` on demand. */
   readonly interests?: Interests | undefined
 }
 
 export interface WithSelections extends WithRowGuard {
-  /** On a member: the registers in which clients have selections, by key. */
+  /** On a member: the registers with selections or indexes, by key. */
   selected: OrderedMap<SelectedRegister>
   /** On a member: the last answers about large selections, which outlast their connections. */
   sentAnswers: Pins<SentAnswer>
@@ -75,19 +79,14 @@ export interface WithSelections extends WithRowGuard {
   renewing: readonly string[]
   /** On a client: the maps whose read rules apply to it. */
   ruledMaps: readonly string[]
+  /** On a client: the maps that are a parent or have one. */
+  linkedMaps: readonly string[]
+  /** On a client: the last versions whose rows it has listed at length. */
+  listedIds: readonly number[]
   isSweepTimed: boolean
 }
 
 export type SelectionContext = StepContext & WithStrong & WithLive & WithSelections
-
-export function sendSelection(
-  context: StepContext,
-  peer: string,
-  kind: SelectionMessage['kind'],
-  names: readonly string[],
-): void {
-  send<SelectionMessage>(context, peer, { to: selectionsPart, kind, names })
-}
 
 type PeerView = Pick<NodeState, 'members' | 'outbox'>
 
