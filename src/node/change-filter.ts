@@ -56,6 +56,22 @@ export interface StoredChange {
 /** The reason to reject a change that would leave only a part of a private row. */
 export const splitRowReason = 'This row was deleted and edited at the same time, so its read rule cannot be checked.'
 
+/** The answer to joined changes if a rule reads a field that they change. No client receives it. */
+export const checkSinglyReason = 'These changes must be checked one by one.'
+
+/** The circumstances of a check, which matter to rules that read other rows. */
+export interface Checking {
+  /** True if the change may consist of several, and the caller can check those one by one. */
+  readonly isJoined?: boolean
+  /**
+   * Returns a change that starts before a repair. Returned rows have lost their order, so a rule may also see the other
+   * fields as they were then.
+   */
+  readonly earlier?: () => FilteredChange
+  /** Gains the stored names of the fields that the rules have read through `value` or `parent`. */
+  readonly reads?: Set<string>
+}
+
 /** An incoming change with the previous values of its fields, which rules about content need. */
 export interface FilteredChange extends IncomingChange {
   readonly before?: (field: string) => unknown
@@ -63,6 +79,7 @@ export interface FilteredChange extends IncomingChange {
   readonly stored?: (field: string) => readonly StoredChange[]
   /** Returns the approximate memory that the change adds, in bytes. */
   readonly growth?: () => number
+  readonly checking?: Checking | undefined
 }
 
 /** Returns the values of fields as getters, because most rules never read them. */

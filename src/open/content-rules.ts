@@ -8,9 +8,11 @@ import { InvariantError, invariant, show } from '../core/base/error'
 import { markedAsOurs } from '../core/base/package-copy'
 import { champGet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
-import { contentOf, isMap, whyNoRows } from '../node/rows/fields'
+import { contentOf } from '../node/rows/fields'
 import type { Guaranteed } from '../schema/catalog'
+import type { Schema } from '../schema/schema'
 import {
+  type DeclaredReader,
   type Preview,
   type PreviewHost,
   type Rejection,
@@ -26,60 +28,14 @@ import { behindView } from '../types/champ-view'
 import { type AnyCrdt, fieldView, type Scope } from '../types/contract'
 import { looksSame } from '../types/looks-same'
 import { type StructState, scopeOf } from '../types/struct'
-import type { ChangedValues } from './store'
+import { checkAncestors, checkRowRules } from './row-rule-shapes'
+import type { RoomRowRules, RoomRules, SchemaRules } from './rule-types'
 
-/** The argument of a read rule. */
-export interface RowRead<Row, User> {
-  /** The `user` that `authorize` returned for the reader. */
-  readonly user: User
-  readonly key: string
-  readonly row: Row
-}
-
-/** The argument of a write rule. `before` is undefined for a new row, and `after` for a deleted one. */
-export interface RowChange<Row, User> extends RuledChange<Row | undefined, User> {
-  readonly key: string
-  /** The server's time, in milliseconds since 1970. */
-  readonly now: number
-}
-
-/**
- * The rules for the rows of a map.
- *
- * @see docs/rows.md#rules-per-row
- */
-export interface RowRules<Row, User> {
-  /** Returns true if a user may read a row. It must depend only on its argument. Default: all rows are readable. */
-  readonly read?: (row: RowRead<Row, User>) => boolean
-  /**
-   * Returns `true` to allow a change of a row, or the reason to reject it. Changing an existing row also needs `read`.
-   */
-  readonly write?: (change: RowChange<Row, User>) => boolean | string
-}
-
-/** @throws InvariantError `argument` */
-function checkRowRules(field: string, { type, guarantee }: Guaranteed, rules: object): void {
-  for (const [name, rule] of Object.entries(rules))
-    invariant((name === 'read' || name === 'write') && typeof rule === 'function', 'argument', () => {
-      return `rulesOf: the rules of ${field} must be the functions read and write, got ${show(name)} as ${show(rule)}.`
-    })
-  const isWritable = isMap(type) && guarantee !== 'weak'
-  const problem = 'read' in rules ? whyNoRows(type, guarantee) : isWritable ? undefined : 'it is not a map'
-  invariant(
-    problem === undefined,
-    'argument',
-    () => `rulesOf: ${field} cannot have these row rules, because ${problem}.`,
-  )
-}
-
+type AnyRowRules = RoomRowRules<unknown, unknown, unknown>
 type Rows = ReadonlyMap<string, unknown>
 
 /** Returns the first answer of the rules about a change that is not `true`. */
-function answerOfRows(
-  { read, write }: RowRules<unknown, unknown>,
-  { guarantee, type }: Guaranteed,
-  change: TimedChange,
-): unknown {
+function answerOfRows({ read, write }: AnyRowRules, { guarantee, type }: Guaranteed, change: TimedChange): unknown {
   const before = change.before as Rows
   const after = change.after as Rows
   // A deleted row may keep content that a later change can restore, so the rules protect that too. A strong change
@@ -109,6 +65,9 @@ function answerOfRows(
       get now() {
         return change.now as number
       },
+      get value() {
+        return change.value
+      },
     })
     if (answer !== true) return answer
   }
@@ -133,19 +92,7 @@ function changedKeys(
   return keys
 }
 
-/** Content rules by field name. A rule returns `true` to allow a change, or the reason to reject it. */
-export type FieldRules<S, User> = {
-  readonly [Name in keyof S]?: (change: RuledChange<Required<ChangedValues<S>>[Name], User>) => boolean | string
-}
-
-/** Rules by field name: a function for the whole field, or `{ read, write }` for each row of a map. */
-export type SchemaRules<S, User> = {
-  readonly [Name in keyof S]?:
-    | NonNullable<FieldRules<S, User>[Name]>
-    | (Required<ChangedValues<S>>[Name] extends ReadonlyMap<string, infer Row> ? RowRules<Row, User> : never)
-}
-
-type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | RowRules<unknown, unknown>
+type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | AnyRowRules
 
 /**
  * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to
@@ -167,7 +114,10 @@ type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | RowRules<u
  *
  * @see docs/security.md#content-rules
  */
-export function rulesOf<S extends object, User = unknown>(schema: S, rules: SchemaRules<S, User>): Rules<User> {
+export function rulesOf<S extends object, User = unknown>(schema: S, rules: RoomRules<S, User>): Rules<User>
+/** Declares rules that were typed as `SchemaRules` or `FieldRules` of a generic schema. */
+export function rulesOf<S extends object, User = unknown>(schema: S, rules: SchemaRules<S, User>): Rules<User>
+export function rulesOf<User>(schema: object, rules: object): Rules<User> {
   invariant(
     isPlainObject(rules),
     'argument',
@@ -184,8 +134,14 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
     invariant(typeof rule === 'function' || isPlainObject(rule), 'argument', () => {
       return `rulesOf: the rule of ${field} must be a function, or { read, write } for a map, got ${show(rule)}.`
     })
-    if (typeof rule !== 'function') checkRowRules(field, declared(field), rule)
+    if (typeof rule !== 'function') checkRowRules(schema as Schema, field, rule)
   }
+  const readers = new Map<string, DeclaredReader>()
+  for (const [field, rule] of byField) {
+    const { read, readRows, parent } = typeof rule === 'function' ? {} : rule
+    if (read || readRows || parent) readers.set(field, { read, readRows, parent: parent && { ...parent } })
+  }
+  checkAncestors(readers)
   const check: Rules<User>['check'] = (field, change) => {
     const rule = byField.get(field)
     if (rule === undefined) return undefined
@@ -200,24 +156,27 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
       ? answer.slice(0, reasonLengthMax)
       : 'A rule forbids this change.'
   }
-  const all = [...byField]
   const made = markedAsOurs<Rules<User>>({
     check,
-    byField: new Map(all.map(([field, rule]) => [field, typeof rule === 'function' ? rule : Object.entries(rule)])),
-    readers: new Map(
-      all.flatMap(([field, rule]) => ('read' in rule && rule.read ? [[field, rule.read] as const] : [])),
-    ),
+    byField: new Map(Array.from(byField, ([field, rule]) => [field, sourceOf(rule)])),
+    readers,
     preview: (context, rejected) => previewOf(check, context, rejected),
   })
   return Object.freeze(made)
+}
+
+/** Returns a value whose text differs if the rule does. */
+function sourceOf(rule: AnyRule): unknown {
+  if (typeof rule === 'function') return rule
+  return Object.entries(rule).map(([name, part]) => [name, name === 'parent' ? [part.map, part.by] : part])
 }
 
 /** A reason must fit into the message that carries it. */
 const reasonLengthMax = 500
 
 /**
- * Thrown to abort a client's preview when a rule reads the server's time, or a user that is not known yet. The server
- * then decides.
+ * Thrown to abort a client's preview when a rule reads the server's time, `value`, or a user that is not known yet. The
+ * server then decides.
  */
 const onlyOnServer = Symbol('only on the server')
 
@@ -227,13 +186,13 @@ function previewOf(reasonOf: Rules['check'], context: PreviewHost, rejected: (re
     if (rights.grant === undefined) throw onlyOnServer
     return rights.grant.user
   }
-  const now = (): number => {
+  const unknown = (): never => {
     throw onlyOnServer
   }
   const check: Preview['check'] = (field, before, after) => {
     try {
       const isPartial = options.onDemand?.includes(field)
-      const reason = reasonOf(field, ruledChange(user, before, after, now, { isPartial }))
+      const reason = reasonOf(field, ruledChange(user, before, after, unknown, { isPartial, value: unknown }))
       if (reason === undefined) return
       const rejection: Rejection = { by: context.self(), data: [field], reason }
       throw new InvariantError('rule', `${field}: ${reason}`, rejection)

@@ -120,10 +120,19 @@ export type {
   UserMismatch,
 } from '../store/status'
 export type { Subscribe, SubscribeOptions } from '../store/watchers'
-export type { RowChange, RowRead, RowRules } from './content-rules'
-export { type FieldRules, rulesOf, type SchemaRules } from './content-rules'
+export { rulesOf } from './content-rules'
 export { open } from './open'
 export { discardWork, handOverWork } from './pending-work'
+export type {
+  FieldRules,
+  RoomRowRules,
+  RoomRules,
+  RowChange,
+  RowRead,
+  RowRules,
+  RuleValue,
+  SchemaRules,
+} from './rule-types'
 export { type PendingChange, pendingChanges } from './status-report'
 export type {
   ChangedValues,

@@ -131,7 +131,7 @@ export function startInstance(
   const previous = replaced?.shell.state
   const earlier = replaced?.peers.access
   if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0)
-    peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan))
+    peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan), shell)
   const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)

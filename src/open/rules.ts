@@ -5,12 +5,17 @@
 import { hashWriter } from '../codec/hash-writer'
 import { valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
 import type { OtherVersions } from '../guarantees/strong/field-data'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
+import type { NodeState } from '../node/node-state'
 import { markersFor } from '../node/rows/markers'
 import type { ReadRule } from '../node/selection/rights'
+import type { Indexes } from '../node/selection/search'
+import { newSelector } from '../node/selection/selector'
 import type { Access, RowAccess } from '../store/access/access'
 import { type PrivateMap, privateMapRecord, privateMapsIn } from '../store/access/private-maps'
+import type { Rules } from '../store/access/rule-check'
 import type { Connection } from '../store/adapter'
 import { FewMap, FewSet, setNewest } from '../store/collections'
 import { gateOf, permit } from '../store/connections/gate'
@@ -23,9 +28,11 @@ import type { StoreOptions } from '../store/options'
 import type { Disk } from '../store/persistence/disk'
 import { type Field, fieldByLabel, type Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
-import { ruleProblem, validatorProblem } from './guards/content-checks'
-import { answerOfRead } from './guards/incomplete-rows'
+import { type Guard, ruleProblem, validatorProblem } from './guards/content-checks'
 import { checkedGrant, checkedRefusal } from './guards/permissions'
+import { type Report, type RuleOf, readRulesOf, reporterOf } from './guards/read-rules'
+import { notTogether, UnavailableField } from './guards/room-value'
+import { holdsWhole, indexesIn } from './guards/room-versions'
 import { inFields, migrated } from './guards/shown-change'
 import {
   isPublished,
@@ -36,6 +43,7 @@ import {
   withheldAmong,
   withheldProblem,
 } from './guards/withheld-maps'
+import { commitTogether } from './row-rule-shapes'
 
 export interface AccessParts {
   readonly plan: Plan
@@ -53,6 +61,10 @@ export interface AccessPeers {
    * until then.
    */
   readonly isUnmet: (peer: string) => boolean
+}
+
+interface RunningNode {
+  readonly state: NodeState
 }
 
 interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
@@ -74,14 +86,20 @@ export class RuledAccess implements Access {
   #disk: Disk | undefined
   readonly #known = new FewMap<string, KnownPeer>()
   #count = 0
-  #hasReadFailed = false
+  #reporter: Report | undefined
+  /** Writes have rules of their own: each rule caches its last answer, and they see versions that may be rejected. */
+  #writersRules: ((grant: Grant) => RuleOf) | undefined
+  /** The indexes of child maps whose rows no client has asked for. */
+  #ownIndexes: FewMap<Field, Indexes> | undefined
   /** The kinds of data (eventual, causal) for which a forbidden server change was already reported. */
   #stalled: FewSet<string> | undefined
   readonly #parts: AccessParts
   readonly #peers: AccessPeers
   readonly #versions: OtherVersions | undefined
+  readonly #node: RunningNode | undefined
 
-  constructor(parts: AccessParts, peers: AccessPeers, versions?: OtherVersions) {
+  constructor(parts: AccessParts, peers: AccessPeers, versions?: OtherVersions, node?: RunningNode) {
+    this.#node = node
     this.#parts = parts
     this.#peers = peers
     this.#versions = versions
@@ -130,30 +148,14 @@ export class RuledAccess implements Access {
   }
 
   rowsOf(peer: LinkedPeer): RowAccess | undefined {
-    const { options, plan, onError } = this.#parts
+    const { plan } = this.#parts
     if (this.#holdsAllRows(peer)) return undefined
     const { user, read } = peer.given ?? everything
     const ruled = ruledFields(this.#parts).filter(({ name }) => includes(read, name))
     const withheld = this.#withheld.filter(({ name }) => includes(read, name))
     if (ruled.length + withheld.length === 0) return undefined
-
-    const readerOf =
-      ({ label, type }: Field, rule = options.rules?.readers?.get(label)) =>
-      (key: string, row: unknown, cell?: unknown) => {
-        try {
-          const answer = answerOfRead(rule as never, { user, key, row }, type, cell)
-          if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
-          return answer === true
-        } catch (error) {
-          // A rule that fails for one row usually fails for thousands.
-          if (!this.#hasReadFailed) onError(error)
-          this.#hasReadFailed = true
-          return false
-        }
-      }
-    const readers = new Map<string, ReadRule>(
-      ruled.map(field => [field.name, { field: field.name, user, read: readerOf(field) }]),
-    )
+    const ruleOf = this.#readRules(peer.given ?? everything)
+    const readers = new Map<string, ReadRule>(ruled.map(field => [field.name, ruleOf(field)]))
     const hash = hashWriter(0)
     hash.value(user ?? null)
     const local = withheld.flatMap(({ of, name }) => (of === 'strong' ? [] : { of, name, datum: { guarantee: of } }))
@@ -180,6 +182,42 @@ export class RuledAccess implements Access {
   #setPrivateMaps(maps: readonly PrivateMap[]): void {
     this.privateMaps = maps
     this.#withheld = withheldAmong(this.#parts, maps)
+    this.#writersRules = undefined
+  }
+
+  get #report(): Report {
+    this.#reporter ??= reporterOf(this.#parts.onError)
+    return this.#reporter
+  }
+
+  #readRules(grant: Grant): RuleOf {
+    const { plan, options } = this.#parts
+    return readRulesOf({ plan, readers: options.rules?.readers, withheld: this.#withheld, report: this.#report }, grant)
+  }
+
+  #guardFor(rules: Rules, grant: Grant): Guard {
+    const { plan, clock } = this.#parts
+    return {
+      plan,
+      clock,
+      rules,
+      user: grant.user,
+      ruleOf: map => {
+        this.#writersRules ??= memoByIdentity((each: Grant) => this.#readRules(each))
+        return this.#writersRules(grant)(map)
+      },
+      isWhole: field => this.#node !== undefined && holdsWhole(this.#node.state, plan, field),
+      indexesOf: map => this.#indexesOf(map),
+    }
+  }
+
+  #indexesOf(map: Field): Indexes {
+    this.#ownIndexes ??= new FewMap()
+    const shared = this.#node && indexesIn(this.#node.state, map)
+    const indexes = shared ?? this.#ownIndexes.get(map) ?? newSelector()
+    if (shared) this.#ownIndexes.delete(map)
+    else this.#ownIndexes.set(map, indexes)
+    return indexes
   }
 
   /** The peer then sends each strong or quorum change by itself, so that the rules decide about each call. */
@@ -282,10 +320,11 @@ export class RuledAccess implements Access {
       return (
         (isWithholding ? withheldProblem(change, this.#withheld) : undefined) ??
         validatorProblem(change, plan, isChecked) ??
-        (rules && ruleProblem(change, peer?.given?.user, rules, this.#parts))
+        (rules && ruleProblem(change, this.#guardFor(rules, peer?.given ?? everything)))
       )
     } catch (error) {
-      onError(error)
+      if (error instanceof UnavailableField) this.#report(error)
+      else onError(error)
       return 'A rule has failed on the server.'
     }
   }
@@ -322,7 +361,8 @@ const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
 
 /** @throws InvariantError `argument` if a read rule would protect nothing, as after its map was renamed. */
 export function checkReadRules(rules: StoreOptions['rules'], plan: Plan): void {
-  const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fieldByLabel(plan, name))
+  const families = Array.from(rules?.readers ?? [], ([label, { parent }]) => (parent ? [label, parent.map] : [label]))
+  const stray = families.flat().find(name => !fieldByLabel(plan, name))
   invariant(
     stray === undefined,
     'argument',
@@ -330,6 +370,8 @@ export function checkReadRules(rules: StoreOptions['rules'], plan: Plan): void {
       `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. ` +
       'Call rulesOf with this schema.',
   )
+  for (const [child, parent] of families.map(labels => labels.map(label => fieldByLabel(plan, label))))
+    if (child && parent && !commitTogether(child.datum, parent.datum)) throw notTogether(child, parent)
 }
 
 /**
@@ -343,7 +385,7 @@ export function changeFilterOf(
 ): ChangeFilter {
   return change => {
     try {
-      const { before: _, growth: __, stored: ___, ...shown } = plan ? migrated(change, plan) : change
+      const { before: _, growth: __, stored: ___, checking: ____, ...shown } = plan ? migrated(change, plan) : change
       const answer: unknown = canApply(shown)
       refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
       if (answer === true) return undefined

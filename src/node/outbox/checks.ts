@@ -30,7 +30,7 @@ import {
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
-import { splitRowReason } from '../change-filter'
+import { type Checking, splitRowReason } from '../change-filter'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
@@ -57,10 +57,11 @@ export function problemOf(
   after: Version,
   delta: Delta<AnyCrdt>,
   isWhole = true,
+  checking: Checking = {},
 ): Rejection | undefined {
   const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
-  const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
+  const rejection = judge?.(from, { before, after, checking }, isWhole ? delta : undefined)
   const ledger = ledgerIn(context, of)
   if (rejection?.reason === splitRowReason)
     return lostRowCause(type, ledger, delta, before) ?? missingCause(type, ledger, delta, after) ?? rejection

@@ -26,6 +26,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica } from '../../replica/replica'
 import { authorOf, refills } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
+import { checkSinglyReason } from '../change-filter'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -144,7 +145,7 @@ function decideJoin(inbound: Inbound, delta: Delta<AnyCrdt>, bytes?: Uint8Array,
   const isUncontested = contextsDisjoint(dots, servers.holds) && !namesAny(ledger.voids, dots)
   const isAllowed =
     contextsDisjoint(dots, ledger.voids) &&
-    (isNew ? isUncontested && passes(inbound, before, after, delta) : isDecided(type, before.seen, ledger, delta))
+    (isNew ? isUncontested && passes(inbound, before, after, delta, true) : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     requestResend(inbound)
     return
@@ -162,8 +163,9 @@ function decideJoin(inbound: Inbound, delta: Delta<AnyCrdt>, bytes?: Uint8Array,
 type Version = Replica<AnyCrdt>
 
 /** Returns true if new changes can be accepted as they are. */
-function passes(inbound: Inbound, before: Version, after: Version, delta: Delta<AnyCrdt>): boolean {
-  return withValidStamps(inbound, before, delta) === delta && problemOf(inbound, before, after, delta) === undefined
+function passes(inbound: Inbound, before: Version, after: Version, delta: Delta<AnyCrdt>, isJoined = false): boolean {
+  if (withValidStamps(inbound, before, delta) !== delta) return false
+  return problemOf(inbound, before, after, delta, true, { isJoined }) === undefined
 }
 
 /** The decisions about the entries of one message, before any of them takes effect. */
@@ -304,6 +306,7 @@ function stepsOf(inbound: Inbound, decisions: Decisions, entries: readonly Entry
 
 /**
  * Checks new entries together, and bisects them on failure. Returns the number accepted, and why the next one fails.
+ * If a rule reads a field that they change, each is checked alone.
  */
 function acceptRun(
   inbound: Inbound,
@@ -314,17 +317,20 @@ function acceptRun(
   const steps = stepsOf(inbound, decisions, entries)
   if (typeof steps === 'string') return [0, { reason: steps, data: [] }]
   let [count, end] = [0, steps.length]
-  for (let upTo = end; count < end; upTo = (count + end + 1) >> 1) {
+  let isSingly = false
+  for (let upTo = end; count < end; upTo = isSingly ? count + 1 : (count + end + 1) >> 1) {
     const run = steps.slice(count, upTo).map(({ entry }) => entry)
     const { pass } = steps[upTo - 1] as Step
     const delta = joinOf(type, run)
     refuseForged(type, decisions.pass.now, pass.now, delta)
-    const problem = problemOf(inbound, decisions.pass.now, pass.now, delta)
-    if (problem !== undefined && run.length === 1) return [count, problem]
-    if (problem !== undefined) end = upTo
+    const isJoined = run.length > 1
+    const problem = problemOf(inbound, decisions.pass.now, pass.now, delta, true, { isJoined })
+    if (problem !== undefined && !isJoined) return [count, problem]
+    if (problem?.reason === checkSinglyReason) isSingly = true
+    else if (problem !== undefined) end = upTo
     else {
       const isRewritten = run.some((entry, at) => entry !== entries[count + at])
-      addSettled(decisions, pass, { delta, isVoid: false, isRewritten }, false)
+      addSettled(decisions, pass, { delta, isVoid: false, isRewritten, isJoined }, false)
       if (decisions.parked.length > 0 && hasDots(delta.ahead))
         decisions.removals = merge(type, decisions.removals, delta)
       count = upTo
@@ -457,7 +463,7 @@ function stillAllowed(inbound: Inbound, parked: Parked): Omit<Parked, 'before'> 
       ? safeBlank(inbound, version, withValidStamps(inbound, version, change.delta))
       : { delta: change.delta, after: merge(type, version, change.delta) }
     refuseForged(type, version, after, form.delta)
-    if (!change.isVoid && !passes(inbound, version, after, form.delta)) break
+    if (!change.isVoid && !passes(inbound, version, after, form.delta, change.isJoined)) break
     changes.push({ ...change, ...form })
     version = after
   }

@@ -99,6 +99,8 @@ export interface Parked {
 }
 
 export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
+  /** True if it consists of several entries. */
+  readonly isJoined?: boolean
   /** True if it has entries that the authority has rebased or restamped, or is a placeholder that it has emptied. */
   readonly isRewritten?: boolean
 }

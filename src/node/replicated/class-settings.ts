@@ -5,7 +5,7 @@ import { heapSize } from '../../core/base/heap-size'
 import { once } from '../../core/base/memo'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
+import { type ChangeFilter, type Checking, incomingOf, onlyOf } from '../change-filter'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { bytesOf } from '../sync/item-size'
@@ -13,19 +13,21 @@ import type { Rejected, Rejection, SyncMachine, SyncOptions, Versions } from '..
 
 const smallBytes = 1024
 
+type CheckedVersions = Versions<AnyCrdt> & { readonly checking?: Checking }
+
 /** Returns the reason and the fields at fault, or undefined if the change is allowed. */
 export function filterDelta(
   filter: ChangeFilter,
   of: DataClass,
   type: AnyCrdt,
   from: string,
-  { before, after }: Versions<AnyCrdt>,
+  { before, after, checking }: CheckedVersions,
   delta?: Delta<AnyCrdt>,
 ): Rejection | undefined {
   // Measuring memory takes longer than a keystroke, so small changes use a fixed estimate.
   const growth = (): number =>
     delta && bytesOf(type, delta.state) < smallBytes ? smallBytes : heapSize(after.state) - heapSize(before.state)
-  const change = Object.assign(incomingOf(of, from, type, before, after, delta), { growth })
+  const change = Object.assign(incomingOf(of, from, type, before, after, delta), { growth, checking })
   const reason = filter(change)
   if (reason === undefined) return undefined
   // Most callers only search for the first rejected change, and need no fields.
@@ -61,7 +63,7 @@ export interface ClassSettings {
   readonly machineOf: (type: AnyCrdt, canApply?: SyncOptions<AnyCrdt>['canApply']) => SyncMachine<AnyCrdt, any>
   /** Applies the change filter. Without `delta`, only the fields that differ count as changed. */
   readonly judge:
-    | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
+    | ((from: string, versions: CheckedVersions, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
   /** Returns the code that checks the changes of peers. Throws while it is not loaded. */
   readonly peers: () => { readonly filterDelta: typeof filterDelta; readonly reportRejection: typeof reportRejection }

@@ -2,12 +2,15 @@
 
 import { show } from '../../core/base/error'
 import { once } from '../../core/base/memo'
-import { type FilteredChange, splitRowReason } from '../../node/change-filter'
+import { checkSinglyReason, type FilteredChange, splitRowReason } from '../../node/change-filter'
 import { type RuledChange, type Rules, ruledChange, unreadableRowReason } from '../../store/access/rule-check'
 import { type Field, fieldByLabel, type Plan } from '../../store/plan'
 import type { Clock } from '../../store/platform'
 import { answerOfRead, isRemnant, splitsRow } from './incomplete-rows'
 import { hasValidator, invalidValueIn } from './invalid-values'
+import { type RowGuard, relatedRowProblem } from './related-rows'
+import { withRoomValue } from './room-value'
+import { type RoomVersions, versionsAround } from './room-versions'
 import { migrated, storedIn } from './shown-change'
 import { changedRows, isChanged, type StoredRow } from './stored-rows'
 
@@ -30,32 +33,65 @@ export function validatorProblem(
   return undefined
 }
 
+export interface Guard extends RowGuard {
+  readonly user: unknown
+  readonly clock: Clock
+}
+
 /** Returns the reason of the first rule that a change breaks. */
-export function ruleProblem(
-  change: FilteredChange,
-  user: unknown,
-  rules: Rules,
-  { plan, clock }: { readonly plan: Plan; readonly clock: Clock },
-): string | undefined {
-  const { of, data, value, before = () => undefined } = migrated(change, plan)
-  for (const label of data) {
-    // Removing one's weak value is always allowed.
-    if (of === 'weak' && value[label] === undefined) continue
-    const field = fieldByLabel(plan, label)
-    const rows = once(() => (field ? storedIn(change, field).slice(0, 1).flatMap(changedRows) : []))
-    const argument = ruledChange(
-      () => user,
-      () => before(label),
-      () => value[label],
-      () => clock.wallMs(),
-      { storedKeys: () => rows().map(({ key }) => key) },
+export function ruleProblem(change: FilteredChange, guard: Guard): string | undefined {
+  const { isJoined = false, earlier, reads = new Set<string>() } = change.checking ?? {}
+  const needsOrder = (): boolean => isJoined && change.data.some(name => reads.has(name))
+  const problemAfter = (start?: FilteredChange): string | undefined =>
+    problemIn(
+      change,
+      guard,
+      once(() => versionsAround(change, guard, reads, start)),
     )
-    const reason =
-      rules.check(label, argument) ??
-      (field && of !== 'strong' ? remnantProblem(rules, field, argument, rows) : undefined)
+  let reason: string | undefined
+  try {
+    reason = problemAfter()
+  } catch (error) {
+    // The rule may have missed a row that one of the joined changes creates.
+    if (!needsOrder()) throw error
+  }
+  if (needsOrder()) return checkSinglyReason
+  if (reason !== undefined && !(earlier && reads.size > 0 && problemAfter(earlier()) === undefined)) return reason
+  return change.growth && guard.rules.checkGrowth?.(change.growth())
+}
+
+function problemIn(change: FilteredChange, guard: Guard, versions: () => RoomVersions): string | undefined {
+  const { plan, rules, user, clock } = guard
+  const { of, data, value, before = () => undefined } = migrated(change, plan)
+  const changed = data.map(label => {
+    const field = fieldByLabel(plan, label)
+    return { label, field, rows: once(() => (field ? storedIn(change, field).slice(0, 1).flatMap(changedRows) : [])) }
+  })
+  // All maps come first, because the reason of a write rule could quote a row whose parent is hidden.
+  for (const { field, rows } of changed) {
+    const reason = field && relatedRowProblem(guard, field, versions, rows)
     if (reason !== undefined) return reason
   }
-  return change.growth && rules.checkGrowth?.(change.growth())
+  for (const { label, field, rows } of changed) {
+    // Removing one's weak value is always allowed.
+    if (of === 'weak' && value[label] === undefined) continue
+    const check = (room: () => object): string | undefined => {
+      const argument = ruledChange(
+        () => user,
+        () => before(label),
+        () => value[label],
+        () => clock.wallMs(),
+        { storedKeys: () => rows().map(({ key }) => key), value: room },
+      )
+      return (
+        rules.check(label, argument) ??
+        (field && of !== 'strong' ? remnantProblem(rules, field, argument, rows) : undefined)
+      )
+    }
+    const reason = field ? withRoomValue(plan, field, name => versions().before.field(name), check) : check(() => ({}))
+    if (reason !== undefined) return reason
+  }
+  return undefined
 }
 
 /** Rejects a change that would leave a part of a private row, or would reveal such a part by creating its key. */
@@ -65,12 +101,12 @@ function remnantProblem(
   change: RuledChange<unknown, unknown>,
   rows: () => readonly StoredRow[],
 ): string | undefined {
-  const read = readers?.get(label)
-  if (read === undefined) return undefined
+  if (!readers?.has(label)) return undefined
+  const read = readers.get(label)?.read
   const isUnreadable = ({ key, before: cell }: StoredRow): boolean => {
     const row = isRemnant(type, cell) ? (change.before as ReadonlyMap<string, unknown>).get(key) : undefined
     return row !== undefined && answerOfRead(read as never, { user: change.user, key, row }, type, cell) !== true
   }
-  if (rows().some(isUnreadable)) return unreadableRowReason
+  if (read && rows().some(isUnreadable)) return unreadableRowReason
   return rows().some(row => splitsRow(type, row)) ? splitRowReason : undefined
 }

@@ -16,7 +16,7 @@ import { isDotStore, itemTypeOf } from '../../types/settle/structure'
 import { isStruct } from '../../types/shape'
 import { showsSame } from '../../types/shows-same'
 import { declaredField } from '../../types/struct'
-import type { RowRead } from '../content-rules'
+import type { RowRead } from '../rule-types'
 import { hasValidator, holdsInvalidValue } from './invalid-values'
 import type { StoredRow } from './stored-rows'
 
@@ -45,6 +45,25 @@ const hidesValue = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity((cell: Row) => holdsInvalidValue(type, cell[1])),
 )
 
+const isIncomplete = (map: AnyCrdt, type: AnyCrdt, cell: unknown): boolean =>
+  isRemnant(map, cell) || (hasValidator(type) && hidesValue(type)(cell as Row))
+
+/** Returns true if a property of an incomplete row shows what was written. */
+function hasContent(map: AnyCrdt, type: AnyCrdt, cell: unknown, name: string): boolean {
+  const field = isStruct(type) ? declaredField(type, name) : undefined
+  if (field === undefined) return false
+  const state = ((cell as Row)[1] as ProductState)[field.at]
+  const isWhole = !isRemnant(map, cell) || (isDotStore(field.type) && field.type.alive(state))
+  return isWhole && !holdsInvalidValue(field.type, state)
+}
+
+/** Returns the test of whether a property may decide, or undefined if no row of a map can be incomplete. */
+export function knownTestOf(map: AnyCrdt): ((cell: unknown, property: string) => boolean) | undefined {
+  const type = itemTypeOf(map)
+  if (type === undefined || !(hasValidator(type) || hasProperties(type))) return undefined
+  return (cell, property) => !isIncomplete(map, type, cell) || hasContent(map, type, cell, property)
+}
+
 /** Calls a read rule. Its answer counts as false if it has read a default that stands for lost or hidden content. */
 export function answerOfRead(
   rule: (argument: RowRead<unknown, unknown>) => unknown,
@@ -53,17 +72,8 @@ export function answerOfRead(
   cell: unknown,
 ): unknown {
   const type = itemTypeOf(map)
-  if (type === undefined || cell === undefined) return rule(argument)
-  const isCleared = isRemnant(map, cell)
-  if (!isCleared && !(hasValidator(type) && hidesValue(type)(cell as Row))) return rule(argument)
-
-  const isKnown = (name: string): boolean => {
-    const field = declaredField(type, name)
-    if (field === undefined) return false
-    const state = ((cell as Row)[1] as ProductState)[field.at]
-    const isWhole = !isCleared || (isDotStore(field.type) && field.type.alive(state))
-    return isWhole && !holdsInvalidValue(field.type, state)
-  }
+  if (type === undefined || cell === undefined || !isIncomplete(map, type, cell)) return rule(argument)
+  const isKnown = (name: string): boolean => hasContent(map, type, cell, name)
   let hasGuessed = false
   const watched = <Target extends object>(target: Target, isSafe: (name: string) => boolean): Target =>
     new Proxy(target, {

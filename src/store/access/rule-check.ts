@@ -24,6 +24,8 @@ export interface RuledChange<Value, User> {
 /** A change with the additional input that the rules for a map's rows need. */
 export interface TimedChange extends RuledChange<unknown, unknown> {
   readonly now?: number
+  /** The fields that commit with this one, before the change. */
+  readonly value?: object
   /** True if a row that `before` lacks may exist on the server. */
   readonly isPartial?: boolean | undefined
   /** On a server: returns the keys whose stored content has changed, even if their rows look the same. */
@@ -68,14 +70,21 @@ export interface RejectedChange {
   readonly after: { readonly [field: string]: unknown }
 }
 
+/** The rules that decide who reads the rows of one map. */
+export interface DeclaredReader {
+  readonly read?: ((row: never) => unknown) | undefined
+  readonly readRows?: ((reader: never) => unknown) | undefined
+  readonly parent?: { readonly map: string; readonly by?: string } | undefined
+}
+
 /** The rules of a schema, for the option `rules` of servers and clients. */
 export interface Rules<User = never> {
   /** Returns the reason to reject a change to a field, or undefined to allow it. */
   readonly check: (field: string, change: RuledChange<unknown, User>) => string | undefined
   /** The function of each field. Processes that share rooms compare their source text. @internal */
   readonly byField?: ReadonlyMap<string, unknown>
-  /** The read rule of each map that has one. @internal */
-  readonly readers?: ReadonlyMap<string, (row: { user: never; key: string; row: never }) => unknown>
+  /** The read rules of each map that has any. @internal */
+  readonly readers?: ReadonlyMap<string, DeclaredReader>
   /** Returns why there is no memory for a change that adds so many bytes. A room server sets it. @internal */
   readonly checkGrowth?: (bytes: number) => string | undefined
   /** @internal */
@@ -106,11 +115,14 @@ export function ruledChange(
   before: () => unknown,
   after: () => unknown,
   now: () => number,
-  rows: Pick<TimedChange, 'isPartial' | 'storedKeys'>,
+  rows: Pick<TimedChange, 'isPartial' | 'storedKeys'> & { readonly value: () => object },
 ): RuledChange<unknown, never> & TimedChange {
   return {
     isPartial: rows.isPartial,
     storedKeys: rows.storedKeys,
+    get value() {
+      return rows.value()
+    },
     get now() {
       return now()
     },

@@ -1,0 +1,69 @@
+/** Presents the room before and after an incoming change, as the versions that `node/selection/` reads. */
+
+import { getOrAdd } from '../../core/base/objects'
+import type { FilteredChange } from '../../node/change-filter'
+import { hasField, isHidden } from '../../node/field-set'
+import type { NodeState } from '../../node/node-state'
+import { lacksOf } from '../../node/replicated/partial-state'
+import { contentOf } from '../../node/rows/fields'
+import { withMarkedMaps } from '../../node/rows/markers'
+import type { WithRows } from '../../node/rows/state'
+import type { Indexes } from '../../node/selection/search'
+import { type Cells, liveRow, type MapInfo, type Version } from '../../node/selection/version'
+import type { Field, LocalField, Plan } from '../../store/plan'
+import { behindView } from '../../types/champ-view'
+
+/** Returns true if a node holds all of a field. */
+export function holdsWhole(node: NodeState, plan: Plan, field: Field): boolean {
+  const { of, name } = field as LocalField
+  if (of === undefined) return !isHidden(node.partial.lacks, name)
+  return !hasField(withMarkedMaps(lacksOf(node, { of, type: plan[of] }), of), name)
+}
+
+/** Returns the indexes with which a node serves a map, once a client has asked for rows. */
+export function indexesIn(node: NodeState & Partial<WithRows>, map: Field): Indexes | undefined {
+  return node.rows?.selectors[(map as LocalField).of]
+}
+
+export interface RoomVersions {
+  readonly before: Version
+  /** Has the rows after the change. Its `field` still returns the old values, so no change can allow itself. */
+  readonly after: Version
+}
+
+/**
+ * @param reads gains the stored name of each field whose value is read.
+ * @param earlier supplies the old content of the fields that the change leaves alone.
+ */
+export function versionsAround(
+  change: FilteredChange,
+  { plan, isWhole }: { readonly plan: Plan; readonly isWhole: (field: Field) => boolean },
+  reads: Set<string>,
+  earlier: FilteredChange = change,
+): RoomVersions {
+  const declared = (name: string): Field => plan.fields.find(each => each.name === name) as Field
+  const sourceOf = (name: string): FilteredChange => (change.data.includes(name) ? change : earlier)
+  const field = cached(name => {
+    reads.add(name)
+    return isWhole(declared(name)) ? { value: sourceOf(name).before?.(name) } : undefined
+  })
+  const infoOf = cached(name => infoOfMap(declared(name), change.before?.(name) as object))
+  return {
+    before: { field, infoOf, cellsOf: cached(name => sourceOf(name).stored?.(name)[0]?.before as Cells) },
+    after: { field, infoOf, cellsOf: cached(name => change.stored?.(name)[0]?.after as Cells) },
+  }
+}
+
+function cached<Result>(compute: (name: string) => Result): (name: string) => Result {
+  const known = new Map<string, Result>()
+  return name => getOrAdd(known, name, () => compute(name))
+}
+
+function infoOfMap({ name, type, datum }: Field, value: object): MapInfo {
+  const show = behindView(value)?.show as MapInfo['show']
+  // A strong change replaces the whole row, so it cannot restore a deleted one.
+  const rowIn: MapInfo['rowIn'] = (cell, key) =>
+    datum.guarantee === 'strong' ? liveRow(info, cell, key) : contentOf(show, key, cell)
+  const info: MapInfo = { name, shownType: type, show, rowIn }
+  return info
+}
