@@ -4,15 +4,28 @@
  * `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
 
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { open, type RowFilter, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
+import { open, type RowFilter, rulesOf, type Store } from 'meldkit/store'
 import { type Meter, meteredSocket } from './metered-socket'
+import {
+  answerOf,
+  args,
+  completed,
+  cpuMs,
+  guarantee,
+  heapBytes,
+  reportToParent,
+  role,
+  runForEachGuarantee,
+  scale,
+  start,
+  type Usage,
+  withServer,
+} from './row-processes'
 import { medians } from './store/figures'
 
 type Order = {
@@ -21,8 +34,6 @@ type Order = {
   readonly cents: number
 }
 
-const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
-const guarantee = process.env.MELDKIT_BENCH_GUARANTEE
 const schema = { orders: guarantee === 'strong' ? strong(lwwMap<Order>()) : eventual(lwwMap<Order>()) }
 const rules = rulesOf<typeof schema, string>(schema, {
   orders: {
@@ -33,7 +44,6 @@ const rules = rulesOf<typeof schema, string>(schema, {
 /** Each user has 100 rows. */
 const ownerOf = (row: number): string => `user${Math.floor(row / 100)}`
 const keyOf = (row: number): string => `${ownerOf(row)}/${row % 100}`
-const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1000
 
 /** Resolves once the server has saved a change. */
 async function write(
@@ -64,9 +74,7 @@ async function serve(rows: number): Promise<void> {
         orders.set(keyOf(i), { owner: ownerOf(i), item: `Ticket ${i}`, cents: i })
     })
   }
-  process.on('message', () => process.send?.({ cpuMs: cpuMs(), busyMs: performance.eventLoopUtilization().active }))
-  process.once('disconnect', () => process.exit())
-  process.send?.(server.address()?.port)
+  reportToParent(server.address()?.port)
 }
 
 async function connect(port: number, credentials: string, onDemand: string[]) {
@@ -80,18 +88,6 @@ const filters: Record<string, RowFilter<Order>> = {
   where: { where: { owner: 'user7' } },
 }
 
-function heapBytes(): number {
-  globalThis.gc?.()
-  return process.memoryUsage().heapUsed
-}
-
-/** Subscribes for good, and resolves when the rows are complete. */
-const completed = (rows: RowsHandle<{ readonly isComplete: boolean }>): Promise<void> =>
-  new Promise(resolve => {
-    rows.subscribe(({ isComplete }) => isComplete && resolve())
-    if (rows.value.isComplete) resolve()
-  })
-
 /** A new process opens a store and waits for its rows. */
 async function load(port: number, filter: string): Promise<void> {
   const [heap, cpu, start] = [heapBytes(), cpuMs(), performance.now()]
@@ -103,26 +99,6 @@ async function load(port: number, filter: string): Promise<void> {
   process.send?.({ 'received, B': meter.received, ms, 'client CPU, ms': used, 'heap, KB': (heapBytes() - heap) / 1000 })
   await store.close()
   process.disconnect?.()
-}
-
-const [, file = '', role, ...args] = process.argv
-const start = (...all: unknown[]): ChildProcess =>
-  fork(file, all.map(String), { execArgv: ['--expose-gc', '--max-old-space-size=8192'] })
-const answerOf = async <Answer>(child: ChildProcess): Promise<Answer> => (await once(child, 'message'))[0]
-
-/** The CPU time of all threads, which includes V8's compiler, and the time that the event loop was busy. */
-type Usage = { readonly cpuMs: number; readonly busyMs: number }
-
-async function withServer(
-  rows: number,
-  run: (port: number, usage: () => Promise<Usage>) => Promise<void>,
-): Promise<void> {
-  const server = start('serve', rows)
-  await run(await answerOf(server), () => {
-    server.send('usage')
-    return answerOf(server)
-  })
-  server.disconnect()
 }
 
 async function loads(): Promise<void> {
@@ -184,12 +160,7 @@ function changes(count: number): Promise<void> {
 
 if (role === 'serve') await serve(Number(args[0]))
 else if (role === 'load') await load(Number(args[0]), args[1] as string)
-else if (guarantee === undefined)
-  for (const each of ['eventual', 'strong']) {
-    console.log(`\n${each}`)
-    const [status] = await once(fork(file, { env: { ...process.env, MELDKIT_BENCH_GUARANTEE: each } }), 'exit')
-    if (status !== 0) process.exitCode = 1
-  }
+else if (guarantee === undefined) await runForEachGuarantee()
 else {
   await loads()
   await changes(500 * scale)

@@ -43,7 +43,7 @@ export const newSelector = (): Selector => ({
 })
 
 /** The memory of one row in an index, and in a count. */
-const indexRowBytes = 130
+const indexRowBytes = 200
 export const countRowBytes = 56
 
 export function bytesOfSelector({ byPath, recent }: Selector): number {

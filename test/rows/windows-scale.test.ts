@@ -1,0 +1,113 @@
+// The cost of windows in large rooms, counted in bytes and tested rows. `npm run bench -- windows.bench` measures time.
+
+import { eventual, lwwMap } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import * as filters from '../../src/node/selection/filter'
+import * as indexes from '../../src/node/selection/row-index'
+import { contextBehind } from '../../src/store/context'
+import { memoryBudget } from '../../src/rooms/memory-budget'
+import { slowWorld } from '../lines/rows-support'
+import { type Story, story } from '../outbox/stories'
+import { slow } from '../support/depth'
+import { inVirtualTime } from '../support/virtual-time'
+import { bytesOf, contains } from './stories'
+
+const schema = {
+  teams: eventual(lwwMap<string[]>()),
+  issues: eventual(lwwMap<{ team: string; created: number; title: string }>()),
+  comments: eventual(lwwMap<{ bytes: Uint8Array }>()),
+}
+const rules = rulesOf<typeof schema, string>(schema, {
+  issues: { readRows: ({ user, value }) => ({ where: { team: value.teams.get(user) ?? [] } }) },
+  comments: { parent: { map: 'issues' } },
+})
+const serving = { rules, authorize: (_: unknown, { name }: { name: string }) => ({ user: name, write: true }) }
+const newest = { sortBy: 'created', descending: true, limit: 50 } as const
+
+/** Each user reads half of the issues, and 100 of their own. */
+async function checkCosts(w: Story, count: number) {
+  const server = await w.serve(schema, { ...serving, disk: undefined as never })
+  server.transaction('eventual', ({ issues, teams }) => {
+    for (const user of ['0', '1', '2']) teams.set(`u${user}`, ['all', user])
+    for (let created = 0; created < count; created++) {
+      const team = created % 2 ? 'all' : `${Math.floor(created / 200)}`
+      issues.set(`i${created}`, { team, created, title: `The title of issue ${created}` })
+    }
+  })
+  const context = contextBehind(server)!
+  const budget = memoryBudget({ bytesMax: Infinity, clock: context.clock, keptBytes: () => 0, closeUnused() {} })
+  budget.follow(context, () => {})
+  const bytesBefore = budget.used()
+  async function join(replica: string) {
+    const line = w.at.line()
+    const frames: Uint8Array[] = []
+    line.onFrame = frame => frames.push(frame)
+    const rows = (await w.open(schema, { replica, onDemand: ['issues', 'comments'], peers: [line] })).issues.rows(
+      newest,
+    )
+    rows.subscribe(() => {})
+    await w.until(() => rows.value.isComplete)
+    expect([rows.value.keys[49], rows.value.total]).toEqual([`i${count - 99}`, count / 2 + 100])
+    expect(bytesOf(frames)).toBeLessThan(8000)
+    return rows
+  }
+  onTestFinished(() => void vi.restoreAllMocks())
+  const slices = vi.spyOn(indexes, 'advanceIndex')
+  const first = await join('u0')
+  expect(slices.mock.results.map(({ value }) => value).filter(Boolean)).toEqual(Array(count / 1000).fill(1000))
+  expect(budget.used() - bytesBefore).toBeGreaterThan(100 * count)
+
+  const tests = vi.spyOn(filters, 'matches')
+  for (const step of [
+    () => join('u1'),
+    () => server.issues.change(issues => issues.set('i1', { team: 'all', created: 0, title: '' })),
+    () => join('u2'),
+    () => server.teams.change(teams => teams.set('u0', ['all', '0', '3'])),
+  ]) {
+    tests.mockClear()
+    await step()
+    await w.pass(1000)
+    expect(tests.mock.calls.length).toBeLessThan(1200)
+  }
+  expect(first.value.total).toBe(count / 2 + 200)
+}
+
+test(
+  'an index is built in slices, counts as memory, and spares later clients the scan',
+  story(true, w => checkCosts(w, 6000)),
+)
+
+test(
+  'the newest 50 of 100,000 rows cost no more',
+  { ...slow, timeout: 120_000 },
+  story(true, w => checkCosts(w, 100_000)),
+)
+
+test(
+  'a load that continues after a lost membership has no hidden row, child or cut',
+  inVirtualTime(async time => {
+    const w = await slowWorld(time, schema, serving)
+    w.server.transaction('eventual', ({ issues, teams, comments }) => {
+      teams.set('ann', ['public', 'private'])
+      for (let created = 0; created < 400; created++) {
+        const team = created % 2 ? 'public' : 'private'
+        issues.set(`i${created}`, { team, created, title: `${1000 + created} ${team}` })
+        comments.set(`i${created}`, { bytes: Uint8Array.from([...w.noise(1000), ...Buffer.from(` ${team}`)]) })
+      }
+    })
+    const { store, line } = await w.client('ann', 10_000, { onDemand: ['issues'] })
+    const rows = store.issues.rows({ sortBy: 'title', limit: 3 })
+    rows.subscribe(() => {})
+    await time.pass(20_000)
+    line.cut()
+    const frames: Uint8Array[] = []
+    line.onFrame = frame => frames.push(frame.slice())
+    w.server.teams.change(teams => teams.set('ann', ['public']))
+    await time.pass(30_000)
+    expect([' public', ' private'].map(word => contains(frames, word))).toEqual([true, false])
+    expect(bytesOf(frames)).toBeLessThan(170_000)
+    expect([rows.value.keys, rows.value.total, store.comments.value.size]).toEqual([['i1', 'i3', 'i5'], 200, 200])
+    await w.end()
+  }),
+)
