@@ -20,12 +20,12 @@ import { syncWith } from '../replicated/partial-state'
 import { isAffected } from '../selection/selection'
 import { follow } from '../selection/selector'
 import type { Peer } from '../sync/sync-state'
-import type { RowsSettings } from './fields'
+import type { RowMap, RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
 import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
 import { longBytes, pin } from './series'
 import { mention, setSink } from './sinks'
-import { type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
+import { type Holder, type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
@@ -76,12 +76,13 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     const isHeld = queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
     next = next.with(peer, { ...patched, queue, isHeld }, builder)
     sent.set(peer, effects)
-    if (classes.some(of => patched.streams?.[of]?.holdings !== sink.streams?.[of]?.holdings))
-      setRows(context, { holders: undefined })
     if (isHeld) due.push(peer)
     if (sink.hellos.length > 0 && isLoading(sink) && !isLoading(patched)) setTimer(context, ['rows', 'hellos', peer], 0)
   }
-  setRows(context, { sinks: next, due })
+  const holders = context.rows.holders?.map(holder =>
+    sent.has(holder.peer) ? holderOf(holder.peer, next.get(holder.peer) as Sink, holder.map) : holder,
+  )
+  setRows(context, { sinks: next, due, holders })
   for (const peer of due) press(context, settings, peer, true)
   if (sent.size > 0) reorder(context, sent)
   // The end of backpressure is an event, and so is the arrival of rows. Room in a lane is not.
@@ -141,14 +142,18 @@ export function deliverHellos(context: RowsContext, peer: string): void {
   for (const hello of sink.hellos) partFor(context, hello.to)?.message?.(context, peer, hello)
 }
 
+const holderOf = (peer: string, { streams }: Sink, map: RowMap): Holder => ({
+  peer,
+  map,
+  selection: streams?.[map.of]?.holdings.get(map)?.selection,
+})
+
 /** Most followers have none of the rows that a step changes. */
 function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<string>): void {
   const holders =
     context.rows.holders ??
     [...context.rows.sinks].flatMap(([peer, sink]) =>
-      streamsOf(sink).flatMap(({ maps, holdings }) =>
-        maps.map(map => ({ peer, map, selection: holdings.get(map)?.selection })),
-      ),
+      streamsOf(sink).flatMap(({ maps }) => maps.map(map => holderOf(peer, sink, map))),
     )
   setRows(context, { holders })
   for (const step of steps.filter(({ hasChanged }) => hasChanged)) {

@@ -49,29 +49,31 @@ export function filterSetOf(info: MapInfo, filters: Iterable<Filter>): FilterSet
 
 const none: readonly Filter[] = []
 
-/**
- * Returns the row in a cell if a filter selects it. The row is built only if its key fits.
- *
- * @param ignoresCuts true to also accept the rows that a window only counts.
- */
-export function selectedRow(set: FilterSet, key: string, cell: unknown, ignoresCuts = false): unknown {
-  if (cell === undefined) return undefined
-  const { info, byKey, searching } = set
-  const found = rowOfAny(info, searching, key, cell, ignoresCuts)
-  return found !== undefined || byKey.size === 0
-    ? found
-    : rowOfAny(info, byKey.get(key) ?? none, key, cell, ignoresCuts)
+// These run for each row of a scan, and for each client of a change, so they allocate little.
+
+/** Returns true if a filter selects or counts a row. */
+export function matchesSome({ byKey, searching }: FilterSet, key: string, row: unknown): boolean {
+  for (const filter of searching) if (matches(filter, key, row)) return true
+  if (byKey.size > 0) for (const filter of byKey.get(key) ?? none) if (matches(filter, key, row)) return true
+  return false
 }
 
-function rowOfAny(info: MapInfo, all: readonly Filter[], key: string, cell: unknown, ignoresCuts: boolean): unknown {
+/** Returns the row in a cell if a filter selects it. The row is built only if its key fits. */
+export function selectedRow({ info, byKey, searching }: FilterSet, key: string, cell: unknown): unknown {
+  if (cell === undefined) return undefined
+  const found = rowOfAny(info, searching, key, cell)
+  return found !== undefined || byKey.size === 0 ? found : rowOfAny(info, byKey.get(key) ?? none, key, cell)
+}
+
+function rowOfAny(info: MapInfo, filters: readonly Filter[], key: string, cell: unknown): unknown {
   let row: unknown
-  for (const filter of all) {
+  for (const filter of filters) {
     if (!key.startsWith(filter.prefix)) continue
     row ??= info.rowIn(cell, key)
     if (row === undefined) return undefined
     if (!matches(filter, key, row)) continue
     if (filter.limit === undefined) return row
-    if (info.show.shows(cell) && (ignoresCuts || isInside(filter, { key, rank: rankOf(filter, key, row) }))) return row
+    if (info.show.shows(cell) && isInside(filter, { key, rank: rankOf(filter, key, row) })) return row
   }
   return undefined
 }

@@ -6,7 +6,7 @@
 
 import { type Count, cutOf } from './count'
 import { type Filter, isInside, isSameCut, type Ranked } from './filter'
-import { type FilterSet, filterSetOf, selectedRow, testablePart } from './filter-set'
+import { type FilterSet, filterSetOf, matchesSome, selectedRow, testablePart } from './filter-set'
 import { isReadable, mayRead, type ReadRule, type Rights, rightsIn } from './rights'
 import type { Candidates } from './row-index'
 import {
@@ -83,12 +83,8 @@ export function isAffected(change: Change, { set, rights }: Selection): boolean 
   const { from, to } = change
   const { rule } = rights
   if ((rule.filters || rule.parent) && rightsIn(to, rule) !== rights) return true
-  for (const { key, was, now } of change.changedIn(rule.field)) {
-    const before = selectedRow(set, key, was, true)
-    if (before !== undefined && mayRead(from, rights, key, before, was)) return true
-    const after = selectedRow(set, key, now, true)
-    if (after !== undefined && mayRead(to, rights, key, after, now)) return true
-  }
+  for (const { version, key, cell, row } of change.touchedIn(rule.field))
+    if (matchesSome(set, key, row) && mayRead(version, rights, key, row, cell)) return true
   for (let { parent } = rights; parent !== undefined; parent = parent.parent)
     for (const { key } of change.changedIn(parent.rule.field))
       if (isReadable(from, parent, key) !== isReadable(to, parent, key)) return true

@@ -37,11 +37,20 @@ export interface ChangedCell {
   readonly now: unknown
 }
 
+/** A changed row on one side of its change. */
+export interface TouchedRow {
+  readonly version: Version
+  readonly key: string
+  readonly cell: unknown
+  readonly row: unknown
+}
+
 /** Two versions and their differences. All clients that had the older one share it. */
 export interface Change {
   readonly from: Version
   readonly to: Version
   readonly changedIn: (map: string) => readonly ChangedCell[]
+  readonly touchedIn: (map: string) => readonly TouchedRow[]
 }
 
 export function changedCells(from: Cells, to: Cells): ChangedCell[] {
@@ -50,7 +59,24 @@ export function changedCells(from: Cells, to: Cells): ChangedCell[] {
   return changed
 }
 
+function oncePerMap<Result>(compute: (map: string) => Result): (map: string) => Result {
+  const known = new Map<string, Result>()
+  return map => known.get(map) ?? getOrAdd(known, map, () => compute(map))
+}
+
 export function changeBetween(from: Version, to: Version): Change {
-  const known = new Map<string, readonly ChangedCell[]>()
-  return { from, to, changedIn: map => getOrAdd(known, map, () => changedCells(from.cellsOf(map), to.cellsOf(map))) }
+  const changedIn = oncePerMap(map => changedCells(from.cellsOf(map), to.cellsOf(map)))
+  const touchedIn = oncePerMap(map => {
+    const { rowIn } = to.infoOf(map)
+    const side = (version: Version, key: string, cell: unknown): TouchedRow => ({
+      version,
+      key,
+      cell,
+      row: rowIn(cell, key),
+    })
+    return changedIn(map)
+      .flatMap(({ key, was, now }) => [side(from, key, was), side(to, key, now)])
+      .filter(({ row }) => row !== undefined)
+  })
+  return { from, to, changedIn, touchedIn }
 }
