@@ -85,6 +85,24 @@ test(
 )
 
 test(
+  'a new membership builds no index at once for a client that holds few rows',
+  story(true, async w => {
+    const server = await w.serve(schema, serving)
+    server.issues.change(issues => {
+      for (let created = 0; created < 2000; created++) issues.set(`i${created}`, { team: 'all', created, title: '' })
+    })
+    const { issues } = await w.open(schema, { replica: 'ann', onDemand: ['issues', 'comments'], peers: [w.at.line()] })
+    issues.rows({ keys: ['i7'] }).subscribe(() => {})
+    await w.pass(1000)
+    const slices = vi.spyOn(indexes, 'advanceIndex')
+    onTestFinished(() => slices.mockRestore())
+    server.teams.change(teams => teams.set('ann', ['all']))
+    await w.pass(1000)
+    expect([issues.value.size, slices.mock.results.map(({ value }) => value)]).toEqual([1, [1000, 1000]])
+  }),
+)
+
+test(
   'a load that continues after a lost membership has no hidden row, child or cut',
   inVirtualTime(async time => {
     const w = await slowWorld(time, schema, serving)

@@ -136,18 +136,21 @@ export function eachMoved(
   })
 }
 
+/** The filters may select fewer rows than the rights have changed. A missing index is built at once only if not. */
 function movedByRights(search: Search, change: Change, before: Selection, after: Selection): Candidates {
-  const differing = hiddenOrRevealed(search, change, before.rights, after.rights)
-  if (differing.size <= search.indexes.fewRows) return differing
+  const { indexes, version } = search
   const { info } = after.set
-  // The filters may select fewer rows than the new rights. That is no reason to build an index at once.
-  const optional = searchIn(search.indexes, search.version, true)
+  const patient = searchIn(indexes, version, true)
+  const differing = hiddenOrRevealed(patient, change, before.rights, after.rights)
+  if (differing.size <= indexes.fewRows) return differing
   const parts = [before, after].flatMap(side =>
     side.filters.map(
-      filter => windowRows(search, side, filter) ?? matching(optional, info.name, testablePart(info, filter), 'client'),
+      filter => windowRows(search, side, filter) ?? matching(patient, info.name, testablePart(info, filter), 'client'),
     ),
   )
-  return smaller(differing, union(search, info.name, parts))
+  const wanted = union(search, info.name, parts)
+  if (wanted.size <= indexes.fewRows) return wanted
+  return smaller(wanted, hiddenOrRevealed(search, change, before.rights, after.rights))
 }
 
 /** Returns the candidates of the filters that were added or removed, or whose cut has moved. */
