@@ -29,7 +29,7 @@ import type { Disk } from '../store/persistence/disk'
 import { type Field, fieldByLabel, type Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
 import { type Guard, ruleProblem, validatorProblem } from './guards/content-checks'
-import { checkedGrant, checkedRefusal } from './guards/permissions'
+import { checkedGrant, checkedRefusal, serversOwn } from './guards/permissions'
 import { type Report, type RuleOf, readRulesOf, reporterOf } from './guards/read-rules'
 import { notTogether, UnavailableField } from './guards/room-value'
 import { holdsWhole, indexesIn } from './guards/room-versions'
@@ -270,6 +270,7 @@ export class RuledAccess implements Access {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
     if (isRefusal(answer)) return checkedRefusal(answer)
     const grant = this.#grant(answer, 'authorize returned')
+    if (serversOwn.has(answer as object)) serversOwn.add(grant)
     // Unless `authorize` checks names, one user could otherwise push another off the server.
     const present = this.#peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
@@ -296,7 +297,7 @@ export class RuledAccess implements Access {
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && may(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
-    if (isOfRights) return undefined
+    if (isOfRights || grants.every(grant => grant !== undefined && serversOwn.has(grant))) return undefined
     const isTrusted = peer !== undefined && this.#isTrusted(change.from, peer)
     const broken = this.#contentProblem(change, peer, isTrusted)
     if (broken !== undefined || allows === undefined) return broken

@@ -12,6 +12,7 @@ import type { RecoveryRequest } from '../guarantees/recovery/part'
 import type { NodeState } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
 import { keysChangedIn } from '../node/part'
+import { serversOwn } from '../open/guards/permissions'
 import { saved } from '../open/node-instance'
 import { type Opened, openWithParts } from '../open/open'
 import type { Store } from '../open/store'
@@ -41,7 +42,7 @@ import { changeReporter, ignore, type Lanes, sleep, within } from './scheduling'
 import { openSession } from './storages'
 
 /** The configuration that all rooms of one schema share. */
-export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' | 'onClose'> {
+export interface RoomKind extends Pick<RoomServerOptions, 'canApply' | 'onOpen' | 'onChange' | 'onClose'> {
   readonly schema: Schema
   readonly options: StoreOptions
   readonly clock: Clock
@@ -111,7 +112,10 @@ const [saveAttempts, reopenMs] = [10, 100]
 
 function authorize(connection: Connection): Permissions {
   const { permissions, isServer } = connection as Admitted
-  return isServer ? { ...permissions, actions: true } : permissions
+  if (!isServer) return permissions
+  const own = { ...permissions, actions: true }
+  serversOwn.add(own)
+  return own
 }
 
 class LocalRoom implements Room, Transport, DiskOwner {
@@ -142,7 +146,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   async open(onCounted: () => void): Promise<void> {
     const [kind, name, disk] = [this.#kind, this.#name, this.#disk]
-    const { onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
+    const { canApply, onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
     const peers = [this]
@@ -159,6 +163,9 @@ class LocalRoom implements Room, Transport, DiskOwner {
       onError,
       onRefused: (_, reason) => kind.refused(name, reason, 'invalid'),
       ...kind.options,
+      ...(canApply && {
+        canApply: change => canApply(change, { room: name, store: this.opened.store as Store<unknown> }),
+      }),
     }
     this.opened = await openWithParts(kind.schema, options, this.identity)
     const { store, context } = this.opened

@@ -7,7 +7,8 @@ import { isPlainObject } from '../codec/value'
 import { type Duration, duration } from '../core/base/duration'
 import { invariant, kindOf, show } from '../core/base/error'
 import { publicAddress } from '../core/base/log-text'
-import type { Store } from '../open/store'
+import type { IncomingChange } from '../node/change-filter'
+import type { ChangedValues, Store } from '../open/store'
 import type { Weak } from '../schema/fields/weak'
 import type { Rules } from '../store/access/rule-check'
 import type { Actions } from '../store/action-types'
@@ -221,6 +222,12 @@ export interface RoomsOptions<S = unknown, User = unknown>
  */
 export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<RoomsOptions<S, User>, 'save'> {
   /**
+   * Filters the changes of clients, after their permissions and the rules. Only `true` allows a change.
+   *
+   * @see docs/security.md#filter-changes
+   */
+  readonly canApply?: (change: IncomingChange<ChangedValues<S>>, event: RoomEvent<S>) => boolean
+  /**
    * Stores the bytes of a whole room, as an alternative to `storage`. It is retried until it succeeds.
    *
    * Throw unless `revision` is higher than the stored one. The room then loads what another process has saved, and
@@ -263,6 +270,7 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
 const hooks = [
   'exists',
   'authorize',
+  'canApply',
   'storage',
   'load',
   'save',

@@ -25,6 +25,12 @@ function checkPermissions(fact: boolean, problem: () => string): asserts fact {
   invariant(fact, 'argument', () => `Permissions: ${problem()}`)
 }
 
+/**
+ * The permissions and grants of the stores that `server.open` returns in other processes. Their changes are the
+ * server's own, so no filter applies.
+ */
+export const serversOwn: WeakSet<object> = /* @__PURE__ */ new WeakSet()
+
 const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forward', 'user']
 /** A user travels in the handshake, and in a header between the processes of a cluster. */
 const userBytesMax = 4096

@@ -35,9 +35,10 @@ export interface Profile {
 }
 
 export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: number, publicKey: string): Profile {
-  const { rules, actions, authorize, onOpen, onChange, feeds = {}, version } = options
+  const { rules, canApply, actions, authorize, onOpen, onChange, feeds = {}, version } = options
   const runs = Object.entries(actions?.byName ?? {}).map(([name, { run }]) => [`${name}()`, run])
-  const texts = [...(rules?.byField ?? []), ...runs].map(([name, code]) => `${name} ${code}`).sort()
+  const filters = canApply ? [['canApply', canApply]] : []
+  const texts = [...(rules?.byField ?? []), ...filters, ...runs].map(([name, code]) => `${name} ${code}`).sort()
   const fed = Object.entries(feeds).map(([name, { fields }]) => `${name} ${fields}`)
 
   const guard = texts.length > 0 ? 2 : authorize || onOpen || onChange || fed.length > 0 ? 1 : 0
