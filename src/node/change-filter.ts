@@ -67,8 +67,8 @@ export interface Checking {
    * Returns a change that starts before a repair. Returned rows have lost their order, so a rule may also see the other
    * fields as they were then.
    */
-  readonly earlier?: () => FilteredChange
-  /** Gains the stored names of the fields that the rules have read through `value` or `parent`. */
+  readonly earlier?: (() => FilteredChange) | undefined
+  /** Receives the stored names of the fields that a refusing rule has read through `value` or `parent`. */
   readonly reads?: Set<string>
 }
 

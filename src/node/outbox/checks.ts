@@ -30,7 +30,7 @@ import {
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
-import { type Checking, splitRowReason } from '../change-filter'
+import { incomingOf, splitRowReason } from '../change-filter'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
@@ -47,6 +47,18 @@ import { replicaWithout } from './shown'
 
 type Version = Replica<AnyCrdt>
 
+export interface Problem extends Rejection {
+  /** The fields that the refusing rule has read. With other content there, it might allow the change. */
+  readonly reads?: readonly string[]
+}
+
+interface Circumstances {
+  /** True if the change may consist of several, which the caller can check one by one. */
+  readonly isJoined?: boolean
+  /** The version before the repair that the change is a part of. */
+  readonly start?: Version
+}
+
 /**
  * Returns why the step from one version to the next is not allowed. Unless `isWhole`, only the fields that differ count
  * as changed.
@@ -57,15 +69,17 @@ export function problemOf(
   after: Version,
   delta: Delta<AnyCrdt>,
   isWhole = true,
-  checking: Checking = {},
-): Rejection | undefined {
+  { isJoined = false, start = before }: Circumstances = {},
+): Problem | undefined {
   const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
+  const earlier = start.state === before.state ? undefined : () => incomingOf(of, from, type, start, before)
+  const checking = { isJoined, earlier, reads: new Set<string>() }
   const rejection = judge?.(from, { before, after, checking }, isWhole ? delta : undefined)
   const ledger = ledgerIn(context, of)
   if (rejection?.reason === splitRowReason)
     return lostRowCause(type, ledger, delta, before) ?? missingCause(type, ledger, delta, after) ?? rejection
-  if (rejection !== undefined) return rejection
+  if (rejection !== undefined) return Object.assign(rejection, { reads: [...checking.reads] })
   const reason = growthProblem(inbound, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }
   return isWhole ? missingCause(type, ledger, delta, after) : undefined

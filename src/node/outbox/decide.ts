@@ -38,7 +38,7 @@ import type { Rejection } from '../sync/sync'
 import type { MessageOf } from '../sync/sync-message'
 import { markedDots, markersOf, namesAny } from './agreement'
 import { isCostly } from './author-versions'
-import { mayVoid, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
+import { mayVoid, type Problem, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
 import { addVoids, contactOf, keepReasons, ledgerIn, moveLink, post, reasonsMax, setClass, syncedOf } from './context'
 import { confirmWithoutEcho } from './echo'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
@@ -312,7 +312,7 @@ function acceptRun(
   inbound: Inbound,
   decisions: Decisions,
   entries: readonly Entry[],
-): readonly [count: number, problem: Rejection | undefined] {
+): readonly [count: number, problem: Problem | undefined] {
   const type = typeOf(inbound)
   const steps = stepsOf(inbound, decisions, entries)
   if (typeof steps === 'string') return [0, { reason: steps, data: [] }]

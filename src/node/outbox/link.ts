@@ -119,8 +119,8 @@ export interface LinkNotes {
   readonly awaitsAll?: CausalContext
   /** The confirmed dots of the repairs between the two. */
   readonly offered?: CausalContext
-  /** Its repair, while another server may still bring the same changes. */
-  readonly deferred?: { readonly repair: Repair; readonly news: CausalContext; readonly untilMs: number } | undefined
+  /** Its repair, while another server may still bring the same changes, or another client the rows that it needs. */
+  readonly deferred?: DeferredRepair | undefined
   readonly forwarded?: Forwarded | undefined
   /** The handshake with which this store last forwarded a repair to it. */
   readonly forwardedRound?: number | undefined
@@ -159,4 +159,17 @@ export const linkWith = (link: Link, parts: Partial<Link>): Link => Object.assig
 /** Throws if a transition is not allowed. That is a bug here: no message of a peer can cause it. */
 export function assertTransition(isAllowed: boolean, { state }: Sending | Receiving): asserts isAllowed {
   if (!isAllowed) throw new Error(`Invalid transition of a link that is ${state}. Report this bug.`)
+}
+
+export interface DeferredRepair {
+  readonly repair: Repair
+  readonly news: CausalContext
+  readonly untilMs: number
+  /** Set if it waits for rows. It is tried again after `fromMs`, once one of `fields` differs from `state`. */
+  readonly needs?: {
+    readonly fields: readonly string[]
+    readonly state: unknown
+    readonly pauseMs: number
+    readonly fromMs: number
+  }
 }

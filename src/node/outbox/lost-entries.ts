@@ -5,7 +5,7 @@
  * content. A *veto* asks the server to reject an entry.
  */
 
-import { contextLeq, contextsDisjoint, emptyContext } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
@@ -13,15 +13,14 @@ import { noFields } from '../field-set'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { markedMaps } from '../rows/markers'
-import type { Rejection } from '../sync/sync'
 import { adoptRepair } from './adopt-repair'
-import { missingCause, problemOf, safeBlank, withValidStamps } from './checks'
+import { missingCause, type Problem, problemOf, safeBlank, withValidStamps } from './checks'
 import { findContact, ledgerIn, moveLink, serversOf, setServers, startTimer } from './context'
 import { dotsOf, type Entry } from './entry'
 import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
 import { nowMs } from './holds'
 import { requestResend, sendDrop, typeOf } from './incoming'
-import { emptyLedger } from './ledger'
+import { emptyLedger, hasDots } from './ledger'
 import { asked } from './link'
 import { isBusy } from './link-receiving'
 import { joinOf } from './pages'
@@ -32,18 +31,21 @@ import type { Inbound } from './settings'
 import { needsLost } from './settle-step'
 import { isDecided, replicaWithout } from './shown'
 import { lacksFor } from './source'
-
-/** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
-const authorTimeoutMs = 30_000
+import { authorTimeoutMs } from './waiting-repairs'
 
 /**
  * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
  * row's author may reconnect later. The sender then resubmits the entry.
  */
-export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason, data }: Rejection): boolean {
+export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason, data, reads }: Problem): boolean {
   // A rule may forbid an edit only because it sees the row without its lost content.
-  const { refusedRows = emptyContext() } = serversOf(context, of)
-  const lacksRows = data.some(field => !contextsDisjoint(refusedRows, lostIn(ledgerIn(context, of), field)))
+  const { refusedRows } = serversOf(context, of)
+  const ledger = ledgerIn(context, of)
+  // `refusedRows` is set once a client has offered rows. So a loss from before this server's start delays nothing.
+  const lacksRows =
+    refusedRows !== undefined &&
+    (data.some(field => !contextsDisjoint(refusedRows, lostIn(ledger, field))) ||
+      reads?.some(field => hasDots(lostIn(ledger, field))))
   if (reason !== needsLost && !lacksRows) return false
   const now = nowMs(context)
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
@@ -110,7 +112,8 @@ function filled(
   inbound: Inbound,
   held: Confirmed,
   { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
-): Confirmed | Rejection {
+  isJoined = false,
+): Confirmed | Problem {
   const type = typeOf(inbound)
   // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
   const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
@@ -123,7 +126,7 @@ function filled(
   const next = withAllGains(type, known, offer)
   if (isBlank) return next
   return (
-    problemOf(inbound, held.replica, next.replica, delta, false) ??
+    problemOf(inbound, held.replica, next.replica, delta, false, { isJoined }) ??
     missingCause(type, known.ledger, delta, next.replica) ??
     next
   )
@@ -139,7 +142,7 @@ function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Ent
   const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
   const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
   for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
-    const next = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
+    const next = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false }, true)
     if ('replica' in next) return next
   }
   return undefined

@@ -36,7 +36,7 @@ import { markedMaps, withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { leafAlong, namesHeld, withLeafField } from '../sync/leaf-fields'
 import { adoptRepair } from './adopt-repair'
 import { haveSameMissing, haveSameVerdicts, markedDots, markersFor, markersOf, withoutHidden } from './agreement'
-import { forgetsRemoval, permissionProblem, problemOf, withValidStamps } from './checks'
+import { forgetsRemoval, type Problem, permissionProblem, problemOf, withValidStamps } from './checks'
 import {
   contactOf,
   findContact,
@@ -65,6 +65,7 @@ import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
 import { needsLost } from './settle-step'
 import { answerFollow, awaitsRepair, canAnswer, lacksFor } from './source'
+import { isWorthRetrying, waitForRows } from './waiting-repairs'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 export const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
@@ -76,6 +77,9 @@ const refusalOf = (reason: string, fields: readonly { readonly name: string }[])
   reason,
   data: fields.map(({ name }) => name),
 })
+
+/** The state with the allowed fields, the refusals, and the fields that the refusing rules have read. */
+type Taken = readonly [next: Confirmed, refusals: Reason[], reads?: readonly string[]]
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {
@@ -119,13 +123,13 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   const isRepeated = isFollower(context) && offered !== undefined && hasDots(news) && contextLeq(news, offered)
   const refusal = permissionProblem(inbound, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
   const disputed = disputedFields(inbound, held, offer)
-  function takeAllowed(): readonly [Confirmed, Reason[]] {
+  function takeAllowed(): Taken {
     if (isRepeated) return refuseAll(held, 'The server above this one has refused the changes.')
     if (refusal !== undefined) return refuseAll(isRetired ? held : withOwnMissing(inbound, held, offer), refusal)
     if (disputed === undefined) return refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
     return withAllowedGains(inbound, held, offer, gains, disputed)
   }
-  let [next, refusals] = takeAllowed()
+  let [next, refusals, reads = []] = takeAllowed()
 
   // 3. Wait if another server may still deliver the complete changes.
   const addsMissing = !contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger))
@@ -178,6 +182,12 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'
   const after = withMarkers(inbound, held, rows.confirmed, repair.ledger.voids, form)
   adoptRepair(inbound, before, after, delta, repair.unverified)
+
+  // 6. Keep the rest if another client may still return the rows that its rules have missed.
+  const waiting = waitForRows(inbound, repair, [...reads, ...rows.reads], replica.state, deferred)
+  if (waiting === undefined) return
+  noteOnLink(context, from, of, { deferred: waiting })
+  startTimer(context, 'repairs', pollMs)
 }
 
 /**
@@ -260,6 +270,8 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
           noteOnLink(context, from, of, { deferred: undefined })
         else if (deferred.untilMs <= nowMs(context))
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
+        else if (isWorthRetrying({ context, settings, from, of }, deferred))
+          receiveRepair({ context, settings, from, of }, deferred.repair)
         else if (syncsWithAll(context) && deferred.untilMs > soonMs)
           noteOnLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
       }
@@ -330,22 +342,23 @@ function withAllowedGains(
   offer: Offer,
   gains: readonly Gain[],
   disputed: readonly string[],
-): readonly [Confirmed, Reason[]] {
+): Taken {
   const type = typeOf(inbound)
-  const check = (some: readonly Gain[]) => {
-    const refused = {
-      names: new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))]),
-      isInverse: false,
-    }
-    const next = withGains(type, held, offer, some, refused)
+  const withGainsOnly = (some: readonly Gain[]): Confirmed => {
+    const names = new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))])
+    return withGains(type, held, offer, some, { names, isInverse: false })
+  }
+  const check = (some: readonly Gain[], before = held) => {
+    const next = withGainsOnly(some)
     // The limits measure the delta, and the rules compare the two versions.
     const state = some.reduce(
       (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.parts[1]),
       type.bottom as unknown,
     )
     const part = { ...offer.delta, state }
-    const problem = problemOf(inbound, held.replica, next.replica, part, false)
-    return { next, reason: problem?.reason ?? (forgetsRemoval(type, next, part) ? needsLost : undefined) }
+    const problem = problemOf(inbound, before.replica, next.replica, part, false, { start: held.replica })
+    const reason = problem?.reason ?? (forgetsRemoval(type, next, part) ? needsLost : undefined)
+    return { next, reason, reads: problem?.reads ?? [] }
   }
   // A disputed field may seem to gain nothing, because the void change has removed the lost content.
   const refusals: Reason[] = [...new Set(disputed)]
@@ -354,13 +367,23 @@ function withAllowedGains(
   const whole = refusals.length > 0 ? undefined : check(gains)
   if (whole && whole.reason === undefined) return [whole.next, []]
   const allowed: Gain[] = []
-  for (const gain of gains.filter(({ name }) => !disputed.includes(name))) {
-    const { reason } = check([...allowed, gain])
-    if (reason === undefined) allowed.push(gain)
-    else refusals.push(refusalOf(reason, [gain]))
+  const refused = new Map<Gain, Required<Pick<Problem, 'reason' | 'reads'>>>()
+  let next = withGainsOnly([])
+  const take = (gain: Gain, before: Confirmed): boolean => {
+    const { reason, reads, next: after } = check([...allowed, gain], before)
+    if (reason === undefined) {
+      allowed.push(gain)
+      refused.delete(gain)
+      next = after
+    } else refused.set(gain, { reason, reads })
+    return reason === undefined
   }
-  const { next } = check(allowed)
-  return [withinWritersLimit(inbound, held, next), refusals]
+  for (const gain of gains) if (!disputed.includes(gain.name)) take(gain, held)
+  // A rule may allow its field once those that it reads are back.
+  for (let hasGained = allowed.length > 0; hasGained; )
+    hasGained = [...refused].some(([gain, { reads }]) => reads.length > 0 && take(gain, next))
+  for (const [gain, { reason }] of refused) refusals.push(refusalOf(reason, [gain]))
+  return [withinWritersLimit(inbound, held, next), refusals, [...refused.values()].flatMap(({ reads }) => reads)]
 }
 
 /**

@@ -20,14 +20,16 @@ import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replic
 import { cellOf } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
+import { checkSinglyReason } from '../change-filter'
 import { newInstanceId } from '../effects'
 import { hasField } from '../field-set'
 import { heldDots, joinAll } from '../held-dots'
 import { rowsHooks, staleHashOf } from '../rows/hooks'
+import { latestStampIn } from '../sync/change-filter'
 import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
 import { markersOf } from './agreement'
-import { permissionProblem, problemOf } from './checks'
-import { isFollower, serversOf, setServers } from './context'
+import { type Problem, permissionProblem, problemOf } from './checks'
+import { isFollower, serversOf, setServers, syncedOf } from './context'
 import type { Confirmed, Offer } from './field-join'
 import { hasEqualServers } from './holds'
 import { typeOf } from './incoming'
@@ -55,6 +57,8 @@ export interface ReturnedRows {
   readonly versions: RowVersion[]
   /** Each has the lost dots of some refused rows of one map. */
   readonly refusals: Reason[]
+  /** The fields that the refusing rules have read. */
+  readonly reads: Set<string>
 }
 
 /**
@@ -68,17 +72,22 @@ export function withReturnedRows(
   maps: readonly string[],
   refusalOf: (map: string) => string | undefined,
 ): ReturnedRows {
-  const result: ReturnedRows = { confirmed: held, versions: [], refusals: [] }
+  const result: ReturnedRows = { confirmed: held, versions: [], refusals: [], reads: new Set() }
+  const checkings: Checking[] = []
   for (const map of fieldsAcross(typeOf(inbound), held.replica.state, offer.delta.state)) {
     const { name, type, parts } = map
     if (!maps.includes(name) || cellOf(type) === undefined || parts[1] === type.bottom) continue
     const reason = refusalOf(name) ?? mapProblem(inbound, name)
-    if (reason === undefined) returnMap(inbound, result, offer, map)
-    else {
+    if (reason === undefined) {
+      const comparison = compareRows(inbound, held, offer, map)
+      checkings.push({ ...comparison, inbound, result, delta: offer.delta, map, refused: new Map() })
+    } else {
       const dots = subtractContexts(heldDots(type, parts[1]), knownIn(held.replica.seen, held.ledger, name))
       result.refusals.push({ dots, reason, data: [name] })
     }
   }
+  takeAll(checkings)
+  for (const checking of checkings) recordRows(checking)
   return { ...result, refusals: result.refusals.filter(({ dots }) => hasDots(dots)) }
 }
 
@@ -90,19 +99,19 @@ function mapProblem(inbound: Inbound, map: string): string | undefined {
   return permissionProblem(inbound, [map])
 }
 
-function returnMap(inbound: Inbound, result: ReturnedRows, offer: Offer, map: FieldParts): void {
+/** Adds the taken rows of one map to the ledger, and the others to the refusals. */
+function recordRows({ inbound, result, delta, map, refused, newer, current, covered }: Checking): void {
   const { context } = inbound
   const { name } = map
   const { ledger } = result.confirmed
-  const { newer, current, covered } = compareRows(inbound, result.confirmed, offer, map)
-  const refused = new Map<NewerRow, string>()
-  const taken = takeAllowed({ inbound, result, delta: offer.delta, map, refused }, newer)
+  const taken = newer.filter(row => !refused.has(row))
+  for (const { reads } of refused.values()) for (const field of reads) result.reads.add(field)
   result.refusals.push(...refuseRows(inbound, name, refused))
   const returned = joinAll(taken.map(({ dots }) => dots))
   let next = withReturned(ledger, returned)
   // Removals alone return no dot, but the ledger must show that the content has changed.
   if (taken.length > 0 && !hasDots(returned)) {
-    const missing = commonDots(missingIn(ledger, name), offer.delta.seen)
+    const missing = commonDots(missingIn(ledger, name), delta.seen)
     next = withVoids(next, markersOf(replicaId(context.self, newInstanceId(context.moment)), missing))
   }
   result.confirmed = { ...result.confirmed, ledger: next }
@@ -158,38 +167,67 @@ function compareRows(inbound: Inbound, { replica, ledger }: Confirmed, offer: Of
   return { newer, current, covered }
 }
 
-interface Checking {
+type Refusal = Required<Pick<Problem, 'reason' | 'reads'>>
+
+interface Checking extends Comparison {
   readonly inbound: Inbound
   readonly result: ReturnedRows
   readonly delta: Delta<AnyCrdt>
   readonly map: FieldParts
   /** Gains the reason for each refused row. */
-  readonly refused: Map<NewerRow, string>
+  readonly refused: Map<NewerRow, Refusal>
 }
 
-/** Checks rows together, and halves them on failure. Returns those that it has added to the result. */
-function takeAllowed(checking: Checking, rows: readonly NewerRow[]): readonly NewerRow[] {
+/** Rows that allow each other in a long chain must not cost one round for each. */
+const extraRoundsMax = 4
+
+/** Takes the allowed rows of all maps. A refused row gets another check, because its rule may have missed a later one. */
+function takeAll(checkings: readonly Checking[]): void {
+  let count = checkings.reduce((sum, each) => sum + takeAllowed(each, each.newer), 0)
+  for (let round = 0; count > 0 && round < checkings.length + extraRoundsMax; round++) {
+    count = 0
+    for (const each of checkings) {
+      const waiting = each.newer.filter(row => each.refused.get(row)?.reads.length)
+      count += takeAllowed(each, waiting)
+    }
+  }
+}
+
+/** Checks rows together, and halves them on failure. Returns how many it has added to the result. */
+function takeAllowed(checking: Checking, rows: readonly NewerRow[]): number {
   const { inbound, result, delta, map, refused } = checking
   const [first] = rows
-  if (first === undefined) return rows
+  if (first === undefined) return 0
   const type = typeOf(inbound)
   const { replica } = result.confirmed
   const after = withRows(type, replica, map, rows)
   const offered = champOf(rows.map(({ key, offered }) => [key, offered]))
   const part = { ...delta, state: withLeafField(type.bottom, leafAlong(type, [map]), offered) }
-  const reason = hasDots(aheadIn(map.type, offered))
-    ? needsLost
-    : problemOf(inbound, replica, after, part, false)?.reason
-  if (reason === undefined) {
+  const isJoined = rows.length > 1
+  const problem: Problem | undefined = hasDots(aheadIn(map.type, offered))
+    ? { reason: needsLost, data: [] }
+    : problemOf(inbound, replica, after, part, false, { isJoined, start: syncedOf(inbound.context, inbound.of) })
+  if (problem === undefined) {
     result.confirmed = { ...result.confirmed, replica: after }
-    return rows
+    for (const row of rows) refused.delete(row)
+    return rows.length
   }
-  if (rows.length === 1) {
-    refused.set(first, reason)
-    return []
+  const { reason, reads = [] } = problem
+  if (!isJoined) {
+    refused.set(first, { reason, reads })
+    return 0
   }
   const half = rows.length >> 1
-  return [rows.slice(0, half), rows.slice(half)].flatMap(some => takeAllowed(checking, some))
+  const parts = reason === checkSinglyReason ? oldestFirst(map, rows) : [rows.slice(0, half), rows.slice(half)]
+  return parts.reduce((sum, some) => sum + takeAllowed(checking, some), 0)
+}
+
+/** Returns each row by itself, in the order of their last writes. */
+function oldestFirst({ type }: FieldParts, rows: readonly NewerRow[]): (readonly NewerRow[])[] {
+  return rows
+    .map(row => ({ row, stamp: latestStampIn(cellOf(type) as AnyCrdt, row.offered) }))
+    .sort((a, b) => a.stamp - b.stamp)
+    .map(({ row }) => [row])
 }
 
 function withRows(
@@ -208,9 +246,9 @@ function withRows(
 /** A rule can have another reason for each row. */
 const reasonsMax = 20
 
-function refuseRows({ context, of }: Inbound, map: string, refused: ReadonlyMap<NewerRow, string>): Reason[] {
+function refuseRows({ context, of }: Inbound, map: string, refused: ReadonlyMap<NewerRow, Refusal>): Reason[] {
   const byReason = new Map<string, CausalContext[]>()
-  for (const [{ dots }, given] of refused) {
+  for (const [{ dots }, { reason: given }] of refused) {
     const reason = byReason.has(given) || byReason.size < reasonsMax ? given : 'The server refuses them.'
     if (byReason.get(reason)?.push(dots) === undefined) byReason.set(reason, [dots])
   }

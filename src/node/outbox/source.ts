@@ -173,6 +173,7 @@ export function awaitsRepair(
 ): boolean {
   const { deferred } = contactOf(context, from)[of]
   if (deferred === undefined) return false
+  if (deferred.needs) return true
   const ours = claimOf(context, settings[of])
   return !contextLeq(deferred.news, ours.seen) || hasMore(claims[of], ours, withMarkedMaps(claims[of].lacks, of))
 }

@@ -41,26 +41,43 @@ export interface Guard extends RowGuard {
 /** Returns the reason of the first rule that a change breaks. */
 export function ruleProblem(change: FilteredChange, guard: Guard): string | undefined {
   const { isJoined = false, earlier, reads = new Set<string>() } = change.checking ?? {}
-  const needsOrder = (): boolean => isJoined && change.data.some(name => reads.has(name))
-  const problemAfter = (start?: FilteredChange): string | undefined =>
-    problemIn(
-      change,
-      guard,
-      once(() => versionsAround(change, guard, reads, start)),
-    )
+  let needsOrder = false
+  const onRead = (name: string): void => {
+    reads.add(name)
+    needsOrder ||= isJoined && change.data.includes(name)
+  }
+  const problemWith = (start: FilteredChange, onPassed?: () => void): string | undefined => {
+    const versions = once(() => versionsAround(change, guard, onRead, start))
+    return problemIn(change, guard, versions, onPassed)
+  }
   let reason: string | undefined
   try {
-    reason = problemAfter()
+    reason = problemWith(change, () => reads.clear())
+    if (reason !== undefined && earlier && reads.size > 0 && isAllowed(() => problemWith(earlier()))) reason = undefined
   } catch (error) {
     // The rule may have missed a row that one of the joined changes creates.
-    if (!needsOrder()) throw error
+    if (!needsOrder) throw error
   }
-  if (needsOrder()) return checkSinglyReason
-  if (reason !== undefined && !(earlier && reads.size > 0 && problemAfter(earlier()) === undefined)) return reason
-  return change.growth && guard.rules.checkGrowth?.(change.growth())
+  if (needsOrder) return checkSinglyReason
+  return reason ?? (change.growth && guard.rules.checkGrowth?.(change.growth()))
 }
 
-function problemIn(change: FilteredChange, guard: Guard, versions: () => RoomVersions): string | undefined {
+/** A rule may throw because an earlier version lacks a row. Its first answer then stands. */
+function isAllowed(problemOf: () => string | undefined): boolean {
+  try {
+    return problemOf() === undefined
+  } catch {
+    return false
+  }
+}
+
+/** @param onPassed is called after each check that allows the change. */
+function problemIn(
+  change: FilteredChange,
+  guard: Guard,
+  versions: () => RoomVersions,
+  onPassed?: () => void,
+): string | undefined {
   const { plan, rules, user, clock } = guard
   const { of, data, value, before = () => undefined } = migrated(change, plan)
   const changed = data.map(label => {
@@ -71,6 +88,7 @@ function problemIn(change: FilteredChange, guard: Guard, versions: () => RoomVer
   for (const { field, rows } of changed) {
     const reason = field && relatedRowProblem(guard, field, versions, rows)
     if (reason !== undefined) return reason
+    onPassed?.()
   }
   for (const { label, field, rows } of changed) {
     // Removing one's weak value is always allowed.
@@ -90,6 +108,7 @@ function problemIn(change: FilteredChange, guard: Guard, versions: () => RoomVer
     }
     const reason = field ? withRoomValue(plan, field, name => versions().before.field(name), check) : check(() => ({}))
     if (reason !== undefined) return reason
+    onPassed?.()
   }
   return undefined
 }

@@ -32,21 +32,22 @@ export interface RoomVersions {
 }
 
 /**
- * @param reads gains the stored name of each field whose value is read.
+ * @param onRead receives the stored name of each field whose value is read.
  * @param earlier supplies the old content of the fields that the change leaves alone.
  */
 export function versionsAround(
   change: FilteredChange,
   { plan, isWhole }: { readonly plan: Plan; readonly isWhole: (field: Field) => boolean },
-  reads: Set<string>,
-  earlier: FilteredChange = change,
+  onRead: (name: string) => void,
+  earlier: FilteredChange,
 ): RoomVersions {
   const declared = (name: string): Field => plan.fields.find(each => each.name === name) as Field
   const sourceOf = (name: string): FilteredChange => (change.data.includes(name) ? change : earlier)
-  const field = cached(name => {
-    reads.add(name)
-    return isWhole(declared(name)) ? { value: sourceOf(name).before?.(name) } : undefined
-  })
+  const lookUp = cached(name => (isWhole(declared(name)) ? { value: sourceOf(name).before?.(name) } : undefined))
+  const field: Version['field'] = name => {
+    onRead(name)
+    return lookUp(name)
+  }
   const infoOf = cached(name => infoOfMap(declared(name), change.before?.(name) as object))
   return {
     before: { field, infoOf, cellsOf: cached(name => sourceOf(name).stored?.(name)[0]?.before as Cells) },
