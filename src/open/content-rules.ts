@@ -29,7 +29,7 @@ import { type AnyCrdt, fieldView, type Scope } from '../types/contract'
 import { looksSame } from '../types/looks-same'
 import { type StructState, scopeOf } from '../types/struct'
 import { checkAncestors, checkRowRules } from './row-rule-shapes'
-import type { RoomRowRules, RoomRules, SchemaRules } from './rule-types'
+import type { RoomRowRules, RoomRules } from './rule-types'
 
 type AnyRowRules = RoomRowRules<unknown, unknown, unknown>
 type Rows = ReadonlyMap<string, unknown>
@@ -114,10 +114,7 @@ type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | AnyRowRule
  *
  * @see docs/security.md#content-rules
  */
-export function rulesOf<S extends object, User = unknown>(schema: S, rules: RoomRules<S, User>): Rules<User>
-/** Declares rules that were typed as `SchemaRules` or `FieldRules` of a generic schema. */
-export function rulesOf<S extends object, User = unknown>(schema: S, rules: SchemaRules<S, User>): Rules<User>
-export function rulesOf<User>(schema: object, rules: object): Rules<User> {
+export function rulesOf<S extends object, User = unknown>(schema: S, rules: RoomRules<S, User>): Rules<User> {
   invariant(
     isPlainObject(rules),
     'argument',

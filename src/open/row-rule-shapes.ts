@@ -61,7 +61,7 @@ function checkParent(schema: Schema, field: string, given: unknown): void {
     () => `${field} and its parent ${map} need the same guarantee, and the same group if they are strong.`,
   )
   expect(
-    by === undefined || (by !== '' && isDeclared(child.type, [by])),
+    by === undefined || (!by.split('.').includes('') && isDeclared(child.type, by.split('.'))),
     () => `the rows of ${field} have no property ${show(by)}. Set by to the one with the key of their parent.`,
   )
 }

@@ -1,6 +1,6 @@
 /** The types of the rules that applications write. */
 
-import type { RowQuery } from '../node/selection/query-types'
+import type { RowQuery, WindowQuery } from '../node/selection/query-types'
 import type { NamesOf } from '../schema/schema'
 import type { RuledChange } from '../store/access/rule-check'
 import type { ChangedValues } from './store'
@@ -72,11 +72,16 @@ type MapNames<Value> = {
   [Name in keyof Value]: Value[Name] extends ReadonlyMap<string, unknown> ? Name : never
 }[keyof Value]
 
-type TextNames<Row> = unknown extends Row
+/** The properties that can hold a string, and the paths that `sortBy` accepts inside the others. */
+type KeyPath<Row> = unknown extends Row
   ? string
   : Row extends object
-    ? { [Name in keyof Row]-?: [Row[Name] & string] extends [never] ? never : Name }[keyof Row] & string
+    ?
+        | ({ [Name in keyof Row]-?: [Row[Name] & string] extends [never] ? never : Name }[keyof Row] & PathIn<Row>)
+        | Extract<PathIn<Row>, `${string}.${string}`>
     : never
+
+type PathIn<Row> = NonNullable<WindowQuery<Row>['sortBy']>
 
 /**
  * The rules for the rows of a map, which may depend on other fields of the room.
@@ -88,8 +93,8 @@ export interface RoomRowRules<Row, User, Value> extends Pick<RowRules<Row, User>
   readonly readRows?: (
     reader: Pick<RowRead<Row, User>, 'user'> & WithValue<Value>,
   ) => RuleFilter<Row> | readonly RuleFilter<Row>[]
-  /** Makes a row readable only while its parent is. `by` is the property with the parent's key. Default: the same key. */
-  readonly parent?: { readonly map: MapNames<Value>; readonly by?: TextNames<Row> }
+  /** Makes a row readable only while its parent is. `by` is the path of the parent's key. Default: the same key. */
+  readonly parent?: { readonly map: MapNames<Value>; readonly by?: KeyPath<Row> }
   /** Returns `true` to allow a change of a row, or the reason to reject it. An existing row must also be readable. */
   readonly write?: (change: RowChange<Row, User> & WithValue<Value>) => boolean | string
 }

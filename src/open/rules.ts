@@ -137,6 +137,8 @@ export class RuledAccess implements Access {
     const last = known.get(name)
     const before = last !== undefined && peers.isUnmet(name) ? last.before : none
     setNewest(known, name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    const link = peers.links?.to(name)
+    if (link?.given && link.given !== everything && serversOwn.has(link.connection)) serversOwn.add(link.given)
     this.#announceRules(name)
     if (this.#holdsAllRows(peer)) {
       if (isNew || given !== last?.given) this.#sendPrivateMaps(peer)
@@ -270,7 +272,6 @@ export class RuledAccess implements Access {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
     if (isRefusal(answer)) return checkedRefusal(answer)
     const grant = this.#grant(answer, 'authorize returned')
-    if (serversOwn.has(answer as object)) serversOwn.add(grant)
     // Unless `authorize` checks names, one user could otherwise push another off the server.
     const present = this.#peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`

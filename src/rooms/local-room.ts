@@ -113,9 +113,8 @@ const [saveAttempts, reopenMs] = [10, 100]
 function authorize(connection: Connection): Permissions {
   const { permissions, isServer } = connection as Admitted
   if (!isServer) return permissions
-  const own = { ...permissions, actions: true }
-  serversOwn.add(own)
-  return own
+  serversOwn.add(connection)
+  return { ...permissions, actions: true }
 }
 
 class LocalRoom implements Room, Transport, DiskOwner {

@@ -44,7 +44,9 @@ export function ruleProblem(change: FilteredChange, guard: Guard): string | unde
   let needsOrder = false
   const onRead = (name: string): void => {
     reads.add(name)
-    needsOrder ||= isJoined && change.data.includes(name)
+    // A migration may compute a field from any other.
+    const isComputed = (field: Field): boolean => field.name === name && field.type.viewIn !== undefined
+    needsOrder ||= isJoined && (change.data.includes(name) || guard.plan.local.some(isComputed))
   }
   const problemWith = (start: FilteredChange, onPassed?: () => void): string | undefined => {
     const versions = once(() => versionsAround(change, guard, onRead, start))

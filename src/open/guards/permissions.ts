@@ -26,7 +26,7 @@ function checkPermissions(fact: boolean, problem: () => string): asserts fact {
 }
 
 /**
- * The permissions and grants of the stores that `server.open` returns in other processes. Their changes are the
+ * The connections and grants of the stores that `server.open` returns in other processes. Their changes are the
  * server's own, so no filter applies.
  */
 export const serversOwn: WeakSet<object> = /* @__PURE__ */ new WeakSet()

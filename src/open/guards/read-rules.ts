@@ -61,7 +61,7 @@ export function readRulesOf(source: RuleSource, { user, read: readable }: Grant)
       ...own,
       parent: {
         rule: isHidden ? { field: above.name, filters: () => [] } : ruleOf(above),
-        by: parent.by === undefined ? undefined : [parent.by],
+        by: parent.by?.split('.'),
       },
       filters(field) {
         // This runs after each change of the parent map. `rightsIn` calls `readRows` only if its own input has changed.

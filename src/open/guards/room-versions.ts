@@ -1,6 +1,7 @@
 /** Presents the room before and after an incoming change, as the versions that `node/selection/` reads. */
 
 import { getOrAdd } from '../../core/base/objects'
+import type { WithSelections } from '../../guarantees/strong/selection-state'
 import type { FilteredChange } from '../../node/change-filter'
 import { hasField, isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
@@ -21,8 +22,9 @@ export function holdsWhole(node: NodeState, plan: Plan, field: Field): boolean {
 }
 
 /** Returns the indexes with which a node serves a map, once a client has asked for rows. */
-export function indexesIn(node: NodeState & Partial<WithRows>, map: Field): Indexes | undefined {
-  return node.rows?.selectors[(map as LocalField).of]
+export function indexesIn(node: NodeState & Partial<WithRows & WithSelections>, map: Field): Indexes | undefined {
+  const { of, key } = map as LocalField
+  return of === undefined ? node.selected?.get(key)?.selector : node.rows?.selectors[of]
 }
 
 export interface RoomVersions {
