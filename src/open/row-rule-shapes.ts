@@ -18,9 +18,10 @@ export function commitTogether(a: Guaranteed, b: Guaranteed): boolean {
   return classOf(a) !== undefined && classOf(a) === classOf(b)
 }
 
-const whyNoFilters = ({ type, guarantee }: Guaranteed): string | undefined =>
-  whyNoRows(type, guarantee) ??
-  (type.tag === 'mvMap' ? 'a row of an mvMap has several values. Use an lwwMap or an orMap' : undefined)
+function whyNoFilters({ type, guarantee }: Guaranteed): string | undefined {
+  if (type.tag === 'mvMap') return 'a row of an mvMap has several values. Use an lwwMap or an orMap'
+  return whyNoRows(type, guarantee) ?? (type.isUpcast && 'upcast computes its rows. Convert each row by itself instead')
+}
 
 /** @throws InvariantError `argument` */
 export function checkRowRules(schema: Schema, field: string, rules: object): void {

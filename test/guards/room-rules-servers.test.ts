@@ -1,6 +1,6 @@
 // Rules that read the room: their declaration, and servers with other schemas or only a part of the data.
 
-import { causal, eventual, lwwMap, lwwRegister, mvMap, orMap, pnCounter, strong, struct } from 'meldkit'
+import { causal, eventual, lwwMap, lwwRegister, mvMap, orMap, pnCounter, strong, struct, upcast } from 'meldkit'
 import { evolve, removed, renamed } from 'meldkit/schema'
 import { type FieldRules, open, type RowRules, rulesOf, type SchemaRules } from 'meldkit/store'
 import { expect, expectTypeOf, test } from 'vitest'
@@ -20,6 +20,7 @@ const wide = {
   likes: eventual(pnCounter()),
   drafts: eventual(mvMap<string>()),
   cards: eventual(orMap(struct({ issue: lwwRegister(''), rank: lwwRegister(0), on: struct({ id: lwwRegister('') }) }))),
+  computed: eventual(upcast(lwwMap<string>(), rows => new Map(rows))),
   notes: causal(lwwMap<string>()),
   seats: strong(lwwMap<string>()),
   halls: strong(lwwMap<string>()),
@@ -35,6 +36,7 @@ test.each([
   [{ drafts: under('issues') }, 'several values'],
   [{ drafts: { readRows: () => [] } }, 'several values'],
   [{ likes: { readRows: () => [] } }, 'likes cannot have'],
+  [{ issues: under('computed') }, 'upcast computes'],
   [{ notes: under('issues') }, 'same guarantee'],
   [{ seats: under('halls') }, 'same group'],
   [{ cards: under('issues', { by: 'isue' }) }, 'no property "isue"'],

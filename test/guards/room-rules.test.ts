@@ -223,6 +223,16 @@ describe('records', () => {
     expect(await change(ann, ({ issues }) => at(issues, 'h').team.set('ENG'))).toMatch(hidden)
   })
 
+  test('the default of a property that a validator hides matches no filter', async () => {
+    const validate = (value: unknown) => (value === 'HR' ? { issues: [{ message: 'Closed' }] } : { value })
+    const team = lwwRegister('ENG', { schema: { '~standard': { version: 1, vendor: 'test', validate } } } as never)
+    const issues = eventual(orMap(struct({ team, title: lwwRegister('') })))
+    const schema = { issues, comments: eventual(orMap(comment)) }
+    const { room, ann, keys } = await tracker('eventual', {}, { schema, fill: ({ teams }) => teams.set('bob', []) })
+    room.import((await records()).room.export())
+    expect([room.issues.value.get('h')?.team, await keys(ann)]).toEqual(['ENG', 'e | e1 | '])
+  })
+
   test('a property that the rows lack matches nothing, and is reported', async () => {
     const { ann, keys, errors } = await records(kept, kept, {
       issues: { readRows: () => ({ where: { locked: false } }) },
