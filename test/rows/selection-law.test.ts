@@ -130,7 +130,7 @@ const anyStep = fc.record({
   pending: some(fc.tuple(anyKey, anyRow), 0, 3),
 })
 const anyTuning = fc.record({
-  fewRows: one(0, 3, 99),
+  fewRows: one(0, 0, 3, 99),
   sliceRows: one(1, 4, 99),
   spareRows: fc.nat(2),
   clientPathsMax: fc.nat(4),
@@ -240,6 +240,7 @@ const nothing = { size: 0, each() {} }
 test.each([
   ['an index proposes no rows', () => vi.spyOn(indexes, 'lookUp').mockReturnValue(nothing)],
   ['an outdated index is used', () => vi.spyOn(indexes, 'tryToUpdate').mockReturnValue(true)],
+  ['the counts of large groups are not added', () => vi.spyOn(counts, 'sumOf').mockImplementation((_, all) => all[0]!)],
   ['new rights move no rows', () => vi.spyOn(search, 'hiddenOrRevealed').mockReturnValue(nothing)],
   ['a window is not counted again when its spare rows run out', () => vi.spyOn(counts, 'fills').mockReturnValue(true)],
 ])('the law fails if %s', (_, mutate) => {

@@ -5,8 +5,8 @@ import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import * as filters from '../../src/node/selection/filter'
 import * as indexes from '../../src/node/selection/row-index'
-import { contextBehind } from '../../src/store/context'
 import { memoryBudget } from '../../src/rooms/memory-budget'
+import { contextBehind } from '../../src/store/context'
 import { slowWorld } from '../lines/rows-support'
 import { type Story, story } from '../outbox/stories'
 import { slow } from '../support/depth'
@@ -82,6 +82,31 @@ test(
   'the newest 50 of 100,000 rows cost no more',
   { ...slow, timeout: 120_000 },
   story(true, w => checkCosts(w, 100_000)),
+)
+
+test(
+  'a new combination of large teams is not counted again',
+  story(true, async w => {
+    const server = await w.serve(schema, serving)
+    const users = ['ab', 'cd', 'bc']
+    server.transaction('eventual', ({ issues, teams }) => {
+      for (const user of users) teams.set(user, [...user])
+      for (let at = 0; at < 4400; at++) issues.set(`${at}`, { team: 'abcd'[at % 4]!, created: at, title: '' })
+    })
+    const tests = vi.spyOn(filters, 'matches')
+    onTestFinished(() => tests.mockRestore())
+    const results = []
+    for (const replica of users) {
+      tests.mockClear()
+      const { issues } = await w.open(schema, { replica, onDemand: ['issues', 'comments'], peers: [w.at.line()] })
+      const rows = issues.rows({ ...newest, limit: 3 })
+      rows.subscribe(() => {})
+      await w.until(() => rows.value.isComplete)
+      results.push(`${rows.value.keys} of ${rows.value.total}`)
+    }
+    expect(results).toEqual(['4397,4396,4393 of 2200', '4399,4398,4395 of 2200', '4398,4397,4394 of 2200'])
+    expect(tests.mock.calls.length).toBeLessThan(50)
+  }),
 )
 
 test(

@@ -85,6 +85,14 @@ export function countAfter(old: Counted, change: Change, rights: Rights, differi
   return { total, first: sortedStart(filter, rows, (filter.limit as number) + spare) }
 }
 
+/** Adds counts that have no row in common. */
+export function sumOf(filter: Filter, counts: readonly Count[], spare: number): Count {
+  const cutLengths = counts.flatMap(({ total, first }) => (first.length < total ? first.length : []))
+  const length = Math.min((filter.limit as number) + spare, ...cutLengths)
+  const rows = counts.flatMap(({ first }) => first)
+  return { total: counts.reduce((sum, { total }) => sum + total, 0), first: sortedStart(filter, rows, length) }
+}
+
 /** Returns true if a count has all rows of a window. */
 export const fills = ({ total, first }: Count, { limit = total }: Filter): boolean =>
   first.length >= Math.min(limit, total)

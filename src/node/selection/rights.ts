@@ -76,6 +76,11 @@ export function haveSameTests(a: ReadRule, b: ReadRule): boolean {
   return a.read && b.read ? valuesEqual((a.user ?? null) as Json, (b.user ?? null) as Json) : a.read === b.read
 }
 
+export const areSameRights = (a: Rights, b: Rights): boolean =>
+  areSameFilters(a.filters, b.filters) &&
+  haveSameTests(a.rule, b.rule) &&
+  (!a.parent || !b.parent || areSameRights(a.parent, b.parent))
+
 /** The only function that decides who reads a row. Indexes merely propose rows. */
 export function mayRead(version: Version, rights: Rights, key: string, row: unknown, cell: unknown): boolean {
   const { rule, filters, parent } = rights

@@ -4,7 +4,7 @@ import { getOrAdd } from '../../core/base/objects'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import type { Condition } from './conditions'
-import type { Criteria } from './filter'
+import type { Criteria, Filter } from './filter'
 import type { Path } from './properties'
 import { areSameFilters, haveSameTests, isReadable, type ReadRule, type Rights } from './rights'
 import { advanceIndex, type Candidates, emptyIndex, lookUp, type RowIndex, tryToUpdate } from './row-index'
@@ -181,6 +181,7 @@ function differingCriteria(a: Rights['filters'], b: Rights['filters']): Criteria
 /** A filter as its keys or its longest list of values, and an id of its other tests. */
 interface Split {
   readonly values: Iterable<Scalar>
+  readonly list: Condition | undefined
   readonly rest: string
   readonly narrowed: (values: ReadonlySet<Scalar>) => Criteria
 }
@@ -191,6 +192,7 @@ function split({ keys, prefix, where }: Criteria): Split {
   const tests = where.map(each => [each.path, each !== longest && (each.bounds ?? [...(each.values ?? [])])])
   return {
     values: keys ?? longest?.values ?? [null],
+    list: longest,
     rest: JSON.stringify([keys !== undefined, prefix, tests]),
     narrowed: values => ({
       keys: keys && (values as ReadonlySet<string>),
@@ -198,6 +200,24 @@ function split({ keys, prefix, where }: Criteria): Split {
       where: where.map(each => (each === longest ? { ...each, values } : each)),
     }),
   }
+}
+
+/**
+ * Returns a filter for each value of a rule's list that has many rows, such as a large team. No row matches two. Users
+ * with different lists can share their counts.
+ */
+export function largeGroups(search: Search, { rule, filters = [] }: Rights): Filter[] {
+  for (const filter of rule.read ? [] : filters) {
+    const { values, rest, narrowed, list } = split(filter)
+    const index = list && indexOf(search, rule.field, list.path, 'rule', false)
+    const sizeOf = (some: Scalar[]): number => (index ? lookUp(index, { ...list, values: new Set(some) }).size : 0)
+    // These are the rows with several values.
+    if (sizeOf([]) > 0) continue
+    const large = [...values].filter(value => sizeOf([value]) > search.indexes.fewRows)
+    if (large.length > 0)
+      return large.map(value => ({ ...filter, ...narrowed(new Set([value])), id: JSON.stringify([rest, value]) }))
+  }
+  return []
 }
 
 /** Visits the changed cells of a map, and then those of some candidates that are unchanged. */

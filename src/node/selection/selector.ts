@@ -6,11 +6,11 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
-import { type Count, type Counted, countAfter, countMore, fills, noRows } from './count'
+import { type Count, type Counted, countAfter, countMore, fills, noRows, sumOf } from './count'
 import { type Filter, listIdOf } from './filter'
-import type { Rights } from './rights'
+import { areSameRights, type Rights } from './rights'
 import { advanceIndex, type Candidates, tryToUpdate } from './row-index'
-import { hiddenOrRevealed, type Indexes, matching, readable, type Search, searchIn } from './search'
+import { hiddenOrRevealed, type Indexes, largeGroups, matching, readable, type Search, searchIn } from './search'
 import { type Change, changeBetween, type Version } from './version'
 
 export interface Selector extends Indexes {
@@ -24,12 +24,21 @@ export interface Selector extends Indexes {
   readonly finished: WeakMap<Filter, Counted>
 }
 
-interface Counting extends Counted {
+/** A count as the sum of its parts. */
+interface Counting extends Omit<Counted, 'count'> {
+  readonly parts: readonly Part[]
+}
+
+interface Part {
+  counted: Counted
+  /** The rows that are still to be counted. */
   readonly keys: string[]
   readonly cells: unknown[]
 }
 
-const recentMax = 32
+const recentMax = 64
+/** A new window is compared with this many counts for other rights. */
+const comparedMax = 4
 
 export const newSelector = (): Selector => ({
   byPath: new Map(),
@@ -85,12 +94,13 @@ function updated(
 const changesTo = (version: Version): ((from: Version) => Change) =>
   memoByIdentity((from: Version) => changeBetween(from, version))
 
-function sharedStarts({ recent, finished }: Selector, version: Version, filter: Filter): Start[] {
+function sharedStarts({ recent, finished }: Selector, { version, rights, filter }: Counted): Start[] {
   const list = listIdOf(filter)
   const changeFrom = changesTo(version)
   return [finished.get(filter) ?? [], recent]
     .flat()
     .filter(each => listIdOf(each.filter) === list && fills(each.count, filter))
+    .filter((each, at) => at < comparedMax || areSameRights(each.rights, rights))
     .map(counted => ({ counted, change: changeFrom(counted.version) }))
 }
 
@@ -104,7 +114,7 @@ export function countOf(selector: Selector, version: Version, rights: Rights, fi
   const wanted = { version, rights, filter, count: noRows }
   const next = own && updated(selector, search, wanted, [own], selector.fewRows)
   if (next !== undefined) return next
-  const starts = [...sharedStarts(selector, version, filter), ...(own ? [own] : [])]
+  const starts = [...sharedStarts(selector, wanted), ...(own ? [own] : [])]
   selector.finished.delete(filter)
   const rows = candidatesOf(search, rights, filter)
   const shared = updated(selector, search, wanted, starts, rows.size / updateCost)
@@ -130,17 +140,44 @@ export function prepare(selector: Selector, version: Version, rights: Rights, fi
   if (filter.limit === undefined || rows.size <= selector.sliceRows) return true
   const wanted = { version, rights, filter, count: noRows }
   const rowsMax = Math.min(rows.size / updateCost, testedRowsFactor * selector.sliceRows)
-  const count = updated(selector, search, wanted, sharedStarts(selector, version, filter), rowsMax)
+  // A sum of groups is cheaper than an update for a whole group.
+  const updateMax = largeGroups(search, rights).length > 0 ? Math.min(rowsMax, selector.fewRows) : rowsMax
+  const count = updated(selector, search, wanted, sharedStarts(selector, wanted), updateMax)
   if (count !== undefined) selector.finished.set(filter, { ...wanted, count })
-  else if (selector.counting === undefined) {
-    const counting: Counting = { ...wanted, keys: [], cells: [] }
-    rows.each((cell, key) => {
-      counting.keys.push(key)
-      counting.cells.push(cell)
-    })
-    selector.counting = counting
-  }
+  else selector.counting ??= startCounting(selector, search, wanted, rows, rowsMax)
   return count !== undefined
+}
+
+/** Counts a user's large groups one by one, if at most `restMax` other rows remain for `countOf`. */
+function startCounting(
+  selector: Selector,
+  search: Search,
+  wanted: Counted,
+  rows: Candidates,
+  restMax: number,
+): Counting {
+  const { version, rights, filter } = wanted
+  const groups = largeGroups(search, rights)
+  const ofGroups = { ...rights, filters: groups }
+  const rest = hiddenOrRevealed(search, changeBetween(version, version), ofGroups, rights)
+  const plans = groups.map(group => {
+    const counted = { ...wanted, rights: { ...rights, filters: [group] } }
+    const count = updated(selector, search, counted, sharedStarts(selector, counted), selector.fewRows)
+    return count ? { counted: { ...counted, count } } : { counted, rows: candidatesOf(search, counted.rights, filter) }
+  })
+  const size = plans.reduce((sum, plan) => sum + (plan.rows?.size ?? 0), 0)
+  if (groups.length === 0 || rest.size > restMax || size > rows.size)
+    return { ...wanted, parts: [partOf(wanted, rows)] }
+  return { ...wanted, rights: ofGroups, parts: plans.map(plan => partOf(plan.counted, plan.rows)) }
+}
+
+function partOf(counted: Counted, rows: Candidates | undefined): Part {
+  const part: Part = { counted, keys: [], cells: [] }
+  rows?.each((cell, key) => {
+    part.keys.push(key)
+    part.cells.push(cell)
+  })
+  return part
 }
 
 export const hasWork = ({ byPath, counting }: Selector): boolean =>
@@ -154,17 +191,26 @@ export function work(selector: Selector, version: Version): boolean {
     if (index !== undefined) advanceIndex(index, version.cellsOf(index.field), sliceRows)
     return index?.backlog === undefined
   }
-  const { keys, cells, ...counted } = counting
-  const size = Math.min(keys.length, testedRowsFactor * sliceRows)
+  const { parts, ...whole } = counting
+  const open = parts.find(({ keys }) => keys.length > 0)
+  if (open !== undefined) {
+    countSlice(selector, open)
+    return false
+  }
+  const counts = parts.map(({ counted }) => counted.count)
+  selector.finished.set(whole.filter, { ...whole, count: sumOf(whole.filter, counts, spareRows) })
+  selector.counting = undefined
+  return true
+}
+
+function countSlice(selector: Selector, part: Part): void {
+  const { counted, keys, cells } = part
+  const size = Math.min(keys.length, testedRowsFactor * selector.sliceRows)
   const each: Candidates['each'] = visit => {
     for (let left = size; left > 0; left--) visit(cells.pop(), keys.pop() as string)
   }
-  const count = countMore(counted, { size, each }, spareRows)
-  selector.counting = keys.length > 0 ? { ...counting, count } : undefined
-  if (keys.length > 0) return false
-  selector.finished.set(counted.filter, { ...counted, count })
-  remember(selector, { ...counted, count })
-  return true
+  part.counted = { ...counted, count: countMore(counted, { size, each }, selector.spareRows) }
+  if (keys.length === 0) remember(selector, part.counted)
 }
 
 /** Moves the caches to a new version, so that they keep no old one alive. A large change is left to `work`. */
