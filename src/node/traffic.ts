@@ -31,6 +31,10 @@ export interface LocalEnd {
   readonly storage: string | undefined
   /** The id of its user: empty if it has none, and undefined while that is unknown. */
   readonly user: string | undefined
+  /** True if it has a storage, and a channel to other tabs. */
+  readonly hasTabs?: boolean | undefined
+  /** Its permissions and `onDemand`. A server sends the same data to stores in which these are equal. */
+  readonly view?: unknown
 }
 
 export const noTraffic: Traffic = { isBusy: () => false, isFull: () => false }

@@ -18,7 +18,14 @@ import { baseOf, confirmedOf, shownOf } from '../node/outbox/context'
 import { dotsOf } from '../node/outbox/entry'
 import { hasDots } from '../node/outbox/ledger'
 import { allEntries } from '../node/outbox/pages'
-import { awaitsServer, countPending, isConfirmedSynced, knownBy, reachesServer } from '../node/outbox/queries'
+import {
+  awaitsServer,
+  awaitsTab,
+  countPending,
+  isConfirmedSynced,
+  knownBy,
+  reachesServer,
+} from '../node/outbox/queries'
 import { isDecided } from '../node/outbox/shown'
 import { schemasOf } from '../node/schema/state'
 import { schemaStatus } from '../node/schema/status'
@@ -127,6 +134,8 @@ export class FirstSyncWatch {
   #next(state: NodeState, relay: RelayStatus | undefined): FirstSync {
     const last = this.#last
     if (relay?.isCaughtUp) return { from: relay.label, missing: 0, isDone: true }
+    // The other tab may be behind the server.
+    if (awaitsTab(state)) return last
     // A client follows whichever peer currently connects it to the server.
     const from = awaitsServer(state) || last.from === undefined ? (this.#firstSource(state) ?? last.from) : last.from
     if (from === undefined) return last

@@ -35,7 +35,7 @@ function limited(disk: Disk, quota: { bytes: number }): Disk {
   }
 }
 
-const asBroadcastChannel = (channel: Peer): Peer => ({
+export const asBroadcastChannel = (channel: Peer): Peer => ({
   transport: process => ({
     label: 'broadcast-channel doc',
     start: host =>

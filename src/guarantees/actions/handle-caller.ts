@@ -10,6 +10,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import { failed, type OperationId, type Outcome, operationId, unknown } from '../../core/base/outcome'
 import type { NodeOptions } from '../../node/node-state'
 import { upstreamOf } from '../../node/outbox/context'
+import { reachesServer } from '../../node/outbox/queries'
 import type { Part } from '../../node/part'
 import type { CallOptions, PendingCall } from '../../store/action-types'
 import { patienceMs } from '../../store/ask-members'
@@ -273,6 +274,6 @@ function isLoadingFromServer(context: StoreContext): boolean {
 
 /** Returns how long a call without a deadline waits for a connection. */
 function limitMs(context: StoreContext, isSent: boolean): number {
-  if (isSent || context.state().outbox.upstream !== undefined) return reconnectMs
+  if (isSent || reachesServer(context.state())) return reconnectMs
   return context.isWaitedFor ? patienceMs(context) : 0
 }

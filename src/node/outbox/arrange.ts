@@ -22,6 +22,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { isLong } from '../sync/item-size'
+import { beginFirstCopy, mayFollow } from '../tabs/first-copy'
 import {
   allContacts,
   byClass,
@@ -194,6 +195,7 @@ export function arrangeAll(context: StepContext, settings: OutboxSettings, name?
   // A peer must know the role before it gets `follow`, and the choice of sources changes the `path` in `hello`.
   announce(context, settings, role !== before)
   if (role === 'follower') {
+    beginFirstCopy(context, settings)
     chooseSources(context, settings)
     announce(context, settings)
     return
@@ -229,7 +231,7 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
   }
   let [upstream, best]: [string | undefined, number] = [undefined, 0]
   for (const [name, contact] of contacts) {
-    const rank = rankOf(contact)
+    const rank = mayFollow(context, name) ? rankOf(contact) : 0
     if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
   }
   if (upstream !== before) {
@@ -238,10 +240,11 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     setUpstream(context, settings, upstream)
   }
   for (const [name, { hello, event }] of contacts) {
-    const isWanted =
+    const isUseful =
       upstream === undefined
         ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
         : name === upstream || (isFollowing(context) && isSecondServer(context, name))
+    const isWanted = isUseful && mayFollow(context, name)
     const { source, isSink } = contactOf(context, name)
     if (isWanted && source === undefined) {
       if (name === upstream) endLinks(context, settings)

@@ -28,10 +28,13 @@ export type Types = Pick<NodeOptions, DataClass>
 
 /** Returns true if a store's changes wait for a server's verdict in its outbox. */
 export const awaitsServer = (state: NodeState): boolean =>
-  isFollower(state) && (state.outbox.expectsServer || hasUpstream(state))
+  isFollower(state) && (state.outbox.expectsServer || reachesServer(state))
+
+/** Returns true while a new tab takes its data from another tab, although its server is connected. */
+export const awaitsTab = ({ outbox }: OfNode): boolean => outbox.timers.tab === true
 
 /** Returns true if a server is connected: directly, or through a neighbor that syncs with it. */
-export const reachesServer = (state: NodeState): boolean => hasUpstream(state)
+export const reachesServer = (state: NodeState): boolean => hasUpstream(state) || awaitsTab(state)
 
 /** Returns the dots that no server is known to have. */
 export function unsentDots(state: NodeState, types: Types, of: DataClass): CausalContext {

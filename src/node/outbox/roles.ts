@@ -45,8 +45,13 @@ export function firstRole(context: StepContext, { options, eventual }: OutboxSet
   return eventual.isVolatile && !options.hasPeers ? 'equal' : 'follower'
 }
 
+/** Returns true if another tab holds this store's storage, and so probably has the data that this one still lacks. */
+export function isNewTab({ outbox, traffic }: StepContext, { eventual }: OutboxSettings): boolean {
+  return eventual.isVolatile && outbox.contacted !== 'directly' && traffic.local?.().hasTabs === true
+}
+
 /** Returns true for the client of at most one authority, and for a store without peers that keeps its role. */
-function isPlain(context: StepContext): boolean {
+function isPlain(context: StepContext, settings: OutboxSettings): boolean {
   const { role, decides, isServing, contacts } = context.outbox
   if (isServing || contacts.size > Number(role === 'follower')) return false
   if (role === 'authority') return true
@@ -54,14 +59,14 @@ function isPlain(context: StepContext): boolean {
   if (role === 'equal') return context.partial.lacks.length === 0
   // An edge server may still hold the entries that it has accepted, and should submit them first.
   const hasLeftEdge = classes.some(of => hasDots(followerOf(context, of).provisional))
-  return allContacts(context).every(contact => isAuthorityPeer(contact) && !hasLeftEdge)
+  return allContacts(context).every(contact => isAuthorityPeer(contact) && !hasLeftEdge && !isNewTab(context, settings))
 }
 
 /**
  * Updates the role and all links after the members have changed, or a peer has connected, disconnected or sent `hello`.
  */
 export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
-  if (!isPlain(context)) settings.serving().arrangeAll(context, settings, name)
+  if (!isPlain(context, settings)) settings.serving().arrangeAll(context, settings, name)
   else
     for (const [upstream, { source }] of context.outbox.contacts) {
       if (source !== undefined) continue

@@ -11,6 +11,7 @@ import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { receiveSyncMessage } from '../replicated/part'
 import { rowsHooks } from '../rows/hooks'
+import { advanceFirstCopy, tickFirstCopy } from '../tabs/first-copy'
 import { meetTab, tabsPart } from '../tabs/part'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import {
@@ -140,6 +141,7 @@ function receiveAsNeighbor(inbound: Inbound, body: Body): void {
 }
 
 function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {
+  if (name === 'tab') tickFirstCopy(context)
   if (name === 'saved') reportSaved(context, settings)
   else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
   else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
@@ -153,6 +155,10 @@ function followUp(context: StepContext, settings: OutboxSettings): boolean {
     for (const name of settings.peers().growCopies(context, settings[gained.of], gained.delta))
       startOver(context, settings, name)
   else if (gained) hideUnknown(context, settings, gained.of)
+  else if (advanceFirstCopy(context, settings)) {
+    arrangeAll(context, settings)
+    return true
+  }
   return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
 }
 

@@ -57,6 +57,7 @@ import {
 import { adoptLedger, claimOf, endLink, endLinks, sendRepair } from './follow'
 import { hasDots, type Ledger, withVoids } from './ledger'
 import type { Body, BodyOf } from './messages'
+import { awaitsTab } from './queries'
 import { checkpoint, receiveAsFollower, showJoined } from './receive'
 import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
@@ -65,7 +66,7 @@ import type { Source } from './state'
 /** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
 export function isSecondServer(context: StepContext, name: string): boolean {
   // Single rows come from the upstream, and must not fall behind the other fields.
-  if (hasMarkedMaps(context.partial.lacks)) return false
+  if (hasMarkedMaps(context.partial.lacks) || awaitsTab(context)) return false
   const { upstream = name } = context.outbox
   const areMembers = isVoter(context, name) && isVoter(context, upstream)
   return name !== upstream && isAuthorityPeer(contactOf(context, name)) && !areMembers

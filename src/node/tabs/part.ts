@@ -11,9 +11,7 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
-import { checksum } from '../../codec/checksum'
 import { readContext, writeContext } from '../../codec/replica-map'
-import { encodeUtf8 } from '../../codec/utf8'
 import { invariant } from '../../core/base/error'
 import { partFor, send, setTimer } from '../effects'
 import { covers } from '../field-set'
@@ -29,6 +27,7 @@ import { hasMarkedMaps } from '../rows/markers'
 import { knowsTransfers } from '../traffic'
 import { type Format, flag, number, recordOf, texts } from '../wire/formats'
 import { type UsedFilters, usedFiltersFormat, withReport } from './filters'
+import { hashOf, viewHash } from './first-copy'
 import type { Dots, Sibling, Tabs, WithTabs } from './state'
 
 interface Bodies {
@@ -58,7 +57,7 @@ function tabsCodec(): MessageCodec<TabsMessage> {
   }
   const dots = recordOf<Dots>({ eventual: ofClass, causal: ofClass })
   const formats: { readonly [Kind in keyof Bodies]: Format<Bodies[Kind]> } = {
-    hello: recordOf({ storage: number, isHolder: flag, isAsking: flag, writers: texts }),
+    hello: recordOf({ storage: number, view: number, isHolder: flag, isAsking: flag, writers: texts }),
     saved: recordOf({ dots, isWhole: flag }),
     fetch: recordOf({ dots }),
     filters: usedFiltersFormat(),
@@ -94,15 +93,13 @@ export function meetTab(context: StepContext, peer: string, isHolder: boolean): 
 }
 
 /** A label may be a long path, so only its hash travels. */
-function storageHash({ traffic }: StepContext): number {
-  const bytes = encodeUtf8(JSON.stringify([traffic.local?.().storage]))
-  return checksum(bytes, 0, bytes.length, 0) >>> 0
-}
+const storageHash = ({ traffic }: StepContext): number => hashOf(traffic.local?.().storage)
 
 function sendHello(context: StepContext, peer: string, isHolder: boolean, isAsking: boolean): void {
   const storage = storageHash(context)
+  const view = viewHash(context)
   const { writers } = (context as Context).tabs
-  send<TabsMessage>(context, peer, { to: 'tabs', kind: 'hello', storage, writers, isHolder, isAsking })
+  send<TabsMessage>(context, peer, { to: 'tabs', kind: 'hello', storage, view, writers, isHolder, isAsking })
 }
 
 export function tabsPart(options: NodeOptions): Part {
@@ -159,6 +156,7 @@ function receive(context: Context, isHolder: boolean, from: string, message: Tab
     setTabs(context, {
       siblings: new Map(siblings).set(from, {
         isHolder: message.isHolder,
+        view: message.view,
         writers: message.writers.slice(0, writersMax),
       }),
     })

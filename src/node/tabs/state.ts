@@ -12,6 +12,18 @@ export type Dots = { readonly [Of in DataClass]: CausalContext }
 export interface Sibling {
   readonly isHolder: boolean
   readonly writers: readonly string[]
+  /** A hash of its user, permissions and `onDemand` at that time. */
+  readonly view: number
+}
+
+/** A new tab's wait for the holder's data (`first-copy.ts`). */
+export interface FirstCopy {
+  /** The holder, once it has connected and fits. */
+  readonly donor: string | undefined
+  readonly ticks: number
+  /** A fingerprint of the progress, and the number of ticks that have found it. */
+  readonly mark: string
+  readonly silentTicks: number
 }
 
 export interface Tabs {
@@ -24,6 +36,7 @@ export interface Tabs {
   readonly filters?: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** In a waiting store: the changes on disk, by the reports of the latest holder. */
   readonly saved?: Dots
+  readonly firstCopy?: FirstCopy
   readonly isAskTimed?: boolean
   /** In a closing store: the changes that no server has, and that the connected holder has yet to write. */
   readonly awaited?: Dots | undefined

@@ -152,8 +152,13 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   local(): LocalEnd {
-    const { options, ownership } = this.#host
-    return { storage: options.storage?.label, user: ownership?.userId() }
+    const { options, ownership, rights } = this.#host
+    return {
+      storage: options.storage?.label,
+      user: ownership?.userId(),
+      hasTabs: options.storage && options.peers?.some(({ label }) => isTabLabel(`${label}`)),
+      view: [rights.grant, options.onDemand],
+    }
   }
 
   // The effects of the node
