@@ -2,15 +2,17 @@
 
 import { expect, test } from 'vitest'
 import { keepRows } from '../../src/node/rows/demand'
+import type { RowsSettings } from '../../src/node/rows/fields'
 import { filtersIn, receiveFilters } from '../../src/node/rows/sinks'
 import { emptyRows, filtersOf, type RowsContext } from '../../src/node/rows/state'
-import { endIdle, subscribe } from '../../src/node/rows/subscriptions'
+import { endIdle, inheritFilters, keepMsDefault, subscribe } from '../../src/node/rows/subscriptions'
 import { filterOf, isCovered, matches } from '../../src/node/selection/filter'
 import type { RowFilter } from '../../src/node/selection/query-types'
 
 const cards = (filter: RowFilter) => filterOf('cards', filter)
 const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)
-const newContext = () => ({ rows: emptyRows(), effects: [] }) as unknown as RowsContext
+const newContext = () => ({ rows: emptyRows(), effects: [], moment: { wallMs: 1 } }) as unknown as RowsContext
+const settings = { onDemand: ['cards'], keepMs: keepMsDefault } as unknown as RowsSettings
 
 test('a condition selects an object with that value, or the conflicting values of a row if one has it', () => {
   const rows = [{ length: 1 }, [null, { length: 1 }], { length: '1' }, [{}], 'a', null]
@@ -31,20 +33,26 @@ test.each<[RowFilter, RowFilter[], boolean]>([
 test('a filter expires only after its last subscriber has left', () => {
   const [context, filter] = [newContext(), cards({})]
   const sizes = [2, -1, -1].map(count => {
-    subscribe(context, filter, count)
-    endIdle(context, filter.id)
+    subscribe(context, settings, filter, count)
+    endIdle(context, settings, filter.id)
     return context.rows.own.size
   })
   expect(sizes).toEqual([1, 1, 0])
-  expect(context.effects).toMatchObject([{ kind: 'cancel' }, { kind: 'cancel' }, { kind: 'timer', afterMs: 30_000 }])
+  expect(context.effects).toMatchObject([
+    { kind: 'cancel' },
+    { kind: 'cancel' },
+    { kind: 'timer', afterMs: 30_000 },
+    { kind: 'cancel' },
+  ])
 })
 
 test('of the unused filters without keys, the 100 most recent ones stay', () => {
   const context = newContext()
   const all = [cards({}), cards({ keys: ['a'] }), ...names(101).map(prefix => cards({ prefix }))]
-  for (const [at, filter] of all.entries()) subscribe(context, filter, at === 0 ? 1 : 0)
+  const own = all.map((filter, at) => [filter.id, { filter, subscribers: at === 0 ? 1 : 0, usedMs: 1 }] as const)
+  inheritFilters(context, settings, new Map(own))
   expect(context.rows.own.size).toBe(103)
-  subscribe(context, all[2]!, -1)
+  subscribe(context, settings, all[2]!, -1)
   expect(all.filter(({ id }) => !context.rows.own.has(id))).toEqual([all[3]])
 })
 

@@ -126,6 +126,15 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect(records()).toEqual([])
     }))
 
+  test('keeps windows of at most 20,000 rows in all', () =>
+    inWorld({}, async world => {
+      const { tab, records } = await appIn(world)
+      const store = await tab()
+      for (const prefix of 'ABCDEF') store[name as 'causal'].rows({ prefix, limit: 5000 }).subscribe(nothing)()
+      await world.pass(500)
+      expect(records()).toHaveLength(4)
+    }))
+
   test('opens with a damaged record of a filter', () =>
     inWorld({}, async world => {
       const { tab, show, count, records, disk } = await appIn(world)
@@ -138,6 +147,20 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect([count(store), records().length]).toEqual([2, 1])
     }))
 })
+
+test('loading more of one window displaces no other rows', () =>
+  inWorld({}, async world => {
+    const { tab, room } = await browserIn(world, schema)
+    room.causal.change(rows => rows.set('A', 'ann'))
+    const store = await tab({ onDemand: ['causal'], keepRows: '7d' })
+    store.causal.rows({ prefix: 'A', limit: 50 }).subscribe(nothing)()
+    for (let page = 1; page <= 120; page++) {
+      store.causal.rows({ prefix: 'B', limit: 50 * page }).subscribe(nothing)()
+      await world.pass(50)
+    }
+    await world.pass(35_000)
+    expect(store.causal.value.size).toBe(1)
+  }))
 
 test.each(['1w', -1, Infinity, null, true])('keepRows: %s is refused', async keepRows => {
   await expect(open(schema, { keepRows } as never)).rejects.toThrow(/keepRows must be a duration such as/)

@@ -147,6 +147,21 @@ test.each([30, 150, 230, 300])('a first tab that closes after %i ms leaves its r
   }),
 )
 
+test('a second tab takes a window with its total, and downloads only the rows that it adds', () =>
+  inWorld({}, async world => {
+    const { tab } = await trackerIn(world, { isOnDemand: true })
+    const bytes: number[] = []
+    for (const limit of [80, 80, 82]) {
+      const { store, line } = await tab()
+      const window = store.issues.rows({ sortBy: 'title', limit })
+      window.subscribe(() => {})
+      await world.pass(1000)
+      expect([window.value.keys.length, window.value.total]).toEqual([limit, count])
+      bytes.push(line.bytes)
+    }
+    expect(Math.max(...bytes.slice(1))).toBeLessThan(bytes[0]! / 5)
+  }))
+
 test('a tab that closes while it waits still sends its changes', () =>
   inWorld({}, async world => {
     const { tab, room } = await trackerIn(world)

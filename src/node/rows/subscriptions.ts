@@ -9,7 +9,7 @@ import { cancelTimer, setTimer } from '../effects'
 import type { NodeStart } from '../node-event'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
-import { type Filter, parseFilter } from '../selection/filter'
+import { type Filter, listIdOf, parseFilter } from '../selection/filter'
 import { reportFilters } from '../tabs/filters'
 import type { WithTabs } from '../tabs/state'
 import { tryDecode } from '../wire/blobs'
@@ -23,18 +23,24 @@ export const keepMsDefault = 30_000
 const timerMsMax = 3_600_000
 
 /** The most that idle filters may take together. A server limits a client's filters, and those in use must fit. */
-const idleMax = { scanning: 100, strong: 200, filters: 2000, characters: 256 * 1024 }
+const idleMax = { scanning: 100, windowKeys: 20_000, strong: 200, filters: 2000, characters: 256 * 1024 }
 
-function costOf({ onDemand }: RowsSettings, { id, field, keys }: Filter): typeof idleMax {
+/** One large filter counts as half of a limit, so that it neither leaves at once nor displaces all others. */
+function costOf({ onDemand }: RowsSettings, filter: Filter, longest: ReadonlyMap<string, number>): typeof idleMax {
+  const { id, field, keys, limit = 0 } = filter
+  const isStrong = !onDemand.includes(field)
+  // No server is asked for the windows that "load more" leaves behind (`demand.ts`).
+  const isAsked = isStrong || limit === 0 || longest.get(listIdOf(filter)) === limit
   return {
-    scanning: Number(keys === undefined),
-    strong: Number(!onDemand.includes(field)),
+    scanning: Number(isAsked && keys === undefined),
+    windowKeys: isAsked ? Math.min(limit, idleMax.windowKeys / 2) : 0,
+    strong: Number(isStrong),
     filters: 1,
-    characters: id.length,
+    characters: Math.min(id.length, idleMax.characters / 2),
   }
 }
 
-const canKeep = (id: string): boolean => id.length <= idleMax.characters
+const canSave = (id: string): boolean => id.length <= idleMax.characters
 
 type Context = RowsContext & Partial<WithTabs>
 
@@ -59,7 +65,7 @@ export function restoreFilters(context: Context, settings: RowsSettings, start: 
     .filter(filter => isOnDemand(settings, filter) && !ids.has(filter.id))
     .map(filter => ({ filter, subscribers: 0, usedMs: context.moment.wallMs }))
   setRows(context, { own: new Map(saved.map(each => [each.filter.id, each])) })
-  setFilters(context, settings, [...others, ...saved], keepMsDefault)
+  setFilters(context, settings, [...saved.sort((a, b) => a.usedMs - b.usedMs), ...others], keepMsDefault)
 }
 
 /** Adds the filters of the node that this one replaces. */
@@ -105,14 +111,23 @@ export function endIdle(context: Context, settings: RowsSettings, id: string): v
   else expireAfter(context, id, keepMs - passedMs)
 }
 
+/** Returns the highest limit of the windows on each list. */
+function highestLimits({ own }: RowsState): ReadonlyMap<string, number> {
+  const limits = new Map<string, number>()
+  for (const { filter } of own.values())
+    if (filter.limit) limits.set(listIdOf(filter), Math.max(filter.limit, limits.get(listIdOf(filter)) ?? 0))
+  return limits
+}
+
 /** Removes the idle filters that exceed a limit. The latest stay. */
 function evict(context: Context, settings: RowsSettings): void {
   const idle = [...context.rows.own.values()].filter(({ subscribers }) => subscribers === 0)
+  const longest = highestLimits(context.rows)
   const left = { ...idleMax }
   const limits = Object.keys(left) as (keyof typeof left)[]
   const surplus: Filter[] = []
   for (const { filter } of idle.sort((a, b) => a.usedMs - b.usedMs).reverse()) {
-    const cost = costOf(settings, filter)
+    const cost = costOf(settings, filter, longest)
     if (limits.some(name => cost[name] > left[name])) surplus.push(filter)
     else for (const name of limits) left[name] -= cost[name]
   }
@@ -131,7 +146,7 @@ function remove(context: Context, settings: RowsSettings, filters: readonly Filt
 
 /** Updates the record of a filter. */
 function save(context: Context, settings: RowsSettings, filter: Filter): void {
-  if (!isLasting(settings) || settings.eventual.isVolatile || !canKeep(filter.id)) return
+  if (!isLasting(settings) || settings.eventual.isVolatile || !canSave(filter.id)) return
   const own = context.rows.own.get(filter.id)
   const isInTab = [...(context.tabs?.filters?.values() ?? [])].some(ids => ids.has(filter.id))
   if (isInTab || own?.subscribers) saveFilter(context, filter, Infinity)
@@ -152,7 +167,7 @@ export function shareFilters(
   if (tabs === undefined || !isLasting(settings)) return
   if (settings.eventual.isVolatile) {
     if (rows.own === before.rows?.own && tabs.siblings === before.tabs?.siblings) return
-    const used = [...rows.own].flatMap(([id, { subscribers }]) => (subscribers > 0 && canKeep(id) ? id : []))
+    const used = [...rows.own].flatMap(([id, { subscribers }]) => (subscribers > 0 && canSave(id) ? id : []))
     reportFilters(context, tabs, used)
   } else if (tabs.filters !== before.tabs?.filters) {
     const was = idsInTabs(before)
