@@ -162,6 +162,16 @@ test('a second tab takes a window with its total, and downloads only the rows th
     expect(Math.max(...bytes.slice(1))).toBeLessThan(bytes[0]! / 5)
   }))
 
+test('a tab with its own storage does not wait, and downloads all rows', () =>
+  inWorld({}, async world => {
+    const { tab, show } = await trackerIn(world)
+    const first = await tab()
+    await show(first.store)
+    const { store, line } = await tab({ disk: world.disk() })
+    expect((await world.wait(store.synced({ deadline: 200 }))).kind).toBe('ok')
+    expect(line.bytes).toBeGreaterThan(first.line.bytes * 0.9)
+  }))
+
 test('a tab that closes while it waits still sends its changes', () =>
   inWorld({}, async world => {
     const { tab, room } = await trackerIn(world)

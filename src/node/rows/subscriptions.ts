@@ -25,7 +25,7 @@ const timerMsMax = 3_600_000
 /** The most that idle filters may take together. A server limits a client's filters, and those in use must fit. */
 const idleMax = { scanning: 100, windowKeys: 20_000, strong: 200, filters: 2000, characters: 256 * 1024 }
 
-/** One large filter counts as half of a limit, so that it neither leaves at once nor displaces all others. */
+/** One large filter counts as half of a limit, so that it neither leaves at once nor displaces the rest. */
 function costOf({ onDemand }: RowsSettings, filter: Filter, longest: ReadonlyMap<string, number>): typeof idleMax {
   const { id, field, keys, limit = 0 } = filter
   const isStrong = !onDemand.includes(field)
