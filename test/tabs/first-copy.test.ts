@@ -1,6 +1,6 @@
 // A new tab takes its data from the tab that holds the storage, and little from the server.
 
-import { causal, eventual, lwwMap } from 'meldkit'
+import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../outbox/world/network'
@@ -171,6 +171,38 @@ test('a tab with its own storage does not wait, and downloads all rows', () =>
     expect((await world.wait(store.synced({ deadline: 200 }))).kind).toBe('ok')
     expect(line.bytes).toBeGreaterThan(first.line.bytes * 0.9)
   }))
+
+test.each([{}, { onDemand: ['seats'] }])('a second tab with %j downloads few rows of a strong map', options =>
+  inWorld({}, async world => {
+    const hall = { seats: strong(lwwMap<Issue>()) }
+    const { disk, room, line } = await browserIn(world, hall, { rules: rulesOf(hall, { seats: owned }) })
+    const titles = Array.from({ length: 4 * count }, world.randomFor('titles')).map(String)
+    await world.wait(
+      room.seats.change(seats => {
+        for (const title of titles) seats.set(title, { owner: 'ann', title })
+      }),
+    )
+    const channel = asBroadcastChannel(world.channel(40))
+    const bytes: [number, number] = [0, 0]
+    for (const at of [0, 1] as const) {
+      line.onFrame = frame => {
+        bytes[at] += frame.length
+      }
+      const store = await world.open(hall, {
+        ...options,
+        name: `tab ${at}`,
+        credentials: 'ann',
+        disk,
+        peers: [channel, line],
+      })
+      const seats = store.seats.rows({})
+      seats.subscribe(() => {})
+      await world.pass(1000)
+      expect([seats.value.kind, seats.value.value.size]).toEqual(['current', titles.length])
+    }
+    expect(bytes[1]).toBeLessThan(bytes[0] / 5)
+  }),
+)
 
 test('a tab that closes while it waits still sends its changes', () =>
   inWorld({}, async world => {

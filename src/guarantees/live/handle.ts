@@ -17,6 +17,7 @@ import type { EngineStrong } from '../strong/engine'
 import type { RegisterValue } from '../strong/register-value'
 import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import { isWatching, type LiveRequest, type WithLive } from './part'
+import { expectsValue } from './tab-values'
 
 /** A field's value as entries that can be saved. */
 export interface Saveable<V> {
@@ -198,6 +199,8 @@ const firstNoticeMs = 1000
 /** The pause between two reads while changes keep coming. It doubles with each failure. */
 const pauseMs = 50
 const pauseMsMax = 5000
+/** How many pauses a read waits for another tab's value. With that, the server sends only the difference. */
+const tabPausesMax = 40
 /** How often the deadline of a read doubles after failures. */
 const doublingsMax = 4
 
@@ -318,6 +321,7 @@ function follow<V>(
   let failure: string | undefined
   let [pageEvents, failures, endedMs] = [0, 0, -Infinity]
   let isReading = false
+  let tabPauses = 0
   let cancel = (): void => {}
   const mark = (): string => `${context.isClosed} ${pageEvents} ${source.mark()}`
 
@@ -333,6 +337,7 @@ function follow<V>(
   }
 
   async function refresh(): Promise<void> {
+    if (expectsValue(context.state<WithLive>(), field.name) && tabPauses++ < tabPausesMax) return readAfter(pauseMs)
     const at = mark()
     isReading = true
     // The deadline grows after failures, because a connected source may be slower than measured, as with a slow disk.

@@ -8,6 +8,8 @@
 import { invariant } from '../../core/base/error'
 import { send } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
+import type { NodeState } from '../../node/node-state'
+import { awaitsTab } from '../../node/outbox/queries'
 import type { StepContext } from '../../node/part'
 import type { Sibling, WithTabs } from '../../node/tabs/state'
 import { isOvergrown, LogTail, logOf, type RowLog, recentIds } from '../rows/row-log'
@@ -86,6 +88,12 @@ const watchedHere = ({ live }: Context): readonly string[] => [...live.values()]
 export function watchedInTabs(context: Context): ReadonlySet<string> {
   const listed = [...context.exchanges.keys()].flatMap(name => listedBy(context, name))
   return new Set([...watchedHere(context), ...listed.filter(each => each.isWatched).map(each => each.field)])
+}
+
+/** Returns true while another tab may be about to supply the first value of a field. */
+export function expectsValue(node: NodeState & WithTabValues, field: string): boolean {
+  if (node.lastValues.has(field)) return false
+  return awaitsTab(node) || [...node.exchanges.values()].some(({ asked }) => asked.get(field) === Infinity)
 }
 
 /** Returns true if another tab's value would replace this one's. A deletion ends only values without subscribers. */

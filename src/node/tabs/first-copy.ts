@@ -87,7 +87,8 @@ function hasCaughtUp(context: Context, settings: OutboxSettings, donor: string):
   const hasFields = (of: DataClass): boolean => {
     const { peers, replica } = context[of].sync
     const peer = peers.get(donor)
-    return settings[of].type.children.length === 0 || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))
+    const hasHandshake = of === 'eventual' || settings[of].type.children.length > 0
+    return !hasHandshake || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))
   }
   if (!isSourceOpen(context, donor) || !classes.every(hasFields)) return false
   // The first patch precedes the sync handshake. Tabs also hold each other's filters, which they announce later.
