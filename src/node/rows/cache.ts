@@ -30,7 +30,9 @@ import { commonDots, hasDots } from '../outbox/ledger'
 import { entriesOf, type Outbox } from '../outbox/pages'
 import { pendingOf, startNewWriter } from '../outbox/shown'
 import { schemasOf } from '../schema/state'
+import { type Filter, type Filters, isInside, isOrdered, matches, rankOf } from '../selection/filter'
 import { filterSetOf, selectedRow } from '../selection/filter-set'
+import { changedCells, liveRow } from '../selection/version'
 import {
   addWriters,
   bucketOf,
@@ -135,6 +137,7 @@ export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
 export function combine(draft: Draft, offered: Offered): void {
   const { context, of } = draft
   const { loaded, position } = context.rows[of]
+  const own = { table: draft.table, loaded, position }
   const isNewer = offered.position > position
   const pinned = pinnedRows(draft)
   const older = new Set<string>()
@@ -160,11 +163,38 @@ export function combine(draft: Draft, offered: Offered): void {
   }
   const { outbox } = followerOf(context, of)
   mergeEntries(draft, outbox, commonDots(outbox.dots, confirmedOf(context, of).seen), id => older.has(id))
-  const added = isNewer ? newIn(offered.loaded, loaded) : onlyIn(offered.loaded, loaded)
+  const broken = isNewer ? brokenWindows(draft, own, offered, pinned) : brokenWindows(draft, offered, own, pinned)
+  const isWhole = ({ id }: Filter): boolean => !broken.has(id)
+  const left = [...loaded.values()].filter(isWhole)
+  const added = isNewer ? newIn(offered.loaded, loaded) : onlyIn(offered.loaded, loaded).filter(isWhole)
   setCache(context, of, {
-    loaded: added.length === 0 ? loaded : filtersOf([...loaded.values(), ...added]),
+    loaded: added.length === 0 && left.length === loaded.size ? loaded : filtersOf([...left, ...added]),
     position: Math.max(position, offered.position),
   })
+}
+
+/**
+ * Returns the windows of the older cache whose rows the newer one has added, moved or removed. They could have gaps and
+ * wrong totals, so they are incomplete until a server sends them again.
+ */
+function brokenWindows(draft: Draft, older: Offered, newer: Offered, pinned: Draft['kept']): Filters {
+  const isBroken = (filter: Filter, map: RowMap): boolean => {
+    const cells = cellsIn(older.table, map)
+    const rankIn = (cell: unknown, key: string): unknown => {
+      const row = liveRow(map, cell, key)
+      if (row === undefined || !matches(filter, key, row)) return undefined
+      const rank = rankOf(filter, key, row)
+      return isInside(filter, { key, rank }) ? rank : undefined
+    }
+    const keys = changedCells(cells, cellsIn(draft.table, map)).map(({ key }) => key)
+    return [...keys, ...Array.from(draft.kept.values(), ([, key]) => key)].some(key => {
+      const id = rowId(map, key)
+      const cell = draft.kept.has(id) ? undefined : cellIn(draft, map, key)
+      return !pinned.has(id) && rankIn(champGet(cells, key), key) !== rankIn(cell, key)
+    })
+  }
+  const windows = onlyIn(older.loaded, newer.loaded).filter(isOrdered)
+  return filtersOf(windows.filter(filter => draft.maps.some(map => map.name === filter.field && isBroken(filter, map))))
 }
 
 /** Lists the entries and whole pages with some dots. */

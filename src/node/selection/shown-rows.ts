@@ -50,10 +50,11 @@ export function shownRowsOf(filter: Filter): (held: HeldRows) => ShownRows {
       const next = Array.from(bTreeItems(part.tree, 0, part.tree.root.count), ({ key }) => key as string)
       if (next.length !== keys.length || next.some((key, at) => key !== keys[at])) keys = Object.freeze(next)
     }
-    // The server has counted the confirmed rows past the cut, so only those that are not held are added.
+    // The server has counted the confirmed rows past the cut, so only those that are not held are added. That number
+    // is negative if another tab has brought rows that no longer exist.
     const counted = cut && confirmed ? sorted(confirmed()) : all
-    const notHeld = cut ? Math.max(0, cut.rest - (counted.tree.root.count - countInside(counted))) : 0
-    const total = isComplete ? all.tree.root.count + notHeld : undefined
+    const notHeld = cut ? cut.rest - (counted.tree.root.count - countInside(counted)) : 0
+    const total = isComplete ? Math.max(countInside(all), all.tree.root.count + notHeld) : undefined
     return { value: publish(rows) as AnyRows, isComplete, keys, total }
   }
 }
