@@ -7,7 +7,7 @@ import { selectionName } from '../../src/guarantees/rows/selection'
 import { digestOfWhole, valueIn, withChange } from '../../src/guarantees/strong/field-data'
 import { strongCodec } from '../../src/guarantees/strong/message-codec'
 import type { FieldUse, RowsAsk } from '../../src/guarantees/strong/messages'
-import { type RegisterValue, selectionsPart } from '../../src/guarantees/strong/register-value'
+import { cutEntry, type RegisterValue, selectionsPart } from '../../src/guarantees/strong/register-value'
 import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
 import { selectionCodec } from '../../src/guarantees/strong/selection-messages'
 import { selectionPart } from '../../src/guarantees/strong/selection-part'
@@ -33,6 +33,7 @@ const read = (use: Partial<FieldUse>): RowsAsk => {
   return { ...about, uses: [{ name: 'seats', keys: undefined, digest: 0, layout: 0, ...use }], write: undefined }
 }
 const filter = filterOf('seats', { prefix: 'A' })
+const window = filterOf('seats', { limit: 1 })
 const watch = { to: selectionsPart, kind: 'watch', names: [filter.id] } as NodeMessage
 
 /** A write of a client that assumes `whole`. Without `by`, it only confirms that assumption. */
@@ -92,8 +93,14 @@ test('a client of release 0.1 is asked to upgrade', () => {
   }
 })
 
+test('an invalid filter does not affect the others of its message', () => {
+  const bytes = encodeMessage({ ...watch, names: ['["seats",7]', filter.id] } as NodeMessage, codecs)
+  expect(member().ask(decodeMessage(bytes, {}, codecs))).toMatchObject([{ names: [selectionName(filter)] }])
+})
+
 test('the name under which the rows of a filter are saved never changes', () => {
   expect(selectionName(filter)).toBe('seats\u0001rows 7670758172387879')
+  expect(JSON.stringify([selectionName(window), cutEntry('n')])).toMatchInlineSnapshot(`"["seats\\u0001rows 120288102231135\\u0001limit 1","\\u0001cut n"]"`)
 })
 
 test('no damaged message reveals or changes a hidden row', slow, () => {
@@ -103,8 +110,14 @@ test('no damaged message reveals or changes a hidden row', slow, () => {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0
     return Math.floor((state / 2 ** 32) * count)
   }
+  const version = { to: selectionsPart, key: 'seats', name: 'seats', id: 1, salt: 7 }
   const samples = [
     watch,
+    { ...watch, names: [window.id] },
+    read({ name: selectionName(window) }),
+    { ...watch, kind: 'linked' },
+    { ...version, kind: 'compare', layout: 1, hashes: [1, 2] },
+    { ...version, kind: 'held', differences: { buckets: [0], rows: [{ key: 'A1', hash: 1 }] } },
     { ...watch, kind: 'unwatch' },
     { ...watch, kind: 'changed' },
     { ...watch, kind: 'renewed', names: ['seats'] },
@@ -118,7 +131,10 @@ test('no damaged message reveals or changes a hidden row', slow, () => {
   for (const sample of samples) expect(decodeMessage(encodeMessage(sample, codecs), {}, codecs)).toEqual(sample)
   const answers: NodeMessage[] = []
   for (let i = 0; i < 2000; i++) {
-    const bytes = encodeMessage(samples[below(12)] ?? write(`eve:${i}`, `A${below(9)}`, 'eve'), codecs).slice()
+    const bytes = encodeMessage(
+      samples[below(samples.length + 3)] ?? write(`eve:${i}`, `A${below(9)}`, 'eve'),
+      codecs,
+    ).slice()
     for (let flips = below(3); flips > 0; flips--) bytes[below(bytes.length)] = below(256)
     let message: NodeMessage
     try {

@@ -2,10 +2,12 @@
 // @module-tag deep
 
 import { rulesOf } from 'meldkit/store'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import * as rights from '../../src/node/selection/rights'
 import { isDeep } from '../support/depth'
 import { inHall } from './quorum-maps'
 import { openServers, Shop, type User } from './strong-row-rules'
+import { newest, onDemand, openTracker } from './strong-tracker'
 
 function countedRules() {
   const calls = { read: 0, write: 0 }
@@ -36,6 +38,28 @@ test(
     expect([all.value.value.get('0'), calls.write]).toEqual([rowAt(size), 1])
     expect(calls.read).toBeLessThan(10)
     expect(change('ann').received).toBeLessThan(1000)
+  }),
+  120_000,
+)
+
+const issueCount = isDeep ? 100_000 : 4000
+
+test(
+  `the newest 50 of ${issueCount} rows cost at most 30 KB, and a later client causes no scan`,
+  inHall(async world => {
+    const { openClient, watched } = await openTracker(world, issueCount)
+    async function join(name: string): Promise<void> {
+      const traffic = await world.trafficOf(async () => {
+        const { value } = await watched(newest(await openClient(name, onDemand), 50))
+        expect([value.keys.length, value.total]).toEqual([50, issueCount / 2])
+      })
+      expect(Math.max(traffic(name).received, traffic(name).saved)).toBeLessThan(30_000)
+    }
+    await join('ann')
+    const tested = vi.spyOn(rights, 'mayRead')
+    onTestFinished(() => tested.mockRestore())
+    await join('bob')
+    expect(tested.mock.calls.length).toBe(50)
   }),
   120_000,
 )

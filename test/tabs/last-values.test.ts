@@ -32,7 +32,13 @@ test.each([0, 1])('values that only tab %i has read are in every tab after an of
     const options = { onDemand: ['seats'] }
     const before = [await tab(options), await tab(options)]
     const reader = before[at]!
-    for (const live of [reader.stock, reader.prices, reader.seats.rows({ prefix: 'A' })]) live.subscribe(nothing)
+    for (const live of [
+      reader.stock,
+      reader.prices,
+      reader.seats.rows({ prefix: 'A' }),
+      reader.seats.rows({ limit: 1 }),
+    ])
+      live.subscribe(nothing)
     // The other tab has no subscribers, and would drop the rows after 30 s.
     await world.pass(65_000)
     line.cut()
@@ -43,6 +49,7 @@ test.each([0, 1])('values that only tab %i has read are in every tab after an of
         expect(stock.value).toMatchObject({ kind: 'stale', value: 7 })
         expect(prices.value.value?.get('tea')).toBe(3)
         expect([...seats.rows({ prefix: 'A' }).value.value.keys()]).toEqual(['A-window'])
+        expect(seats.rows({ limit: 1 }).value).toMatchObject({ keys: ['A-window'], total: 2 })
       }
       await world.close(stores.shift()!)
       await world.pass(500)

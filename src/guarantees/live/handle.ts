@@ -14,7 +14,8 @@ import { timedOut } from '../../store/waiters'
 import type { Subscribe } from '../../store/watchers'
 import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine'
-import type { RegisterValue } from '../strong/register-value'
+import { mapOf, type RegisterValue } from '../strong/register-value'
+import type { WithStrong } from '../strong/state'
 import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import { isWatching, type LiveRequest, type WithLive } from './part'
 import { expectsValue } from './tab-values'
@@ -55,7 +56,7 @@ export interface Source {
   readonly problem: () => string | undefined
   /** How long a read may take. */
   readonly readMs: () => number
-  /** Returns true while data travels. That time does not count towards `readMs`. */
+  /** Returns true while data travels, or a member prepares it. That time does not count towards `readMs`. */
   readonly isBusy?: () => boolean
   readonly stop: () => void
 }
@@ -76,8 +77,17 @@ function sourceOf(context: StoreContext, field: Field): Source {
 
 function memberSource(context: StoreContext, { key, name: field }: Field): Source {
   const voters = () => votersOf(context.state().members)
+  const register = context.plan.fields.find(({ name }) => name === mapOf(field))?.key
   let silent: readonly string[] = []
   const waitMs = (leastMs: number) => answerWaitMs(context.state(), voters(), 0, leastMs)
+  // A member that builds an index sends heartbeats. Later reads of its register wait behind that request.
+  const isPreparing = (): boolean =>
+    context
+      .state<Partial<WithStrong>>()
+      .strong?.rows.calls.some(
+        ({ request, queuedMs = -Infinity }) =>
+          request.key === register && context.clock.monotonicMs() - queuedMs < checkMs,
+      ) === true
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
     const { links } = context.currentNode().peers
@@ -97,7 +107,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     problem: () =>
       isWatching(context.state<WithLive>(), key) ? undefined : 'No server that reports changes is connected.',
     readMs: () => 4 * waitMs(answerMs / 4),
-    isBusy: () => voters().some(name => context.currentNode().peers.isBusy(name, 'votes')),
+    isBusy: () => isPreparing() || voters().some(name => context.currentNode().peers.isBusy(name, 'votes')),
     stop() {
       stopChecks()
       if (!context.isClosed) context.take<LiveRequest>({ kind: 'unwatch', key, field })

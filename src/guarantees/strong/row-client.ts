@@ -283,7 +283,7 @@ export function receivesForCall(
   // A refusal is no progress, so it does not postpone giving up.
   const refuse = (next: RowCall, reason?: string) =>
     refused(context, settings, { ...next, aliveMs: known.aliveMs }, from, reason)
-  if (kind === 'queued' && from === call.to) wait(context, settings, update(context, call, {}))
+  if (kind === 'queued' && from === call.to) wait(context, settings, update(context, call, { queuedMs: call.aliveMs }))
   else if (kind === 'denied') finish(context, settings, call, failureOf(answered, message.reason))
   else if (kind === 'refusal') refuse(answered)
   else if (kind === 'rows answer') {

@@ -86,6 +86,8 @@ export interface RowCall {
   readonly refusedBy: readonly string[]
   readonly reason: string | undefined
   readonly aliveMs: number
+  /** When a member has last reported that the request is waiting there. */
+  readonly queuedMs?: number
   readonly misses: number
   /** Set if its caller has left during a transfer. It sends nothing more, and later calls wait for its answer. */
   readonly isAbandoned?: true
