@@ -234,3 +234,40 @@ describe('a membership', () => {
     }),
   )
 })
+
+test(
+  'children show with their parents after an offline start, and leave if those are refused',
+  inHall(async world => {
+    const { openClient, server, watched } = await openTracker(world, 2)
+    await world.ok(server.comments.change(edit => edit.set('c0', { issue: 'i0', text: '' })))
+    await world.part('cut', 'ann', ['a'])
+    const { issues, comments } = await openClient('ann')
+    const parentCounts = new Set<unknown>()
+    comments.subscribe(({ value }) => value && parentCounts.add(issues.value.value?.size))
+    await watched(issues)
+    await world.pass(1000)
+    await world.part('heal', 'ann', ['a'])
+    await world.pass(1000)
+    expect([...parentCounts]).toEqual([1])
+    server.permit('ann', { ...grantOf('ann'), read: ['comments'] })
+    await world.pass(1000)
+    expect([comments.value.kind, comments.value.value?.size, issues.value.reason]).toEqual([
+      'current',
+      0,
+      expect.stringContaining('may not read'),
+    ])
+  }),
+)
+
+test(
+  'filters that wait behind many others do not time out',
+  inHall(async world => {
+    const { issues } = await (await openTracker(world, 2)).openClient('ann', onDemand)
+    world.hub.setDelay(200)
+    const all = Array.from({ length: 20 }, (_, i) => issues.rows({ keys: [`i${i}`] }))
+    const reasons = new Set<unknown>()
+    for (const rows of all) rows.subscribe(({ reason }) => reasons.add(reason))
+    await world.pass(10_000)
+    expect([all.every(({ value }) => value.kind === 'current'), ...reasons]).toEqual([true, undefined])
+  }),
+)

@@ -77,17 +77,16 @@ function sourceOf(context: StoreContext, field: Field): Source {
 
 function memberSource(context: StoreContext, { key, name: field }: Field): Source {
   const voters = () => votersOf(context.state().members)
-  const register = context.plan.fields.find(({ name }) => name === mapOf(field))?.key
+  const register = context.plan.fields.find(({ name }) => name === mapOf(field))?.key ?? key
   let silent: readonly string[] = []
   const waitMs = (leastMs: number) => answerWaitMs(context.state(), voters(), 0, leastMs)
-  // A member that builds an index sends heartbeats. Later reads of its register wait behind that request.
-  const isPreparing = (): boolean =>
-    context
-      .state<Partial<WithStrong>>()
-      .strong?.rows.calls.some(
-        ({ request, queuedMs = -Infinity }) =>
-          request.key === register && context.clock.monotonicMs() - queuedMs < checkMs,
-      ) === true
+  // The reads of a register run in turn, so one may wait for an index, or for many other filters.
+  function isAdvancing(): boolean {
+    const { calls, copies } = context.state<Partial<WithStrong>>().strong?.rows ?? {}
+    const isRecent = (atMs = -Infinity): boolean => context.clock.monotonicMs() - atMs < checkMs
+    if (register !== key && isRecent(copies?.get(register)?.aliveMs)) return true
+    return isRecent(calls?.find(({ request }) => request.key === register)?.queuedMs)
+  }
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
     const { links } = context.currentNode().peers
@@ -107,7 +106,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     problem: () =>
       isWatching(context.state<WithLive>(), key) ? undefined : 'No server that reports changes is connected.',
     readMs: () => 4 * waitMs(answerMs / 4),
-    isBusy: () => isPreparing() || voters().some(name => context.currentNode().peers.isBusy(name, 'votes')),
+    isBusy: () => isAdvancing() || voters().some(name => context.currentNode().peers.isBusy(name, 'votes')),
     stop() {
       stopChecks()
       if (!context.isClosed) context.take<LiveRequest>({ kind: 'unwatch', key, field })
@@ -195,8 +194,10 @@ type BeginRead<V> = () => (data: RegisterValue) => V
 /** A live value with subscribers. A read of several fields can update it. */
 export interface Followed {
   readonly field: Field
-  /** Returns true if no read has been tried since the last notice. */
-  readonly isDue: () => boolean
+  /** Returns true if no read has succeeded since the last notice. */
+  readonly isOutdated: () => boolean
+  /** Returns true if none has even been tried. */
+  readonly isUntried: () => boolean
   readonly beginRead: BeginRead<void>
 }
 
@@ -372,7 +373,8 @@ function follow<V>(
 
   const followed: Followed = {
     field,
-    isDue: () => triedAt !== mark(),
+    isOutdated: () => readAt !== mark(),
+    isUntried: () => triedAt !== mark(),
     beginRead() {
       const at = mark()
       const receive = beginRead()

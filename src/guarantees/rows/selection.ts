@@ -45,11 +45,15 @@ const limitMark = '\u0001limit '
 /** Returns the limit in the name of a window, and otherwise NaN. */
 export const limitIn = (name: string): number => Number(name.split(limitMark)[1])
 
-/** Returns the name with the highest limit among the other names of the same window. */
-export function longestLike(name: string, names: Iterable<string>): string | undefined {
-  if (!name.includes(limitMark)) return undefined
-  const start = name.split(limitMark)[0] + limitMark
-  return [...names].filter(each => each !== name && each.startsWith(start)).sort((a, b) => limitIn(b) - limitIn(a))[0]
+/** Returns the part of a name that all limits of a window share. */
+export const listIn = (name: string): string => name.split(limitMark)[0] as string
+
+/** Returns the name with the highest limit of each window, by `listIn`. */
+export function longestByList(names: readonly string[]): ReadonlyMap<string, string> {
+  const longest = new Map<string, string>()
+  for (const name of names.filter(each => each.includes(limitMark)))
+    if (limitIn(name) >= limitIn(longest.get(listIn(name)) ?? name)) longest.set(listIn(name), name)
+  return longest
 }
 
 /** Each filter has its own log and its own reads, even if it only names keys. */

@@ -8,7 +8,7 @@ import { getOrAdd } from '../../core/base/objects'
 import { votersOf } from '../../node/members'
 import type { RowsRequest } from '../../node/rows/part'
 import type { RowsState, WithRows } from '../../node/rows/state'
-import { basicOf, type Cut, type Filter } from '../../node/selection/filter'
+import { basicOf, type Cut, type Filter, isBasic } from '../../node/selection/filter'
 import type { AnyRows } from '../../node/selection/shown-rows'
 import { knowsTransfers } from '../../node/traffic'
 import type { StoreContext } from '../../store/context'
@@ -16,7 +16,7 @@ import { soon } from '../../store/platform'
 import type { LiveHandle, LiveValue } from '../live/handle'
 import type { WithLastValues } from '../live/last-values'
 import { connectionOf } from '../membership/operations'
-import { limitIn, longestLike, refusalsInRegister, selectionName } from '../rows/selection'
+import { limitIn, listIn, longestByList, refusalsInRegister, selectionName } from '../rows/selection'
 import { selectionsPart } from './register-value'
 import type { SelectRequest } from './selection-part'
 
@@ -51,6 +51,8 @@ class KeptRows {
   readonly #held = new Map<string, Held>()
   #refusals = new Map<string, string>()
   #hadOldMember = false
+  /** Cached, because each pending window asks after every event. */
+  #longest: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
 
   constructor(context: StoreContext) {
     this.#context = context
@@ -90,9 +92,14 @@ class KeptRows {
     return this.#refusals.get(id)
   }
 
-  /** Returns the names of the selections that have rows, loaded or saved. */
-  names(): readonly string[] {
-    return [...this.#loadedNames(), ...this.#context.state<WithLastValues>().lastValues.keys()]
+  /** Returns the name of the same window with the highest limit that has rows, loaded or saved. */
+  longestLike(name: string): string | undefined {
+    const { lastValues } = this.#context.state<WithLastValues>()
+    if (this.#longest?.lastValues !== lastValues) {
+      const byList = longestByList([...this.#loadedNames(), ...lastValues.keys()])
+      this.#longest = { lastValues, byList }
+    }
+    return this.#longest.byList.get(listIn(name))
   }
 
   #loadedNames(): readonly string[] {
@@ -121,12 +128,12 @@ class KeptRows {
     const running = used.filter(filter => this.#held.has(selectionName(filter)))
     const demand = new Map([...running, ...used].map(filter => [selectionName(filter), filter]))
     const kept = [...this.#ownFilters().values()].filter(({ filter }) => this.#maps.has(filter.field))
-    const loaded = this.#loadedNames()
+    const longest = longestByList(this.#loadedNames())
     for (const { filter } of kept.reverse()) {
       const source = this.sourceOf(filter)
       const name = selectionName(source)
       // Each "load more" leaves a window behind that the next one contains.
-      if (!demand.has(name) && !(limitIn(longestLike(name, loaded) ?? '') > limitIn(name))) demand.set(name, source)
+      if (!demand.has(name) && !(limitIn(longest.get(listIn(name)) ?? '') > limitIn(name))) demand.set(name, source)
     }
     return demand
   }
@@ -136,6 +143,7 @@ class KeptRows {
     const context = this.#context
     if (context.isClosed) return false
     this.#hadOldMember = this.#hasOldMember()
+    this.#longest = undefined
     const demand = this.#demand()
     const byRegister = new Map<string, Filter[]>()
     for (const filter of demand.values()) getOrAdd(byRegister, this.#mapOf(filter).key, () => []).push(filter)
@@ -208,8 +216,9 @@ export function keptSelection(context: StoreContext, map: LoadedMap, filter: Fil
   }
   const known = (name: string): KnownRows => kept.heldValue(name) ?? savedValue(name) ?? { kind: 'pending' }
   function standIn(): KnownRows | undefined {
+    if (isBasic(filter)) return undefined
     const equal = [name, selectionName(basicOf(filter))].map(known).find(({ value }) => value)
-    const other = equal || filter.limit === undefined ? undefined : longestLike(name, kept.names())
+    const other = equal || filter.limit === undefined ? undefined : kept.longestLike(name)
     if (other === undefined) return equal
     return limitIn(other) > limitIn(name) ? known(other) : { kind: 'pending', value: known(other).value }
   }

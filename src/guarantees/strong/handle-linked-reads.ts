@@ -22,25 +22,41 @@ interface JointRead {
 /** By the key of a register. */
 const runningIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Promise<JointRead>>())
 
-/**
- * Reads a live value, and updates the outdated ones that are linked to it. Resolves to undefined if the value must be
- * read alone, so that a refused filter fails no other.
- */
+/** Decides whether a live value joins a read. */
+type Joins = (value: Followed) => boolean
+
+/** Reads a live value, and updates the outdated ones that are linked to it. */
 export async function readLinked(
+  context: StoreContext,
+  field: Field,
+  options: AskOptions,
+  readAlone: () => Promise<Outcome<RegisterValue>>,
+): Promise<Outcome<RegisterValue>> {
+  const joint = await joinRead(context, field, options, each => each.isOutdated())
+  if (joint !== undefined) return joint
+  const alone = await readAlone()
+  if (alone.kind !== 'ok') return alone
+  // Either the connection has returned, or the member refuses one of the other values.
+  return (await joinRead(context, field, options, each => each.isUntried())) ?? alone
+}
+
+/** Resolves to undefined after a failure that another value may have caused. */
+async function joinRead(
   context: StoreContext,
   { key, name }: Field,
   options: AskOptions,
+  joins: Joins,
 ): Promise<Outcome<RegisterValue> | undefined> {
   const running = runningIn(context)
   const own = [...followedIn(context)].find(({ field }) => field.name === name)
   while (own !== undefined) {
     const other = running.get(key)
-    const read = other ?? readTogether(context, key, own, options).finally(() => running.delete(key))
+    const read = other ?? readTogether(context, key, own, options, joins).finally(() => running.delete(key))
     running.set(key, read)
     const { outcome, served } = await read
     if (outcome.kind !== 'ok') return other === undefined && served.length === 1 ? outcome : undefined
     // A read that began before this call counts only if no notice has arrived since.
-    if (other === undefined || (served.includes(own) && !own.isDue()))
+    if (other === undefined || (served.includes(own) && !own.isOutdated()))
       return mapOutcome(outcome, data => entriesOf(data, each => each === name))
   }
   return undefined
@@ -51,13 +67,14 @@ async function readTogether(
   key: string,
   first: Followed,
   options: AskOptions,
+  joins: Joins,
 ): Promise<JointRead> {
   const { linkedMaps = [] } = context.state<Partial<WithSelections>>()
   const maps = context.plan.fields.flatMap(each =>
     each.key === key && linkedMaps.includes(each.name) ? each.name : [],
   )
   function withDue(some: readonly Followed[]): readonly Followed[] {
-    const due = [...followedIn(context)].filter(each => maps.includes(mapOf(each.field.name)) && each.isDue())
+    const due = [...followedIn(context)].filter(each => maps.includes(mapOf(each.field.name)) && joins(each))
     return [...new Map([...some, ...due].map(each => [each.field.name, each])).values()].slice(0, valuesMax)
   }
   for (let served = withDue([first]); ; served = withDue(served)) {

@@ -84,8 +84,13 @@ export function strongRows<F extends Field>(
     const chosen = (): KnownRowsSource => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
     let [used, count] = [whole, 0]
     let last: LiveRows<AnyRows> | undefined
+    let lastInput: LoadedRows | undefined
     const current = (): LiveRows<AnyRows> => {
       const { kind, reason, value } = (count > 0 ? used : chosen()).read()
+      // This runs for each filter after every event.
+      const isSame = value?.rows === lastInput?.rows && value?.cut === lastInput?.cut
+      if (isSame && last?.kind === kind && last.reason === reason) return last
+      lastInput = value
       const shown = select({ shown: value?.rows ?? empty, cut: value?.cut, isComplete: kind !== 'pending' })
       last = reused(last, { ...shown, kind, ...(reason !== undefined && { reason }) })
       return last

@@ -186,9 +186,13 @@ const saveableIn =
   (context: StoreContext) =>
   (target: StrongField): Saveable<unknown> => ({
     async read(options) {
-      const isLinked = context.state<Partial<WithSelections>>().linkedMaps?.includes(mapOf(target.name))
-      const linked = isLinked && (await rowsCode.get().readLinked(context, target, options))
-      return linked || readEntries(context, target, options)
+      const isLinked = () => context.state<Partial<WithSelections>>().linkedMaps?.includes(mapOf(target.name))
+      const alone = () => readEntries(context, target, options)
+      // A store that starts offline learns of linked maps only during its first read.
+      const first = isLinked() ? undefined : await alone()
+      return first && !(first.kind === 'ok' && isLinked())
+        ? first
+        : rowsCode.get().readLinked(context, target, options, alone)
     },
     show: data => shown(context, target, data),
   })

@@ -10,7 +10,7 @@ import { isLineBusy } from '../membership/in-transit'
 import { connectionOf, timeOf } from '../membership/operations'
 import { answerWaitMs } from '../membership/round-trips'
 import { bucketHashes, type Differences, differencesFrom, heldRows } from '../rows/compared-rows'
-import { longestLike, type SelectedRows } from '../rows/selection'
+import { listIn, longestByList, type SelectedRows } from '../rows/selection'
 import { decoded, digestOfWhole, hasOwnLayout, isReadable, layoutHash, versionsKnownTo, withEntry } from './field-data'
 import type { FieldUse } from './messages'
 import { entryIn, layoutEntry, mapOf, selectionsPart } from './register-value'
@@ -40,10 +40,10 @@ const bytesOf = ({ rows }: Differences): number => rows.reduce((sum, { key }) =>
 /** On a client: starts a new window from the rows of the same window with another limit. They are never shown. */
 export function seedWindow(context: SelectionContext, fields: Fields, name: string): void {
   const key = mapNamed(fields, mapOf(name))?.key
-  if (key === undefined) return
+  if (key === undefined || listIn(name) === name) return
   const { whole = {} } = context.strong.rows.copies.get(key) ?? {}
   if (entryIn(whole, name) !== undefined || context.lastValues.has(name)) return
-  const other = longestLike(name, [...Object.keys(whole), ...context.lastValues.keys()])
+  const other = longestByList([...Object.keys(whole), ...context.lastValues.keys()]).get(listIn(name))
   if (other === undefined) return
   const data = entryIn(whole, other) === undefined ? (lastValueOf(context, other) ?? {}) : whole
   const entry = entryIn(data, other)
