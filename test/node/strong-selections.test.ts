@@ -94,13 +94,16 @@ test('a client of release 0.1 is asked to upgrade', () => {
 })
 
 test('an invalid filter does not affect the others of its message', () => {
-  const bytes = encodeMessage({ ...watch, names: ['["seats",7]', filter.id] } as NodeMessage, codecs)
+  const message = { ...watch, names: ['["seats",7]', filter.id] }
+  const bytes = encodeMessage(message, codecs)
   expect(member().ask(decodeMessage(bytes, {}, codecs))).toMatchObject([{ names: [selectionName(filter)] }])
 })
 
 test('the name under which the rows of a filter are saved never changes', () => {
   expect(selectionName(filter)).toBe('seats\u0001rows 7670758172387879')
-  expect(JSON.stringify([selectionName(window), cutEntry('n')])).toMatchInlineSnapshot(`"["seats\\u0001rows 120288102231135\\u0001limit 1","\\u0001cut n"]"`)
+  expect(JSON.stringify([selectionName(window), cutEntry('n')])).toMatchInlineSnapshot(
+    `"["seats\\u0001rows 120288102231135\\u0001limit 1","\\u0001cut n"]"`,
+  )
 })
 
 test('no damaged message reveals or changes a hidden row', slow, () => {

@@ -42,95 +42,60 @@ interface Held {
 }
 
 /** The selections of one store. */
-class KeptRows {
-  readonly #context: StoreContext
-  readonly #maps = new Map<string, LoadedMap>()
-  /** The filters with subscribers, once for each subscription. */
-  readonly #used = new Set<{ readonly filter: Filter }>()
-  /** By the names of the selections. */
-  readonly #held = new Map<string, Held>()
-  #refusals = new Map<string, string>()
-  #hadOldMember = false
-  /** Cached, because each pending window asks after every event. */
-  #longest: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
-
-  constructor(context: StoreContext) {
-    this.#context = context
-    context.watchers.watch(() => this.#ownFilters()).subscribe(() => this.#updateAndNotify())
-    context.watchers.watch(() => this.#hasOldMember()).subscribe(() => this.#updateAndNotify())
-  }
-
+interface KeptRows {
   /** Also holds the selections of the map whose filters come from the storage or from another tab. */
-  addMap(map: LoadedMap): void {
-    if (this.#maps.has(map.name)) return
-    this.#maps.set(map.name, map)
-    this.#update()
-  }
-
-  subscribe(map: LoadedMap, filter: Filter): () => void {
-    const subscription = { filter }
-    this.#maps.set(map.name, map)
-    this.#used.add(subscription)
-    this.#update()
-    this.#addSubscribers(filter, 1)
-    return () => {
-      this.#used.delete(subscription)
-      this.#addSubscribers(filter, -1)
-    }
-  }
-
+  readonly addMap: (map: LoadedMap) => void
+  readonly subscribe: (map: LoadedMap, filter: Filter) => () => void
   /** Returns the filter to load. An earlier release gets the conditions that it knows. */
-  sourceOf(filter: Filter): Filter {
-    return this.#hadOldMember ? basicOf(filter) : filter
-  }
-
-  heldValue(name: string): LiveValue<LoadedRows> | undefined {
-    return this.#held.get(name)?.live.value
-  }
-
-  refusalOf({ id }: Filter): string | undefined {
-    return this.#refusals.get(id)
-  }
-
+  readonly sourceOf: (filter: Filter) => Filter
+  readonly heldValue: (name: string) => LiveValue<LoadedRows> | undefined
+  readonly refusalOf: (filter: Filter) => string | undefined
   /** Returns the name of the same window with the highest limit that has rows, loaded or saved. */
-  longestLike(name: string): string | undefined {
-    const { lastValues } = this.#context.state<WithLastValues>()
-    if (this.#longest?.lastValues !== lastValues) {
-      const byList = longestByList([...this.#loadedNames(), ...lastValues.keys()])
-      this.#longest = { lastValues, byList }
-    }
-    return this.#longest.byList.get(listIn(name))
+  readonly longestLike: (name: string) => string | undefined
+}
+
+export const keptRowsOf: (context: StoreContext) => KeptRows = /* @__PURE__ */ memoByIdentity(makeKeptRows)
+
+function makeKeptRows(context: StoreContext): KeptRows {
+  const maps = new Map<string, LoadedMap>()
+  const subscriptions = new Set<{ readonly filter: Filter }>()
+  /** By the names of the selections. */
+  const all = new Map<string, Held>()
+  let refusals = new Map<string, string>()
+  let hadOldMember = false
+  /** Each pending window asks for this after every event. */
+  let cached: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
+  const sourceOf = (filter: Filter): Filter => (hadOldMember ? basicOf(filter) : filter)
+
+  function loadedNames(): readonly string[] {
+    return [...all].flatMap(([name, { isLoaded }]) => (isLoaded ? name : []))
   }
 
-  #loadedNames(): readonly string[] {
-    return [...this.#held].flatMap(([name, { isLoaded }]) => (isLoaded ? name : []))
-  }
-
-  #ownFilters(): RowsState['own'] {
-    return this.#context.state<WithRows>().rows.own
+  function ownFilters(): RowsState['own'] {
+    return context.state<WithRows>().rows.own
   }
 
   /** Without a connection, the answer stays as it was. */
-  #hasOldMember(): boolean {
-    const state = this.#context.state()
+  function hasOldMember(): boolean {
+    const state = context.state()
     const connections = votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
-    return connections.length === 0 ? this.#hadOldMember : !connections.every(knowsTransfers)
+    return connections.length === 0 ? hadOldMember : !connections.every(knowsTransfers)
   }
 
-  #addSubscribers(filter: Filter, count: 1 | -1): void {
+  function addSubscribers(filter: Filter, count: 1 | -1): void {
     const request: RowsRequest = { kind: 'rows', filter, count }
-    if (!this.#context.isClosed) this.#context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
+    if (!context.isClosed) context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
   }
 
   /** Returns the filters to load by name, in order of precedence. A new filter displaces only unused ones. */
-  #demand(): Map<string, Filter> {
-    const used = Array.from(this.#used, ({ filter }) => this.sourceOf(filter))
-    const running = used.filter(filter => this.#held.has(selectionName(filter)))
+  function demanded(): Map<string, Filter> {
+    const used = Array.from(subscriptions, ({ filter }) => sourceOf(filter))
+    const running = used.filter(filter => all.has(selectionName(filter)))
     const demand = new Map([...running, ...used].map(filter => [selectionName(filter), filter]))
-    const kept = [...this.#ownFilters().values()].filter(({ filter }) => this.#maps.has(filter.field))
-    const longest = longestByList(this.#loadedNames())
+    const kept = [...ownFilters().values()].filter(({ filter }) => maps.has(filter.field))
+    const longest = longestByList(loadedNames())
     for (const { filter } of kept.reverse()) {
-      const source = this.sourceOf(filter)
+      const source = sourceOf(filter)
       const name = selectionName(source)
       // Each "load more" leaves a window behind that the next one contains.
       if (!demand.has(name) && !(limitIn(longest.get(listIn(name)) ?? '') > limitIn(name))) demand.set(name, source)
@@ -139,54 +104,78 @@ class KeptRows {
   }
 
   /** Starts and stops live values. Returns true if it has done either. */
-  #update(): boolean {
-    const context = this.#context
+  function update(): boolean {
     if (context.isClosed) return false
-    this.#hadOldMember = this.#hasOldMember()
-    this.#longest = undefined
-    const demand = this.#demand()
+    hadOldMember = hasOldMember()
+    cached = undefined
+    const demand = demanded()
     const byRegister = new Map<string, Filter[]>()
-    for (const filter of demand.values()) getOrAdd(byRegister, this.#mapOf(filter).key, () => []).push(filter)
-    this.#refusals = new Map([...byRegister.values()].flatMap(filters => [...refusalsInRegister(filters)]))
-    for (const [name, { id }] of demand) if (this.#refusals.has(id)) demand.delete(name)
-    const ended = [...this.#held].filter(([name]) => !demand.has(name))
-    const added = [...demand].filter(([name]) => !this.#held.has(name))
+    for (const filter of demand.values()) getOrAdd(byRegister, mapOf(filter).key, () => []).push(filter)
+    refusals = new Map([...byRegister.values()].flatMap(filters => [...refusalsInRegister(filters)]))
+    for (const [name, { id }] of demand) if (refusals.has(id)) demand.delete(name)
+    const ended = [...all].filter(([name]) => !demand.has(name))
+    const added = [...demand].filter(([name]) => !all.has(name))
     if (ended.length + added.length === 0) return false
     // The store may have started another node since the last call.
     const request: SelectRequest = { to: selectionsPart, kind: 'select' }
     context.currentNode().shell.request(request)
     // These come first, because members apply the same limits.
     for (const [name, { stop }] of ended) {
-      this.#held.delete(name)
+      all.delete(name)
       stop()
     }
-    for (const [name, filter] of added) this.#hold(name, filter)
+    for (const [name, filter] of added) hold(name, filter)
     return true
   }
 
-  #updateAndNotify(): void {
-    if (this.#update()) soon(() => this.#context.watchers.notify())
+  function updateAndNotify(): void {
+    if (update()) soon(() => context.watchers.notify())
   }
 
-  #mapOf({ field }: Filter): LoadedMap {
-    return this.#maps.get(field) as LoadedMap
+  function mapOf({ field }: Filter): LoadedMap {
+    return maps.get(field) as LoadedMap
   }
 
-  #hold(name: string, filter: Filter): void {
-    const live = this.#mapOf(filter).make(name, filter)
+  function hold(name: string, filter: Filter): void {
+    const live = mapOf(filter).make(name, filter)
     const stop = live.subscribe(({ kind, reason }) => {
       if (held.isLoaded || kind === 'pending' || reason !== undefined) return
       held.isLoaded = true
-      if (filter.limit !== undefined) this.#updateAndNotify()
+      if (filter.limit !== undefined) updateAndNotify()
     })
     const held: Held = { live, stop, isLoaded: false }
-    this.#held.set(name, held)
+    all.set(name, held)
+  }
+
+  context.watchers.watch(ownFilters).subscribe(updateAndNotify)
+  context.watchers.watch(hasOldMember).subscribe(updateAndNotify)
+  return {
+    addMap(map) {
+      maps.set(map.name, map)
+      update()
+    },
+    subscribe(map, filter) {
+      const subscription = { filter }
+      maps.set(map.name, map)
+      subscriptions.add(subscription)
+      update()
+      addSubscribers(filter, 1)
+      return () => {
+        subscriptions.delete(subscription)
+        addSubscribers(filter, -1)
+      }
+    },
+    sourceOf,
+    heldValue: name => all.get(name)?.live.value,
+    refusalOf: ({ id }) => refusals.get(id),
+    longestLike(name) {
+      const { lastValues } = context.state<WithLastValues>()
+      if (cached?.lastValues !== lastValues)
+        cached = { lastValues, byList: longestByList([...loadedNames(), ...lastValues.keys()]) }
+      return cached.byList.get(listIn(name))
+    },
   }
 }
-
-export const keptRowsOf: (context: StoreContext) => KeptRows = /* @__PURE__ */ memoByIdentity(
-  (context: StoreContext) => new KeptRows(context),
-)
 
 /** The rows that a store has for a filter. While `kind` is `pending`, they may be those of a shorter window. */
 export interface KnownRows {
