@@ -141,18 +141,21 @@ export function localRows(
     const { of, at, label } = field
     const confirmed = (): AnyRows => fieldView(context.plan[of], baseOf(context.state(), of).state, at) as AnyRows
     let last: Rows<AnyRows> | undefined
+    let inputs: readonly unknown[] = []
     const current = (): Rows<AnyRows> => {
-      const { reason, ...loading } = loadingOf(context, field, filter)
+      const shown = read() as AnyRows
+      const { isComplete, cut, reason } = loadingOf(context, field, filter)
+      const next = [shown, isComplete, cut, cut && confirmed(), reason]
+      if (last !== undefined && next.every((input, index) => input === inputs[index])) return last
+      inputs = next
       if (reason !== undefined && last?.reason === undefined)
         soon(() => context.onError(new InvariantError('argument', `${label}.rows: ${reason}`)))
-      last = reused(last, { ...select({ shown: read() as AnyRows, confirmed, ...loading }), ...(reason && { reason }) })
+      last = reused(last, { ...select({ shown, confirmed, cut, isComplete }), ...(reason && { reason }) })
       return last
     }
     const watched = context.watchers.watch(current)
     const count = (count: 1 | -1): void => {
-      if (!context.options.onDemand?.includes(field.label)) return
-      // Later, because the node takes no request while a recipe runs.
-      soon(() => context.isClosed || context.take<RowsRequest>({ kind: 'rows', filter, count }))
+      if (context.options.onDemand?.includes(label)) countSubscriber(context, filter, count)
     }
     return {
       get value() {
@@ -167,6 +170,18 @@ export function localRows(
         }
       },
     }
+  })
+}
+
+const unsentCounts = /* @__PURE__ */ memoByIdentity((_: StoreContext): RowsRequest['counts'][number][] => [])
+
+/** The subscriptions of one render become one message. The node also takes no request while a recipe runs. */
+function countSubscriber(context: StoreContext, filter: Filter, count: 1 | -1): void {
+  const unsent = unsentCounts(context)
+  if (unsent.push([filter, count]) > 1) return
+  soon(() => {
+    const counts = unsent.splice(0)
+    if (!context.isClosed) context.take<RowsRequest>({ kind: 'rows', counts })
   })
 }
 

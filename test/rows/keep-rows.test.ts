@@ -148,7 +148,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }))
 })
 
-test('loading more of one window displaces no other rows', () =>
+test.each([0, 50])('loading more of one window every %i ms displaces no other rows', pauseMs =>
   inWorld({}, async world => {
     const { tab, room } = await browserIn(world, schema)
     room.causal.change(rows => rows.set('A', 'ann'))
@@ -156,11 +156,12 @@ test('loading more of one window displaces no other rows', () =>
     store.causal.rows({ prefix: 'A', limit: 50 }).subscribe(nothing)()
     for (let page = 1; page <= 120; page++) {
       store.causal.rows({ prefix: 'B', limit: 50 * page }).subscribe(nothing)()
-      await world.pass(50)
+      if (pauseMs > 0) await world.pass(pauseMs)
     }
     await world.pass(35_000)
     expect(store.causal.value.size).toBe(1)
-  }))
+  }),
+)
 
 test.each(['1w', -1, Infinity, null, true])('keepRows: %s is refused', async keepRows => {
   await expect(open(schema, { keepRows } as never)).rejects.toThrow(/keepRows must be a duration such as/)

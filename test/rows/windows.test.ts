@@ -115,6 +115,18 @@ test(
 )
 
 test(
+  'the subscriptions of one render get one patch',
+  story(true, async w => {
+    const { store, frames } = await (await tracker(w)).client()
+    await w.pass(1000)
+    frames.length = 0
+    for (let created = 0; created < 20; created++) store.issues.rows({ where: { created } }).subscribe(() => {})
+    await w.pass(300)
+    expect([store.issues.value.size, frames.filter(frame => contains([frame], 'created')).length]).toEqual([10, 1])
+  }),
+)
+
+test(
   'a deleted row that keeps its content is not in a window, and does not count',
   story(true, async w => {
     const { server, client } = await tracker(w)

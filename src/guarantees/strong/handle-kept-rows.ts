@@ -83,7 +83,7 @@ function makeKeptRows(context: StoreContext): KeptRows {
   }
 
   function addSubscribers(filter: Filter, count: 1 | -1): void {
-    const request: RowsRequest = { kind: 'rows', filter, count }
+    const request: RowsRequest = { kind: 'rows', counts: [[filter, count]] }
     if (!context.isClosed) context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
   }
 

@@ -103,6 +103,12 @@ function ownFilters(rows: RowsState): { readonly used: Filter[]; readonly idle: 
   }
 }
 
+/** Returns true if a step has changed neither this store's filters, nor which filters are loaded. */
+const hasSameFilters = (rows: RowsState, before: RowsState | undefined): boolean =>
+  rows.own === before?.own &&
+  rows.written === before.written &&
+  classes.every(of => haveSameIds(rows[of].loaded, before[of].loaded))
+
 /** Returns the filters to load, by precedence. A new filter displaces only those without a subscriber. */
 function demandOf(context: RowsContext, settings: RowsSettings): Filter[] {
   const { theirs, sinks, parked, asked } = context.rows
@@ -160,9 +166,9 @@ export function requestRows(
   const { upstream } = context.outbox
   const round = upstreamOf(context)?.source?.round
   if (upstream === undefined || round === undefined) return
-  const { own, written, theirs, asked } = context.rows
+  const { theirs, asked } = context.rows
   const before = earlier.rows
-  const isSame = own === before?.own && written === before.written && theirs === before.theirs && !context.hasNewDemand
+  const isSame = hasSameFilters(context.rows, before) && theirs === before?.theirs && !context.hasNewDemand
   if (isSame && asked?.round === round) return
   const demand = demandOf(context, settings)
   const refused = refusalsOf(demand)
@@ -236,11 +242,7 @@ export function informNeighbors(
   const neighbors = [...contacts].flatMap(([name, contact]) => (sharesRows(context, settings, contact) ? name : []))
   const { rows } = context
   if (neighbors.length + rows.informed.length === 0) return
-  const before = earlier.rows
-  const isSame =
-    rows.own === before?.own &&
-    rows.written === before.written &&
-    classes.every(of => haveSameIds(rows[of].loaded, before[of].loaded))
+  const isSame = hasSameFilters(rows, earlier.rows)
   const uninformed = neighbors.filter(name => !isSame || !rows.informed.includes(name))
   if (uninformed.length === 0 && neighbors.length === rows.informed.length) return
   const { used, idle } = ownFilters(rows)

@@ -35,11 +35,10 @@ import { mention, receiveFilters, receiveResume, receiveWant, serve } from './si
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
 import { endIdle, inheritFilters, restoreFilters, shareFilters, subscribe } from './subscriptions'
 
-/** A filter gains a subscriber, or loses one. */
+/** Some filters gain a subscriber, or lose one. */
 export interface RowsRequest {
   readonly kind: 'rows'
-  readonly filter: Filter
-  readonly count: 1 | -1
+  readonly counts: readonly (readonly [Filter, 1 | -1])[]
 }
 
 /** A saved undo history needs these rows of the map with this stored name. */
@@ -163,7 +162,7 @@ function request(
     if (body.undoes !== undefined) keepWritten(context, settings, body.of)
     return
   }
-  if (body.kind === 'rows') subscribe(context, settings, body.filter, body.count)
+  if (body.kind === 'rows') for (const [filter, count] of body.counts) subscribe(context, settings, filter, count)
   else if (body.kind === 'written rows')
     for (const map of settings.maps) keepRows(context, map, map.name === body.field ? body.keys : [])
   else {

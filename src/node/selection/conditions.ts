@@ -91,8 +91,9 @@ function isWithin({ $gt, $gte, $lt, $lte }: Bounds, rank: Bound): boolean {
 }
 
 /** Returns true if each row that meets `narrow` is known to meet `wide`. */
-export function implies(narrow: Condition, wide: Condition): boolean {
-  if (compareRanks(narrow.path, wide.path) !== 0) return false
-  if (wide.bounds) return Object.entries(wide.bounds).every(([name, at]) => narrow.bounds?.[name as '$gt'] === at)
-  return narrow.values !== undefined && [...narrow.values].every(value => wide.values?.has(value))
+export function implies(narrow: Condition, { path, values, bounds }: Condition): boolean {
+  if (bounds ? !narrow.bounds : !narrow.values) return false
+  if (narrow.values) for (const value of narrow.values) if (!values?.has(value)) return false
+  if (bounds && boundNames.some(name => name in bounds && bounds[name] !== narrow.bounds?.[name])) return false
+  return compareRanks(narrow.path, path) === 0
 }

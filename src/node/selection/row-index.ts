@@ -20,7 +20,7 @@ export interface RowIndex {
   /** The cells that `tree` has. */
   cells: Cells
   tree: ItemTree
-  /** The changes that are left on the way to a later version. */
+  /** The changes that are still needed to reach a later version. */
   backlog: { readonly target: Cells; readonly changes: ChangedCell[] } | undefined
 }
 

@@ -129,7 +129,7 @@ const testedRowsFactor = 4
 
 /**
  * Returns true if the rows of a filter can be selected without long work. Otherwise it leaves that work to `work`. The
- * caller must ask again with the same filter object.
+ * caller must retry with the same filter object.
  */
 export function prepare(selector: Selector, version: Version, rights: Rights, filter: Filter): boolean {
   if (selector.finished.has(filter)) return true
