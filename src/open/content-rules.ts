@@ -21,6 +21,7 @@ import {
   ruledChange,
   type TimedChange,
   unreadableRowReason,
+  withValue,
 } from '../store/access/rule-check'
 import { refusePromise } from '../store/context'
 import { shownFields } from '../store/plan'
@@ -54,7 +55,7 @@ function answerOfRows({ read, write }: AnyRowRules, { guarantee, type }: Guarant
     const was = staysDeleted ? row : before.get(key)
     const next = staysDeleted ? contentIn(after, key) : after.get(key)
     if (write === undefined || (was === undefined && next === undefined)) continue
-    const answer = write({
+    const argument = withValue(() => change.value, {
       key,
       before: was,
       // The content of a deleted row stays the same if the row is deleted once more.
@@ -65,10 +66,8 @@ function answerOfRows({ read, write }: AnyRowRules, { guarantee, type }: Guarant
       get now() {
         return change.now as number
       },
-      get value() {
-        return change.value
-      },
     })
+    const answer = write(argument)
     if (answer !== true) return answer
   }
   return true

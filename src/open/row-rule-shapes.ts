@@ -29,8 +29,8 @@ export function checkRowRules(schema: Schema, field: string, rules: object): voi
     expect(
       name === 'parent' || (['read', 'readRows', 'write'].includes(name) && typeof rule === 'function'),
       () =>
-        `the rules of ${field} must be the functions read and write, the function readRows, or parent, ` +
-        `got ${show(name)} as ${show(rule)}.`,
+        `the rules of ${field} must be the functions read and write, got ${show(name)} as ${show(rule)}. ` +
+        'A map can also have the function readRows, and parent.',
     )
   const problem = whyNotRuled(schema[field] as Guaranteed, rules)
   expect(problem === undefined, () => `${field} cannot have these row rules, because ${problem}.`)

@@ -72,7 +72,7 @@ type MapNames<Value> = {
   [Name in keyof Value]: Value[Name] extends ReadonlyMap<string, unknown> ? Name : never
 }[keyof Value]
 
-/** The properties that can hold a string, and the paths that `sortBy` accepts inside the others. */
+/** The properties that can hold a string, and the nested paths that `sortBy` accepts. */
 type KeyPath<Row> = unknown extends Row
   ? string
   : Row extends object

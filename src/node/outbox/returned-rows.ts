@@ -99,7 +99,7 @@ function mapProblem(inbound: Inbound, map: string): string | undefined {
   return permissionProblem(inbound, [map])
 }
 
-/** Adds the taken rows of one map to the ledger, and the others to the refusals. */
+/** Adds the taken rows of one map to the ledger, and the rest to the refusals. */
 function recordRows({ inbound, result, delta, map, refused, newer, current, covered }: Checking): void {
   const { context } = inbound
   const { name } = map
@@ -181,7 +181,7 @@ interface Checking extends Comparison {
 /** Rows that allow each other in a long chain must not cost one round for each. */
 const extraRoundsMax = 4
 
-/** Takes the allowed rows of all maps. A refused row gets another check, because its rule may have missed a later one. */
+/** Takes the allowed rows of all maps. A refused row gets another check: its rule may have missed a later one. */
 function takeAll(checkings: readonly Checking[]): void {
   let count = checkings.reduce((sum, each) => sum + takeAllowed(each, each.newer), 0)
   for (let round = 0; count > 0 && round < checkings.length + extraRoundsMax; round++) {

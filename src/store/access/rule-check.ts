@@ -109,6 +109,12 @@ export interface PreviewHost {
   readonly self: () => string
 }
 
+/** `value` is not enumerable, so a rule that copies or logs its argument does not read the whole room. */
+export const withValue = <Argument, Value>(
+  get: () => Value,
+  argument: Argument,
+): Argument & { readonly value: Value } => Object.defineProperty(argument, 'value', { get }) as never
+
 /** Computes each value only when a rule reads it, because building a long text is expensive. */
 export function ruledChange(
   user: () => unknown,
@@ -117,12 +123,9 @@ export function ruledChange(
   now: () => number,
   rows: Pick<TimedChange, 'isPartial' | 'storedKeys'> & { readonly value: () => object },
 ): RuledChange<unknown, never> & TimedChange {
-  return {
+  return withValue(rows.value, {
     isPartial: rows.isPartial,
     storedKeys: rows.storedKeys,
-    get value() {
-      return rows.value()
-    },
     get now() {
       return now()
     },
@@ -135,5 +138,5 @@ export function ruledChange(
     get after() {
       return after()
     },
-  }
+  })
 }
