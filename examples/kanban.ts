@@ -1,9 +1,9 @@
 // A kanban board whose cards move between columns without doubling: docs/kanban.md.
 
 // #region schema
-import { eventual, lwwRegister, orMap, query, struct, text } from 'meldkit'
+import { eventual, lwwRegister, orMap, struct, text } from 'meldkit'
 import { rankBetween, setRow } from 'meldkit/rows'
-import { open, type Store } from 'meldkit/store'
+import type { Store } from 'meldkit/store'
 
 const Card = struct({
   title: text(),
@@ -11,21 +11,30 @@ const Card = struct({
   position: lwwRegister({ column: 'todo', rank: 'i' }),
 })
 export const schema = { cards: eventual(orMap(Card, { onConflict: 'delete' })) }
-const board = await open(schema)
+export type Board = Store<typeof schema>
+
 // #endregion
 
 // #region columns
-export const columns = query(board.cards).groupBy(
-  card => card.position.column,
-  cards => cards.sortBy(card => card.position.rank),
-)
+import { testRooms } from 'meldkit/testing'
+
+const app = await testRooms(schema)
+const board = await app.client('board', { onDemand: ['cards'] }) // as in open
+
+/** The first cards of a column: those to show, and the next one. */
+export const columnOf = ({ cards }: Board, column: string, shown = 50) =>
+  cards.rows({ where: { position: { column } }, sortBy: 'position.rank', limit: shown + 1 })
+
+const done = columnOf(board, 'done')
+const unsubscribe = done.subscribe(({ keys, total }) => console.log(keys.slice(0, 50), total))
+await app.settle()
 // #endregion
 
 // #region move
-/** Returns the position of a card that is dropped at an index of a column. */
-export function positionAt({ cards }: Store<typeof schema>, id: string, column: string, index: number) {
-  const sorted = columns(cards.value).get(column)?.slice() ?? []
-  const ranks = sorted.filter(([key]) => key !== id).map(([, card]) => card.position.rank)
+/** Returns the position of a card that is dropped at an index among the shown cards of a column. */
+export function positionAt(board: Board, id: string, column: string, index: number, shown = 50) {
+  const { keys, value } = columnOf(board, column, shown).value
+  const ranks = keys.filter(key => key !== id).map(key => value.get(key)?.position.rank)
   const at = Math.min(index, ranks.length)
   return { column, rank: rankBetween(ranks[at - 1], ranks[at], id) }
 }
@@ -36,8 +45,8 @@ board.cards.change(cards => {
 board.cards.change(cards => setRow(cards, 'c2', { title: 'Boil water', position: positionAt(board, 'c2', 'done', 0) }))
 board.cards.change(cards => setRow(cards, 'c1', { position: positionAt(board, 'c1', 'done', 0) }))
 
-const done = columns(board.cards.value).get('done')?.slice()
-done?.map(([, card]) => card.title) // => ['Buy tea', 'Boil water']
+done.value.keys // => ['c1', 'c2']
+done.value.total // => 2
 // #endregion
 
 // #region ranks
@@ -46,4 +55,5 @@ rankBetween('i', undefined) // => 'j'
 rankBetween('i', 'j') // => 'ii'
 // #endregion
 
-await board.close()
+unsubscribe()
+await app.close()

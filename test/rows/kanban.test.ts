@@ -1,45 +1,66 @@
 // The board of docs/kanban.md, with two users who work offline and then sync.
 
 import { setRow } from 'meldkit/rows'
-import { memoryStorage } from 'meldkit/storage/memory'
-import type { Store } from 'meldkit/store'
-import { expect, test } from 'vitest'
-import { columns, positionAt, schema } from '../../examples/kanban'
-import { network } from './support'
+import { testRooms } from 'meldkit/testing'
+import { expect, onTestFinished, test } from 'vitest'
+import { type Board, columnOf, positionAt, schema } from '../../examples/kanban'
 
-type Board = Store<typeof schema>
 type Work = (board: Board) => void
 
 const move = (board: Board, id: string, column: string, index: number) =>
   board.cards.change(cards => setRow(cards, id, { position: positionAt(board, id, column, index) }))
 
-const shown = (board: Board) =>
-  Object.fromEntries([...columns(board.cards.value)].map(([name, cards]) => [name, cards.slice().map(([id]) => id)]))
+const names = ['todo', 'done']
+const shown = (board: Board) => Object.fromEntries(names.map(name => [name, columnOf(board, name).value.keys]))
+
+/** Starts a server with the cards of each column, in order. */
+async function serve(columns: Record<string, string[]>) {
+  const app = await testRooms(schema)
+  onTestFinished(() => app.close())
+  const server = await app.server.open('board')
+  for (const [column, ids] of Object.entries(columns)) for (const id of ids.toReversed()) move(server, id, column, 0)
+  return { app, join: () => app.client('board', { onDemand: ['cards'] }) }
+}
 
 /** Starts with a, b and c to do. Returns Ann's board once both users have all changes. */
 async function afterOffline(ofAnn: Work, ofBob: Work): Promise<Board> {
-  const net = network(schema)
-  const server = await net.open('server')
-  for (const id of ['c', 'b', 'a']) move(server, id, 'todo', 0)
-  const users = Object.entries({ ann: ofAnn, bob: ofBob }).map(([name, work]) => ({
-    name,
-    work,
-    storage: memoryStorage(),
-  }))
-  for (const { name, work, storage } of users) {
-    const online = await net.open(name, { storage })
-    await online.synced()
-    await online.close()
-    const offline = await net.open(name, { storage, peers: [] })
-    work(offline)
-    await offline.close()
-  }
-  const boards = await Promise.all(users.map(({ name, storage }) => net.open(name, { storage })))
-  for (const board of [...boards, ...boards]) await board.synced()
-  const [ann, bob] = boards as [Board, Board]
+  const { app, join } = await serve({ todo: ['a', 'b', 'c'] })
+  const ann = await join()
+  const bob = await join()
+  for (const board of [ann, bob]) for (const name of names) columnOf(board, name).subscribe(() => {})
+  await app.settle()
+  for (const board of [ann, bob]) await app.offline(board)
+  ofAnn(ann)
+  ofBob(bob)
+  for (const board of [ann, bob]) await app.online(board)
+  await app.settle()
   expect(shown(ann)).toEqual(shown(bob))
   return ann
 }
+
+test('a client loads only the first cards of the column that it shows, and more on request', async () => {
+  const { app, join } = await serve({ todo: [...'abcdefgh'], done: [...'xyz'] })
+  const board = await join()
+  for (const keys of [[...'abc'], [...'abcde']]) {
+    const column = columnOf(board, 'todo', keys.length - 1)
+    column.subscribe(() => {})
+    await app.settle()
+    expect(column.value).toMatchObject({ keys, total: 8 })
+    expect([...board.cards.value.keys()].sort()).toEqual(keys)
+  }
+})
+
+test('a card that is dropped below the last shown card stays before those that are not shown', async () => {
+  const { app, join } = await serve({ todo: [...'abcdefgh'] })
+  const board = await join()
+  const column = columnOf(board, 'todo', 2)
+  column.subscribe(() => {})
+  await app.settle()
+  board.cards.change(cards => setRow(cards, 'x', { position: positionAt(board, 'x', 'todo', 2, 2) }))
+  expect(column.value).toMatchObject({ keys: [...'abx'], total: 9 })
+  await app.settle()
+  expect(column.value).toMatchObject({ keys: [...'abx'], total: 9 })
+})
 
 test('a card that two users move is in one column, at the position that one of them chose', async () => {
   const positions: unknown[] = []
@@ -48,7 +69,10 @@ test('a card that two users move is in one column, at the position that one of t
     positions.push(board.cards.value.get('a')?.position)
   }
   const board = await afterOffline(moveTo('done', 0), moveTo('todo', 2))
-  expect([{ todo: ['b', 'c'], done: ['a'] }, { todo: ['b', 'c', 'a'] }]).toContainEqual(shown(board))
+  expect([
+    { todo: ['b', 'c'], done: ['a'] },
+    { todo: ['b', 'c', 'a'], done: [] },
+  ]).toContainEqual(shown(board))
   expect(positions).toContainEqual(board.cards.value.get('a')?.position)
 })
 
@@ -57,7 +81,7 @@ test('a card that one user moves and another deletes is deleted', async () => {
     ann => ann.cards.change(cards => cards.delete('a')),
     bob => move(bob, 'a', 'done', 0),
   )
-  expect(shown(board)).toEqual({ todo: ['b', 'c'] })
+  expect(shown(board)).toEqual({ todo: ['b', 'c'], done: [] })
 })
 
 test('a move and an edit of the title both stay', async () => {
