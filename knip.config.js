@@ -19,7 +19,7 @@ export default {
     'examples/which/*.ts',
     'examples/room-client/page.tsx',
     'examples/tabs/page.ts',
-    'examples/starter/{page.tsx,server.ts}',
+    'examples/starter/{page/main.tsx,page/sw.ts,server.ts,vite.config.ts}',
     'examples/flights/demo/main.ts',
     'examples/durable-object/worker.ts',
     'examples/vite/shop.ts',
@@ -41,6 +41,7 @@ export default {
     'test/outbox/soak.ts',
     'test/simulate/golden-program.ts',
     'test/simulate/soak.ts',
+    'test/starter/*.test.ts',
     'test/servers/*.test.ts',
     'test/**/*.test-d.ts',
     'test/cli/fixtures/typed.ts',
@@ -56,6 +57,8 @@ export default {
   ],
   // Loaded by name in test/frameworks/ and test/support/.
   ignoreDependencies: ['solid-js-1', 'sql.js'],
+  // The starter has its own package.json.
+  ignoreIssues: { 'examples/starter/**': ['unlisted'] },
   // The name of our TypeDoc theme, which knip takes for a package.
   ignoreUnresolved: ['site'],
   ignoreExportsUsedInFile: true,

@@ -13,7 +13,7 @@ import { sampledMutants } from './test/support/sampled-mutants.ts'
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
 /** These folders of test/ need servers, processes or a browser. Each has its own run: `npm test -- --servers`. */
-const suites = ['servers', 'processes', 'browser', 'editors']
+const suites = ['servers', 'processes', 'browser', 'editors', 'starter']
 const suite = process.env.MELDKIT_TESTS
 
 const cache = process.env.MELDKIT_CACHE

@@ -26,7 +26,7 @@ function exit(code, message) {
   process.exit(code)
 }
 
-const suite = ['servers', 'processes', 'browser', 'editors', 'react18', 'built'].find(takeFlag)
+const suite = ['servers', 'processes', 'browser', 'editors', 'react18', 'built', 'starter'].find(takeFlag)
 const writesConformance = suite === 'servers' && takeFlag('write')
 if (takeFlag('random')) env.MELDKIT_SEED ??= String(randomInt(2 ** 31))
 if (env.MELDKIT_SEED)
@@ -50,9 +50,9 @@ if (suite === 'built') {
   args.push('--tags-filter=!internal')
 }
 if (suite === 'browser') args.push('--config', 'vitest.browser.config.ts')
-if (suite === 'browser' || suite === 'editors') {
+if (['browser', 'editors', 'starter'].includes(suite)) {
   if (chromium === undefined) exit(0, missingBrowser('Chromium', 'a browser'))
-  if (firefox === undefined) console.log(missingBrowser('Firefox', 'Firefox'))
+  if (firefox === undefined && suite !== 'starter') console.log(missingBrowser('Firefox', 'Firefox'))
 }
 
 /** Returns the notice about skipped tests, or exits if browsers are required. */

@@ -25,6 +25,7 @@ export const actions = actionsOf<typeof schema, string>(schema)({
       if (by !== user || until <= now) throw new Error(`You no longer hold seat ${id}`)
       edit.seats.set(id, {})
     }
-    edit.orders.set(`${value.orders.size + 1}`, { by: user, seats, total: seats.length * price })
+    const number = value.orders.size + 1
+    edit.orders.set(`${number}`, { number, by: user, seats, total: seats.length * price })
   }),
 })

@@ -1,7 +1,7 @@
 // The first part of `npm run check:package`: packs what would be published into .reports/package.tgz, where publint and
 // arethetypeswrong look at it afterwards, unpacks it as an installed package, loads each of its entry points with both
 // module systems, as a user's program would, and follows the links of its pages. Then it checks the examples: those
-// that the pages name, those in hover texts, and the starter.
+// that the pages name, and those in hover texts.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { typeErrorsOf } from './hover-examples.mjs'
 import { checkNames } from './names.mjs'
 import { checkNodeFiles } from './node-files.mjs'
 import { packInto } from './pack.mjs'
-import { exampleProblems, tryStarter } from './packed-examples.mjs'
+import { exampleProblems } from './packed-examples.mjs'
 
 const reports = join(root, '.reports')
 const folder = join(reports, 'package')
@@ -84,8 +84,7 @@ failOn(broken, 'add the files to `files` in package.json, or name them without a
 console.log(`The links of ${pages.length} pages lead to files of the package.`)
 
 failOn(exampleProblems(installed, pages), 'correct the paths, or add the files to `files` in package.json.')
-await tryStarter(installed, folder)
-console.log('The package has the examples that its pages name, and a copy of its starter runs.')
+console.log('The package has the examples that its pages name.')
 
 const examples = (await importTs('test/support/docstrings.ts')).allDocExamples()
 failOn(typeErrorsOf(examples, folder), 'these hover examples must compile in strict TypeScript.')
