@@ -125,6 +125,7 @@ test('staff reload the built page while the server is stopped, edit, and sync af
   await expectText(manager, '25 of 25 orders')
   expect(await manager.locator('text=Load more').count()).toBe(0)
   await manager.fill('textarea', '')
+  await expectText(manager, 'Up to date')
 
   const tab = await open(ann.context())
   await expectText(tab, 'Shared note')
