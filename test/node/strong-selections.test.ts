@@ -93,7 +93,7 @@ test('a client of release 0.1 is asked to upgrade', () => {
   }
 })
 
-test('an invalid filter does not affect the others of its message', () => {
+test('an invalid filter does not affect the valid filters of its message', () => {
   const message = { ...watch, names: ['["seats",7]', filter.id] }
   const bytes = encodeMessage(message, codecs)
   expect(member().ask(decodeMessage(bytes, {}, codecs))).toMatchObject([{ names: [selectionName(filter)] }])
