@@ -21,11 +21,13 @@ import {
   firstSeedWithLines,
   firstSeedWithRows,
   firstSeedWithSwitches,
+  firstSeedWithWindows,
   scheduleOf,
   severalServers,
   topologies,
 } from './model/schedule'
 import { replay, type Search, search, seedsFrom, summaryOf } from './model/search'
+import { windowKinds } from './model/window-kinds'
 
 const only = process.env.MELDKIT_OUTBOX_SEED
 const schedules = byDepth(40, 150, 5000)
@@ -52,6 +54,8 @@ const hardSeedsWithLines = [
   4_003_249,
 ]
 
+const commonKinds = Object.entries(kinds).filter(([name]) => !(name in windowKinds))
+
 const occurrences = [
   ...topologies,
   ...Object.keys(severalServers),
@@ -73,11 +77,11 @@ const occurrences = [
     'rejected edit of a void element',
   ],
   ...['onRejected', 'receipt ok', 'receipt failed', 'receipt ok in a later store', 'receipt failed in a later store'],
-  ...Object.keys(kinds).map(name => `${name} add`),
+  ...commonKinds.map(([name]) => `${name} add`),
 ]
 
 /** A short run has each kind of edit on some type, and a long one on every type that offers it. */
-const edits = Object.entries(kinds).flatMap(([name, { edits }]) =>
+const edits = commonKinds.flatMap(([name, { edits }]) =>
   Object.keys(edits).map(edit => (isLong ? `${name} ${edit}` : ` ${edit}`)),
 )
 
@@ -166,6 +170,29 @@ describe.skipIf(only !== undefined)('schedules of a whole application', () => {
       ...['plain call', 'queued call', 'call with storage waiting', 'call with storage failing'],
       ...['change before a call', 'change after a queued call', 'call ok in a later store', 'onRejected for a call'],
       ...['follow-up', 'follow-up in another room', 'orElse'].map(effect => `${effect} of an action`),
+    ]
+    expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
+  })
+})
+
+describe.skipIf(only !== undefined)('schedules with windows, memberships and child rows', () => {
+  /** The first few have all that the second test lists. */
+  const seeds = new Set([6_000_008, 6_000_064, ...seedsFrom(firstSeedWithWindows, byDepth(0, 28, 2000))])
+  let result: Search
+  beforeAll(async () => {
+    result = await search(seeds)
+  }, 60_000 * seeds.size)
+
+  test('all schedules satisfy the oracle', () => {
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+  })
+
+  test('every feature and fault occurs', () => {
+    const wanted = [
+      ...['cut window', 'cut window with pending changes', 'total with unloaded rows', 'window in an offline reload'],
+      ...['raised limit', 'lowered limit', 'window that loads more', 'slice of an index', 'slice of a count'],
+      ...['child with its parent', 'write after its own membership', 'rejected edit of a hidden row'],
+      ...['change in tab 2', 'change in tab 3', 'client crash', 'server crash', 'undo', 'upgrade'],
     ]
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })

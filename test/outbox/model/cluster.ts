@@ -8,11 +8,12 @@ import {
   OtherUserError,
   pendingChanges,
   type Receipt,
-  type RowFilter,
   type Rows,
   type RowsHandle,
+  type RowWindow,
   rulesOf,
   type Store,
+  type WindowQuery,
 } from 'meldkit/store'
 import { feedTable } from '../../rooms/feed-table'
 import type { Browser } from '../world/browser'
@@ -26,7 +27,8 @@ import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf }
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
 import { RoomClients } from './room-clients'
-import { checkAuthor, recordLostRows, rowRulesOf } from './row-rules'
+import { mapRulesOf } from './room-rules'
+import { checkAuthor, recordLostRows } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
 import { expired, stranger } from './switches'
@@ -43,16 +45,18 @@ export type AnyStore = Pick<
 interface Handle {
   readonly value: never
   readonly change: (recipe: (edit: never) => void) => Receipt
-  readonly rows: (filter: RowFilter) => Subscription['handle']
+  readonly rows: (filter: WindowQuery) => Subscription['handle']
 }
 
 interface Interest {
   readonly field: string
-  readonly filter: RowFilter
+  readonly filter: WindowQuery
 }
 
-interface Subscription extends Interest {
-  readonly handle: RowsHandle<Rows<ReadonlyMap<string, unknown>>>
+export interface Subscription extends Interest {
+  readonly handle: RowsHandle<Rows<ReadonlyMap<string, unknown>> & Partial<Pick<RowWindow<unknown>, 'keys' | 'total'>>>
+  /** The window that this one has replaced, with another limit. */
+  readonly resizedFrom: Subscription['handle'] | undefined
   /** The last value that the listener knows. */
   readonly notified: { value: unknown }
   readonly end: () => void
@@ -61,6 +65,7 @@ interface Subscription extends Interest {
 /** Receives what the stores of a user show. */
 export interface Witness {
   readonly observe: (running: Running) => void
+  readonly observeWindows: (running: Running) => void
   readonly scan: (user: string, where: string, text: string) => void
 }
 
@@ -125,6 +130,8 @@ export class Cluster {
   witness: Witness | undefined
   /** Called when a tab starts to use a store. */
   onOpen: ((running: Running) => void) | undefined
+  /** Called when a server has opened its store or the room. */
+  onServe: ((by: string, store: object) => void) | undefined
   readonly clients: RoomClients
   /** Connects different users. */
   readonly hub: Channel
@@ -309,7 +316,7 @@ export class Cluster {
       }
   }
 
-  subscribe(running: Running, field: string, given: RowFilter): void {
+  subscribe(running: Running, field: string, given: WindowQuery): void {
     const { by, user } = running.instance
     const keys = given.keys?.length === 0 ? createdKeys(this.history, field).slice(-3) : []
     for (const key of keys) this.history.knownKeys.add(keyOf(user, key))
@@ -327,13 +334,26 @@ export class Cluster {
     running.subscriptions = others(running.subscriptions)
   }
 
-  private listen(running: Running, { field, filter }: Interest): void {
+  resize(running: Running, rows: number): void {
+    const { subscriptions, instance } = running
+    running.subscriptions = subscriptions.filter(({ filter }) => filter.limit === undefined)
+    for (const { field, filter, handle, end } of subscriptions) {
+      if (filter.limit === undefined) continue
+      end()
+      this.listen(running, { field, filter: { ...filter, limit: Math.max(0, filter.limit + rows) } }, handle)
+      this.history.count(rows > 0 ? 'raised limit' : 'lowered limit')
+    }
+    this.interests.set(instance.by, running.subscriptions)
+  }
+
+  private listen(running: Running, { field, filter }: Interest, resizedFrom?: Subscription['handle']): void {
     const handle = handleOf(running.store, field).rows(filter)
     const notified: Subscription['notified'] = { value: handle.value }
     const end = handle.subscribe(value => {
       notified.value = value
+      if (this.tabs.get(running.instance.by) === running) this.witness?.observeWindows(running)
     })
-    running.subscriptions = [...running.subscriptions, { field, filter, handle, notified, end }]
+    running.subscriptions = [...running.subscriptions, { field, filter, handle, resizedFrom, notified, end }]
   }
 
   /** Records the outcomes of a change's receipt. */
@@ -398,7 +418,7 @@ export class Cluster {
     const ruled = this.fieldsOf(1).filter(({ kind }) => kinds[kind]!.isRuled && !isLax)
     const rowRules = this.fieldsOf(1)
       .filter(({ kind }) => kinds[kind]!.hasRows)
-      .map(field => [field.name, rowRulesOf(history, world.now, field, isLax)])
+      .map(field => [field.name, mapRulesOf(history, world.now, field, isLax)])
     // An edge needs `forward` to receive all rows. Its server then skips the rules, and calls only `canApply`.
     const isAboveEdge = hasEdge(this.schedule) && by === 'server'
     const canApply = ({ data, value }: { data: readonly string[]; value: Readonly<Record<string, unknown>> }) =>
@@ -432,7 +452,7 @@ export class Cluster {
         },
       })
       server.running = { instance, version, store: store as unknown as AnyStore }
-      return
+      return this.onServe?.(by, store)
     }
     const rooms = await world.rooms<unknown>(schema, {
       ...{
@@ -445,6 +465,7 @@ export class Cluster {
         }),
         ...(this.schedule.isApp && { actions: actionsFor(schema, this.fieldsOf(version), history, world.now) }),
       },
+      ...(this.onServe && { onOpen: ({ room, store }) => room === 'doc' && this.onServe!(by, store) }),
       authorize: ({ credentials }) => this.permissionsOf(credentials, version),
     })
     server.running = { instance, version, rooms }
@@ -484,6 +505,7 @@ export class Cluster {
         if (rejection.call) return recordReport(history, instance, rejection, world.now())
         instance.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
+        if (named) named.reasons = [...(named.reasons ?? []), rejection.reason]
         if (named) named.rejection ??= { atMs: world.now(), reason: rejection.reason }
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
         history.count('onRejected')

@@ -217,7 +217,7 @@ export class Editor {
         return key
       },
       anyRow: use => {
-        const keys = createdKeys(this.history, field).slice(-6)
+        const keys = createdKeys(this.history, this.cluster.schedule.fields[0]!.name).slice(-6)
         if (keys.length === 0) return
         const key = keys[below(keys.length)]!
         this.history.knownKeys.add(keyOf(user, key))

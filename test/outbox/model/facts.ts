@@ -6,6 +6,7 @@
 
 import { type Change, type Effect, type History, keyOf, type Loss, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
+import { mayBeRefused } from './room-rules'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
 import { type Counts, deletion, isBad } from './tokens'
@@ -74,6 +75,7 @@ export class Facts {
 
   /** Returns true if a read rule has hidden a row of the change from a user, between the change and `toMs`. */
   meetsHiddenRow(change: Change, user: string, toMs = Number.POSITIVE_INFINITY): boolean {
+    if (mayBeRefused(this.history, this.schedule.fields, change, user, toMs)) return true
     return this.history.denials.some(
       ({ atMs, field, key, ...denial }) =>
         denial.user === user && change.atMs <= atMs && atMs <= toMs && this.writesRow(change, field, key),
@@ -85,8 +87,8 @@ export class Facts {
    * the same row, one of the two changes must remove something, and the server must name this reason.
    */
   racesWithDeletion(change: Change, failedMs: number): boolean {
-    const reasons = [...change.answers, change.rejection].map(answer => answer?.reason)
-    if (!reasons.some(reason => reason?.includes('deleted and edited at the same time'))) return false
+    const reasons = [...change.answers.map(({ reason }) => reason), ...(change.reasons ?? [])]
+    if (!reasons.some(reason => reason.includes('deleted and edited at the same time'))) return false
     const mayDelete = ({ effects, reverts }: Change): boolean =>
       reverts !== undefined || effects.some(({ removes, touches }) => removes.length > 0 || touches[0] === deletion)
     const isGuarded = (field: string): boolean =>

@@ -3,8 +3,10 @@
 
 import type { OperationId, Outcome } from 'meldkit'
 import type { Plan } from './app-schedule'
+import type { Rows } from './queries'
 import type { DataClass, Role } from './schedule'
 import { type Counts, withoutPadding } from './tokens'
+import type { Member } from './window-kinds'
 
 /** One opening of a store in a tab or on the server. */
 export interface Instance {
@@ -69,6 +71,8 @@ export interface Change {
   isReportedDropped?: boolean
   /** When `onRejected` first named it, in any tab, and with which reason. */
   rejection?: { readonly atMs: number; readonly reason: string }
+  /** The reasons in all tabs. Only the one that has submitted it may know the server's. */
+  reasons?: readonly string[]
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean
@@ -116,6 +120,21 @@ export interface Denial {
   readonly atMs: number
 }
 
+/** The maps with rows and the memberships, as one server had them for a while. */
+export interface RoomVersion {
+  readonly by: string
+  readonly maps: Readonly<Record<string, Rows>>
+  readonly fromMs: number
+  toMs: number
+}
+
+/** The write rule of comments has read the membership of a user. A deletion has no token. */
+export interface Judgment {
+  readonly user: string | undefined
+  readonly token: string | undefined
+  readonly member: Member | undefined
+}
+
 export interface Grant {
   readonly user: string
   readonly role: Role
@@ -135,6 +154,10 @@ export const findingKinds = [
   'untold',
   'diverged',
   'leak',
+  'gap',
+  'wrong total',
+  'orphan',
+  'misjudged',
   'wrong user',
   'stalled',
   'unfinished',
@@ -176,6 +199,13 @@ export interface History {
   /** The owners of the rows that have shown a token, by `keyOf`. */
   readonly owners: Map<string, Set<string>>
   readonly denials: Denial[]
+  /** Only schedules with windows record them. */
+  readonly versions: RoomVersion[]
+  /** The rows that a store has kept only for its pending changes, by `keyOf`. */
+  readonly keptRows: Set<string>
+  readonly judgments: Judgment[]
+  /** The comments and pins, by their tokens. */
+  readonly childRows: Map<string, unknown>
   /** The keys that a user has learned outside of the store, by `keyOf(user, key)`. */
   readonly knownKeys: Set<string>
   readonly findings: Finding[]
@@ -197,6 +227,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
+    ...{ versions: [], keptRows: new Set(), judgments: [], childRows: new Map() },
     ...{ acceptedLosses: [], pauses: [], reports: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),

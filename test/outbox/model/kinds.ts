@@ -26,6 +26,7 @@ import {
 import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 import { cardKinds, slotKinds } from './row-kinds'
 import { digitsIn, initialToken, paddingOf, type Recorder, tokenLength, tokensIn } from './tokens'
+import { windowKinds } from './window-kinds'
 
 /** The merge rules that the oracle must know. */
 export interface Traits {
@@ -354,4 +355,5 @@ export const kinds: Readonly<Record<string, Kind>> = {
   files,
   ...cardKinds,
   ...slotKinds,
+  ...windowKinds,
 }

@@ -14,6 +14,10 @@ import * as settleStep from '../../../src/node/outbox/settle-step'
 import * as unsaved from '../../../src/node/outbox/unsaved'
 import * as rowCache from '../../../src/node/rows/cache'
 import * as rowUpdates from '../../../src/node/rows/updates'
+import * as counts from '../../../src/node/selection/count'
+import * as rights from '../../../src/node/selection/rights'
+import * as search from '../../../src/node/selection/search'
+import * as shownRows from '../../../src/node/selection/shown-rows'
 import { Ownership } from '../../../src/open/ownership'
 import { replicaOf } from '../../../src/replica/replica'
 import * as settle from '../../../src/replica/settle'
@@ -50,6 +54,52 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'a child row is sent without asking for its parent',
+    seed: 6_000_064,
+    kind: 'leak',
+    apply: replacing(rights, 'rightsIn', real => (version, rule) => ({ ...real(version, rule), parent: undefined })),
+  },
+  {
+    name: 'a window shows the rows of other filters past its end',
+    seed: 6_000_149,
+    kind: 'gap',
+    apply: replacing(shownRows, 'shownRowsOf', real => filter => {
+      const right = real(filter)
+      const uncut = real(filter)
+      return held => ({ ...uncut({ ...held, cut: undefined }), total: right(held).total })
+    }),
+  },
+  {
+    name: 'a total keeps counting the rows that have left',
+    seed: 6_000_064,
+    kind: 'wrong total',
+    apply: replacing(counts, 'countAfter', real => (old, ...rest) => {
+      const count = real(old, ...rest)
+      return { ...count, total: Math.max(count.total, old.count.total) }
+    }),
+  },
+  {
+    name: 'child rows stay when their parent becomes hidden',
+    seed: 6_000_149,
+    kind: 'orphan',
+    apply: replacing(
+      search,
+      'hiddenOrRevealed',
+      real => (within, change, was, now) => real(within, change, { ...was, parent: undefined }, now),
+    ),
+  },
+  {
+    name: 'joined changes are judged by the membership before the first',
+    seed: 6_000_149,
+    kind: 'misjudged',
+    apply: replacing(
+      checks,
+      'problemOf',
+      real => (inbound, before, after, delta, isWhole, checking) =>
+        real(inbound, before, after, delta, isWhole, { ...checking, isJoined: false }),
+    ),
+  },
   {
     name: 'a room client takes an accepted change for a saved one',
     seed: 5_000_007,

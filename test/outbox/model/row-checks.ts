@@ -1,17 +1,17 @@
 // Checks which rows the stores of a schedule receive, keep and show.
 
-import type { RowFilter } from 'meldkit/store'
+import type { WindowQuery } from 'meldkit/store'
 import { type Cluster, handleOf, type Running } from './cluster'
 import { countsIn } from './edits'
 import { Facts } from './facts'
 import { type Change, changeText, createdKeys, type History, type Instance, keyOf, mayRead, rolesOf } from './history'
 import { kinds } from './kinds'
-import { valuesIn } from './row-kinds'
-import { mayReadOwner, mayReadRow } from './row-rules'
-import type { Field, Schedule } from './schedule'
+import { isWindow, listOf, type Rows, selects } from './queries'
+import { canRead, checkJudgments, readableRows, roleFor, viewpointsOf } from './room-rules'
+import { mayReadOwner } from './row-rules'
+import type { Field, Role, Schedule } from './schedule'
 import { type Counts, contentPattern, titleOf, valueText } from './tokens'
-
-type Rows = ReadonlyMap<string, unknown>
+import { WindowChecks } from './window-checks'
 
 /** A snapshot of a tab's values. */
 interface Sighting {
@@ -19,13 +19,8 @@ interface Sighting {
   readonly atMs: number
   readonly counts: ReadonlyMap<string, Counts>
   /** The filters that were complete, by field. */
-  readonly complete: readonly (readonly [field: string, filter: RowFilter])[]
+  readonly complete: readonly (readonly [field: string, filter: WindowQuery])[]
 }
-
-const selects = ({ keys, prefix = '', where = {} }: RowFilter, key: string, row: unknown): boolean =>
-  (keys?.includes(key) ?? true) &&
-  key.startsWith(prefix) &&
-  valuesIn(row).some(value => Object.entries(where).every(([name, wanted]) => Reflect.get(value, name) === wanted))
 
 const rowsIn = ({ store }: Running, field: string): Rows => handleOf(store, field).value
 
@@ -33,6 +28,9 @@ export class RowChecks {
   private readonly fields: readonly Field[]
   private readonly facts: Facts
   private readonly sightings: Sighting[] = []
+  private readonly windows: WindowChecks | undefined
+  /** The tokens and keys that a user may have, by `keyOf`. */
+  private readonly allowed = new Set<string>()
 
   constructor(
     schedule: Schedule,
@@ -42,6 +40,7 @@ export class RowChecks {
   ) {
     this.fields = schedule.fields.filter(({ kind }) => kinds[kind]!.hasRows)
     this.facts = new Facts(schedule, history)
+    this.windows = schedule.hasWindows && new WindowChecks(cluster, history, this.facts)
   }
 
   /** Finds the tokens and keys in a text that a user could never read. */
@@ -54,20 +53,48 @@ export class RowChecks {
       const field = map.name
       const { instance, atMs, effects } = history.creators.get(keyOf(field, token))!
       if (instance.user === user || history.knownKeys.has(keyOf(user, found))) continue
+      history.count(`row in ${where}`)
+      if (this.allowed.has(keyOf(user, found))) continue
       const names = instance.version > 1 ? [token, effects.find(each => each.field === field)?.slot ?? ''] : [token]
       const owners = names.flatMap(name => [...(history.owners.get(keyOf(field, name)) ?? [])])
-      const roles = rolesOf(history, user, atMs - 1000)
-      history.count(`row in ${where}`)
-      if (!roles.some(role => mayRead(role, field) && ['', ...owners].some(owner => mayReadOwner(role, map, owner))))
-        history.find('leak', `${user} has ${found} of ${field} in ${where}`)
+      const isAllowed = map.parent
+        ? this.couldReadChild(user, map, token, atMs)
+        : this.rolesFor(user, map, atMs - 1000).some(
+            role => mayRead(role, field) && ['', ...owners].some(owner => mayReadOwner(role, map, owner)),
+          )
+      if (isAllowed) this.allowed.add(keyOf(user, found))
+      else history.find('leak', `${user} has ${found} of ${field} in ${where}`)
     }
+  }
+
+  /** Returns the roles of a user between two times, each with the teams that counted for a map. */
+  private rolesFor(user: string, map: Field, fromMs: number, toMs?: number): Role[] {
+    if (!map.followsMembers) return rolesOf(this.history, user, fromMs, toMs)
+    return Array.from(viewpointsOf(this.history, this.fields, user, fromMs, toMs), from => roleFor(from, map))
+  }
+
+  private couldReadChild(user: string, map: Field, token: string, fromMs: number): boolean {
+    return [...viewpointsOf(this.history, this.fields, user, fromMs)].some(
+      from =>
+        mayRead(from.role, map.name) &&
+        [...from.maps[map.name]!].some(([key, row]) => Object(row).token === token && canRead(from, map, key)),
+    )
+  }
+
+  observeWindows(running: Running): void {
+    this.windows?.observe(running)
+  }
+
+  checkWrites(): void {
+    checkJudgments(this.history, change => this.facts.lossesOf(change).length === 0)
   }
 
   /** Records what a tab shows now. */
   observe(running: Running): void {
     const { instance, fields, subscriptions } = running
     for (const { name } of this.fields) this.scan(instance.user, 'a value', valueText(rowsIn(running, name)))
-    const complete = subscriptions.filter(({ handle }) => handle.value.isComplete)
+    this.observeWindows(running)
+    const complete = subscriptions.filter(({ filter, handle }) => handle.value.isComplete && filter.limit === undefined)
     this.sightings.push({
       ...{ instance, atMs: this.now(), complete: complete.map(({ field, filter }) => [field, filter]) },
       counts: new Map(fields.map(field => [field.name, countsIn(running, field)])),
@@ -79,14 +106,16 @@ export class RowChecks {
     const { by, user, isLast, onDemand } = tab.instance
     const role = this.cluster.roleOf(user)
     const { lacksUndo } = this.cluster.devices.get(user)!
+    const maps = Object.fromEntries(server.fields.map(({ name }) => [name, rowsIn(server, name)]))
     return this.fields.flatMap(map => {
       const { name } = map
       if (!mayRead(role, name)) return rowsIn(tab, name).size > 0 ? [`${by} has rows of the hidden ${name}`] : []
-      const readable = new Map([...rowsIn(server, name)].filter(([, row]) => mayReadRow(role, map, row)))
+      const readable = readableRows({ fields: this.fields, maps, user, role }, map)
+      const keysOf = (filter: WindowQuery) => listOf(filter, readable).slice(0, filter.limit)
       const own = tab.subscriptions.filter(({ field }) => field === name)
       const filters = onDemand?.includes(name) ? own.map(({ filter }) => filter) : [{}]
       const held = rowsIn(tab, name)
-      const isWanted = (key: string) => filters.some(filter => selects(filter, key, readable.get(key)))
+      const isWanted = (key: string) => filters.some(filter => keysOf(filter).includes(key))
       const mayStay = (key: string) => !isLast || (!lacksUndo && this.facts.hasWrittenRow(user, name, key))
       const ofRows = [...new Set([...held.keys(), ...readable.keys()])].flatMap(key => {
         const [mine, theirs] = [textOf(held.get(key)), textOf(readable.get(key))]
@@ -95,10 +124,13 @@ export class RowChecks {
         return `${key} of ${name} is ${mine} in ${by}, and ${theirs} for it on the server`
       })
       const ofFilters = own.flatMap(({ filter, handle, notified }) => {
-        const wanted = textOf(new Map([...readable].filter(([key, row]) => selects(filter, key, row))))
+        const wanted = textOf(new Map(keysOf(filter).map(key => [key, readable.get(key)])))
         const what = `${JSON.stringify(filter)} of ${name} in ${by}`
         if (!handle.value.isComplete) return `${what} is incomplete`
         if (notified.value !== handle.value) return `the listener of ${what} has an old value`
+        const window = `[${handle.value.keys}] of ${handle.value.total}`
+        const exact = `[${keysOf(filter)}] of ${listOf(filter, readable).length}`
+        if (isWindow(filter) && window !== exact) return `${what} shows ${window}, not ${exact}`
         const found = textOf(new Map(handle.value.value))
         return found === wanted ? [] : `${what} is ${found}, not ${wanted}`
       })
@@ -174,7 +206,8 @@ export class RowChecks {
     if (map === undefined) return field !== 'later'
     const [title = token] = facts.ancestorsOf(field, token)
     const owners = [title, token].flatMap(each => [...(history.owners.get(keyOf(field, each)) ?? [])])
-    if (!roles.every(role => owners.every(owner => mayReadOwner(role, map, owner)))) return false
+    const teams = this.rolesFor(instance.user, map, 0, atMs)
+    if (!teams.every(role => owners.every(owner => mayReadOwner(role, map, owner)))) return false
     const creator = history.creators.get(keyOf(field, title))!
     // A blind write can arrive before its row, and a lost row can return later.
     const isHeld = !!counts.get(field)?.get(title)

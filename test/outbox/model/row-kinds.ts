@@ -19,7 +19,7 @@ interface Placed {
 /** The row of an `mvMap` has several values. */
 export const valuesIn = (row: unknown): readonly Placed[] => [row].flat() as Placed[]
 
-const any = <Item>(items: readonly Item[], recorder: Recorder): Item => items[recorder.below(items.length)]!
+export const any = <Item>(items: readonly Item[], recorder: Recorder): Item => items[recorder.below(items.length)]!
 
 const cardV1 = {
   ...{ owner: lwwRegister(''), column: lwwRegister(''), title: lwwRegister('') },

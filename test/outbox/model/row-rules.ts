@@ -22,9 +22,10 @@ export const tokensOfRow = ({ kind }: Field, row: unknown): readonly string[] =>
   row === undefined ? [] : kinds[kind]!.tokens(new Map([['', row]]) as never)
 
 /** Records that the readers of a row could see its tokens. Its key stands for the labels that version 1 hides. */
-export function recordOwners({ owners }: History, field: Field, rowKey: string, row: unknown): void {
+export function recordOwners({ owners, childRows }: History, field: Field, rowKey: string, row: unknown): void {
   const hidesLabels = 'note' in Object(row) && !('labels' in Object(row))
   for (const token of [...tokensOfRow(field, row), ...(hidesLabels ? [rowKey] : [])]) {
+    if (field.parent) childRows.set(token, row)
     const key = keyOf(field.name, token)
     owners.set(key, new Set([...(owners.get(key) ?? []), ...valuesIn(row).map(({ owner }) => owner)]))
   }

@@ -1,6 +1,6 @@
 // Adds rules per row and rows on demand to a schedule.
 
-import type { RowFilter } from 'meldkit/store'
+import type { WindowQuery } from 'meldkit/store'
 import { cardKinds, columns, owners, prefixes, sharedKeys, slotKinds, teams } from './row-kinds'
 import type { DataClass, Dice, Field, Role, Schedule, Step, User } from './schedule'
 
@@ -47,8 +47,8 @@ export function withRows(
       isOnHub: hasHub && user.tabs === 1,
     }),
   )
-  const filterOf = (field: Field): RowFilter =>
-    pick<RowFilter>([
+  const filterOf = (field: Field): WindowQuery =>
+    pick<WindowQuery>([
       {},
       { prefix: pick(prefixes) },
       { where: { column: pick(columns) } },

@@ -22,6 +22,7 @@ import {
 } from './history'
 import { kinds } from './kinds'
 import { transferMs } from './lines'
+import { NodeProbe } from './node-probe'
 import { checkHistory } from './oracle'
 import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
@@ -52,8 +53,10 @@ class Run {
     private readonly world: World,
     private readonly schedule: Schedule,
     private readonly history: History,
+    probe: NodeProbe | undefined,
   ) {
     this.cluster = new Cluster(world, schedule, history)
+    this.cluster.onServe = probe?.watch.bind(probe)
     this.editor = new Editor(this.cluster, history, world.now)
     this.app = schedule.isApp && new App(world, schedule, this.cluster, history)
     for (const { name, lines } of this.cluster.devices.values())
@@ -112,6 +115,7 @@ class Run {
     checkHistory(schedule, history, end)
     this.rows?.checkSplits(end)
     if (cluster.servers.size === 1) this.rows?.checkLostRows(end)
+    if (cluster.servers.size === 1) this.rows?.checkWrites()
     await this.app?.check(end)
   }
 
@@ -191,6 +195,8 @@ class Run {
       case 'subscribe':
         if (device!.onDemand?.[device!.version - 1]?.includes(step.field)) history.count('rows on demand')
         return cluster.with(step.by, running => cluster.subscribe(running, step.field, step.filter))
+      case 'resize':
+        return cluster.with(step.by, running => cluster.resize(running, step.rows))
       case 'unsubscribe':
         return cluster.unsubscribe(step.by, step.field)
       case 'back up':
@@ -212,8 +218,13 @@ class Run {
   }
 
   private rowsText(by: string): string {
-    const { store, fields } = this.cluster.tabs.get(by)!
-    return valueText(fields.filter(({ kind }) => kinds[kind]!.hasRows).map(({ name }) => handleOf(store, name).value))
+    const { store, fields, subscriptions } = this.cluster.tabs.get(by)!
+    const maps = fields.filter(({ kind }) => kinds[kind]!.hasRows).map(({ name }) => handleOf(store, name).value)
+    const windows = subscriptions.flatMap(({ handle: { value } }) =>
+      value.keys ? `${value.keys} of ${value.total}` : [],
+    )
+    if (windows.length > 0) this.history.count('window in an offline reload')
+    return valueText([...maps, ...windows])
   }
 
   private checkOfflineRows(by: string): void {
@@ -234,6 +245,7 @@ class Run {
   /** Records which changes a store shows. */
   private observe(running: Running): void {
     const { history } = this
+    if (running.instance.user !== 'server') this.rows?.observeWindows(running)
     if (this.schedule.hasSwitches && running.instance.user !== 'server') {
       const { user, userMismatch } = running.store.status()
       checkUser(history, running.instance, user)
@@ -417,10 +429,14 @@ class Run {
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
   const scale =
-    serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 30 : schedule.isApp ? 4 : 1)
+    serversOf(schedule.topology).length *
+    (schedule.hasWindows ? 4 : schedule.hasRows ? 2 : 1) *
+    (schedule.sizes ? 30 : schedule.isApp ? 4 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
-    await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
+    const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
+    const run = () => new Run(world, schedule, history, probe).run(until)
+    await (probe ? probe.during(run) : run()).catch(error => history.find('error', errorText(error)))
     history.log(`${world.events()} events`)
     return history
   })

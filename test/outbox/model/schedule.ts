@@ -1,6 +1,6 @@
 // A schedule is plain data that is generated from a seed. Any subset of its steps is valid, so it can be shrunk.
 
-import type { RowFilter } from 'meldkit/store'
+import type { WindowQuery } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import type { Capacity } from '../world/network'
 import { type AppStep, withApp } from './app-schedule'
@@ -8,6 +8,8 @@ import { kinds } from './kinds'
 import { withLines } from './lines'
 import { rowFieldsOf, withRows } from './row-schedule'
 import { withSwitches } from './switches'
+import { userNames, windowKinds } from './window-kinds'
+import { withWindows } from './window-schedule'
 
 export const topologies = ['server', 'rooms', 'rooms with save'] as const
 
@@ -32,13 +34,19 @@ export const firstSeedWithSwitches = 3_000_001
 export const firstSeedWithLines = 4_000_001
 /** Seeds from this one on have a room server with actions, room clients and failing disks. Half have rows. */
 export const firstSeedOfApps = 5_000_001
+/** Seeds from this one on have windows, memberships and child rows. A quarter each have finite lines or are apps. */
+export const firstSeedWithWindows = 6_000_001
 
 /** Seven seeds in a row have all topologies. */
 const roundOf = (seed: number): number => Math.floor((seed - firstSeedWithLines) / 7)
 const hasRowsAt = (seed: number): boolean =>
-  seed < firstSeedWithLines ? seed >= firstSeedWithRows : roundOf(seed) % 2 === 1
+  seed < firstSeedWithLines ? seed >= firstSeedWithRows : seed >= firstSeedWithWindows || roundOf(seed) % 2 === 1
 const hasSwitchesAt = (seed: number): boolean =>
   seed < firstSeedWithLines ? seed >= firstSeedWithSwitches : roundOf(seed) % 8 === 3
+const isAppAt = (seed: number): boolean =>
+  seed < firstSeedWithWindows ? seed >= firstSeedOfApps : roundOf(seed) % 4 === 1
+const hasLinesAt = (seed: number): boolean =>
+  seed < firstSeedWithWindows ? seed >= firstSeedWithLines : roundOf(seed) % 4 === 0
 
 export type Topology = (typeof topologies)[number] | keyof typeof severalServers
 
@@ -80,6 +88,9 @@ export interface Field {
   readonly since: number
   /** True for a map with rules per row that has no read rule. */
   readonly isPublic?: boolean
+  /** Set if the field `memberships` decides who reads its rows, alone or together with the teams of a role. */
+  readonly followsMembers?: 'only' | 'and roles'
+  readonly parent?: { readonly map: string; readonly by?: string }
 }
 
 /** A missing list means all fields. */
@@ -139,7 +150,9 @@ export type Step =
   /** Connects a tab to exactly these servers. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
-  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: RowFilter }
+  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: WindowQuery }
+  /** Adds `rows` to the limit of each window of a tab. */
+  | { readonly do: 'resize'; readonly by: string; readonly rows: number }
   /** Ends the subscriptions of a tab to a field. */
   | { readonly do: 'unsubscribe'; readonly by: string; readonly field: string }
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
@@ -160,6 +173,11 @@ export interface Schedule {
   readonly hasRows?: true
   readonly hasSwitches?: true
   readonly isApp?: true
+  readonly hasWindows?: true
+  /** Makes a small room build indexes, count in slices, and run out of spare rows. */
+  readonly selectorSizes?:
+    | { readonly fewRows: number; readonly sliceRows: number; readonly spareRows: number }
+    | undefined
   /** Only schedules with finite lines have it. */
   readonly sizes?: Sizes
   readonly fields: readonly Field[]
@@ -174,7 +192,7 @@ export interface Dice {
 }
 
 const classes = ['eventual', 'causal'] as const
-const kindNames = Object.keys(kinds).filter(name => !kinds[name]!.hasRows && name !== 'files')
+const kindNames = Object.keys(kinds).filter(name => !kinds[name]!.hasRows && name !== 'files' && !(name in windowKinds))
 
 /** Four types per schedule make edits collide. The first follows the seed, so that few seeds cover all. */
 function drawFields(seed: number, dice: Dice): Field[] {
@@ -302,7 +320,7 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   const below = (count: number): number => randomBits(salt, 0, drawn++) % count
   const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
   const fields = drawFields(seed, dice)
-  const users = ['ann', 'bob', 'eve'].map((name, at) => ({
+  const users = userNames.map((name, at) => ({
     name,
     isNamed: below(2) === 0,
     role: at === 0 ? {} : drawRole(fields, dice),
@@ -325,10 +343,14 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
   if (seed < firstSeedOfSeveral)
     return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
-  if (seed >= firstSeedOfApps) {
+  const change = (by: string, some: readonly Field[] = fields): Step => drawChange(by, some, dice, false)
+  function withMaps(plain: Schedule): Schedule {
+    const schedule = hasRowsAt(seed) ? withRows(plain, dice, change) : plain
+    return seed < firstSeedWithWindows ? schedule : withWindows(schedule, dice, change)
+  }
+  if (isAppAt(seed)) {
     const plain: Schedule = { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, fields, users, steps }
-    const change = (by: string, some: readonly Field[] = fields): Step => drawChange(by, some, dice, false)
-    return withApp(hasRowsAt(seed) ? withRows(plain, dice, change) : plain, dice, change)
+    return withApp(withMaps(plain), dice, change)
   }
   const choices = [...(seed >= firstSeedWithRows ? topologies : []), ...Object.keys(severalServers)] as Topology[]
   const topology = choices[seed % choices.length]!
@@ -336,10 +358,9 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   const mixed = steps.flatMap(step =>
     servers.length > 1 && below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step,
   )
-  let schedule: Schedule = { seed, topology, hasRoles, fields, users, steps: mixed }
-  if (hasRowsAt(seed)) schedule = withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false))
-  if (hasSwitchesAt(seed)) schedule = withSwitches(schedule, dice, by => drawChange(by, fields, dice, false))
-  return seed < firstSeedWithLines ? schedule : withLines(schedule, dice, servers)
+  let schedule = withMaps({ seed, topology, hasRoles, fields, users, steps: mixed })
+  if (hasSwitchesAt(seed)) schedule = withSwitches(schedule, dice, change)
+  return hasLinesAt(seed) ? withLines(schedule, dice, servers) : schedule
 }
 
 /** Returns the server that a user connects to at first. */

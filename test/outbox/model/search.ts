@@ -83,6 +83,7 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
   if (serversOf(schedule.topology).length === 1) await adopt({ topology: schedule.isApp ? 'rooms' : 'server' })
   await adopt({ hasRoles: true })
+  if (schedule.selectorSizes) await adopt({ selectorSizes: undefined })
   for (const name of Object.keys(schedule.sizes ?? {})) await adopt({ sizes: { ...schedule.sizes, [name]: undefined } })
   return schedule
 }
@@ -92,7 +93,10 @@ function editsAt({ steps }: Schedule, at: number) {
   return step?.do === 'change' ? step.edits : []
 }
 
-export function storyOf({ seed, topology, hasRoles, fields, users, sizes }: Schedule, { trace }: History): string {
+export function storyOf(
+  { seed, topology, hasRoles, fields, users, sizes, selectorSizes }: Schedule,
+  { trace }: History,
+): string {
   // The last phase only adds probes.
   const reloaded = trace.findIndex(line => line.includes('all stores upgrade'))
   const quietFrom = reloaded < 0 ? trace.length : reloaded + 1
@@ -100,6 +104,7 @@ export function storyOf({ seed, topology, hasRoles, fields, users, sizes }: Sche
     `Seed ${seed}: ${topology}, transports ${hasRoles ? 'with' : 'without'} roles. Tab 3 has no server connection.`,
     `Fields: ${fields.map(({ name, kind, of }) => `${name}: ${of}(${kind})`).join(', ')}`,
     ...(sizes ? [`Sizes: ${JSON.stringify(sizes)}`] : []),
+    ...(selectorSizes ? [`Selectors: ${JSON.stringify(selectorSizes)}`] : []),
     ...users.map(user => JSON.stringify(user)),
     ...trace.filter((line, at) => at < quietFrom || /WRONG| = |onRejected/.test(line)),
   ].join('\n')

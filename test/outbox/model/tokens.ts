@@ -24,7 +24,7 @@ export interface Recorder {
   readonly place: (token: string, parent: string) => void
   /** Records the key that the edit overwrites. */
   readonly slot: (key: string) => string
-  /** Calls `use` with the key and the title of a row that any store has created, if there is one. */
+  /** Calls `use` with the key and the title of a card that any store has created, if there is one. */
   readonly anyRow: (use: (key: string, title: string) => unknown) => void
 }
 
