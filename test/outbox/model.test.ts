@@ -199,6 +199,8 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
 })
 
 describe.skipIf(only !== undefined)('the model finds that', () => {
+  /** The seeds that have passed without a mistake. Several mutants share one. */
+  const passed = new Set<number>()
   test.each(mutants.map(mutant => [mutant.name, mutant] as const))(
     '%s',
     async (_, { seed: known, apply, kind }) => {
@@ -207,7 +209,9 @@ describe.skipIf(only !== undefined)('the model finds that', () => {
         const restore = apply()
         const { findings } = await runSchedule(scheduleOf(seed), kind).finally(restore)
         if (!findings.some(finding => finding.kind === (kind ?? finding.kind))) continue
+        if (passed.has(seed)) return
         expect((await runSchedule(scheduleOf(seed))).findings, `seed ${seed} without the mistake`).toEqual([])
+        passed.add(seed)
         return
       }
       expect.fail('No seed shows the mistake.')
