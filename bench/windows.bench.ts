@@ -115,6 +115,7 @@ async function measure(rows: number, port: number, usage: (collects?: boolean) =
   const { issues, teams } = (clients[0] as (typeof clients)[0]).store
   const add = (at: number): Promise<void> =>
     saved(issues.change((edit: LwwMapEdit<Issue>) => void edit.set(`i${at}`, issueAt(at, rows))))
+  await row('nothing happens', 100, async () => {})
   await row('a new issue', 300, at => add(rows + at))
   await row('a user changes teams', 30, at =>
     saved(teams.change((edit: LwwMapEdit<number[]>) => void edit.set(`user${at}`, teamsOf(at + 1, rows)))),

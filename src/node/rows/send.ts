@@ -24,6 +24,7 @@ import type { RowMap, RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
 import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
 import { longBytes, pin } from './series'
+import { waitingPeers } from './servable'
 import { mention, setSink } from './sinks'
 import { type Holder, type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
 
@@ -41,10 +42,11 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (contact !== undefined && (contact !== old || isDeciding))
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }
-  const { sinks, due: named } = context.rows
-  const hasLoaded =
-    context.hasFinishedWork ||
-    classes.some(of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded)
+  const { sinks } = context.rows
+  const named = context.hasFinishedWork ? [...context.rows.due, ...waitingPeers(context)] : context.rows.due
+  const hasLoaded = classes.some(
+    of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
+  )
   const peers = new Set(hasLoaded ? sinks.keys() : named)
   if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
   for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)

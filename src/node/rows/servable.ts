@@ -56,6 +56,13 @@ export function servable(serving: Serving, reader: Reader): readonly Filter[] | 
   return isWaiting && stream.mode === 'first' ? undefined : filters
 }
 
+/** Returns the followers with a filter that is not served yet. */
+export function waitingPeers({ rows }: RowsContext): string[] {
+  const isWaiting = (sink: Sink): boolean =>
+    streamsOf(sink).some(({ maps, served }) => maps.some(map => filtersIn(sink, map).some(({ id }) => !served.has(id))))
+  return [...rows.sinks].flatMap(([peer, sink]) => (isWaiting(sink) ? peer : []))
+}
+
 function offered({ context, peer }: Serving, { map, isRuled }: Reader): Filter[] {
   const isOffered = (filter: Filter): boolean => isBasic(filter) || (!isRuled && knowsWindows(context, peer))
   return [...context.rows[map.of].loaded.values()].filter(filter => filter.field === map.name && isOffered(filter))
