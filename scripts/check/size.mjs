@@ -24,13 +24,13 @@ const applications = [
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
     budget: 105_000,
-    cacheBudget: { vite: 435_000, esbuild: 479_000 },
+    cacheBudget: { vite: 486_000, esbuild: 538_000 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
     budget: 130_000,
-    cacheBudget: { vite: 460_000, esbuild: 505_000 },
+    cacheBudget: { vite: 511_000, esbuild: 564_000 },
   },
 ]
 

@@ -155,7 +155,7 @@ test('a first sync is done once the initial changes of the first peer have arriv
   const seen = (count: number) => contextOf(versionVector(count === 0 ? {} : { 'a#2': count }))
   const state = (theirs: number, ours: number) => {
     const sync = { peers: new Map([['a', { heardMs: 1, seen: seen(theirs) }]]), replica: { seen: seen(ours) } }
-    return { eventual: { sync }, outbox: { role: 'equal' } } as unknown as NodeState
+    return { eventual: { sync }, outbox: { role: 'equal', timers: {} } } as unknown as NodeState
   }
   const watch = new FirstSyncWatch(false, false)
   expect(watch.look(state(5, 0))).toMatchObject({ missing: 5, isDone: false })

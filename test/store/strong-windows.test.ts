@@ -18,7 +18,7 @@ const titlesIn = (text: string): string[] => text.match(/<[A-Z]+ \d+>/g)?.sort()
 
 describe('a window', () => {
   test.each([[['a']], [members]])(
-    'follows readable changes and no others, with the members %j',
+    'follows only readable changes, with the members %j',
     inHall(async (world, names) => {
       const { openClient, put, watched } = await openTracker(world, 20, names)
       const list = await watched(newest(await openClient('ann', { ...onDemand, at: names.at(-1)! }), 2))
@@ -121,7 +121,7 @@ describe('a window', () => {
   )
 
   test(
-    'waits for its index while others write, and the index outlasts its clients',
+    'waits for its index while other clients write, and the index outlasts its clients',
     inHall(async world => {
       const { openClient, server, watched, put } = await openTracker(world, 2200)
       const paused = vi.spyOn(selector, 'hasWork').mockReturnValue(false)
@@ -260,7 +260,7 @@ test(
 )
 
 test(
-  'filters that wait behind many others do not time out',
+  'filters at the end of a long queue do not time out',
   inHall(async world => {
     const { issues } = await (await openTracker(world, 2)).openClient('ann', onDemand)
     world.hub.setDelay(200)
