@@ -136,7 +136,7 @@ test.each([
 test.each([
   [[], 'e | e1,e2', 'ok', []],
   [['teams'], ' | ', 'failed', [/issues need teams, and this server does not hold/]],
-  [['issues'], 'e | ', 'failed', [/comments need issues, and this server does not hold/]],
+  [['issues', 'comments'], 'e | e1,e2', 'ok', []],
 ])('an edge with onDemand %j serves only what it can check', (onDemand, rows, verdict, causes) =>
   story(true, async w => {
     const central = w.address()
@@ -149,22 +149,6 @@ test.each([
     expect(errors).toEqual(causes.map(cause => expect.stringMatching(cause)))
     expect(await w.reached(ann.issues.change(issues => issues.set('x', { team: 'ENG' })))).toBe('failed')
   })(),
-)
-
-test(
-  'an edge accepts no write to a row that it has not loaded, because that row may be hidden',
-  story(true, async w => {
-    const central = w.address()
-    const options = { authorize, rules: rulesOf<Tracker, string>(schema, { issues: trackerRules.issues }) }
-    await filled(w, { ...options, peers: [central] })
-    const onDemand = ['issues']
-    await w.open(schema, { ...options, replica: 'edge', peers: [w.at, central.line()], onDemand, onError() {} })
-    const ann = await w.open(schema, { replica: 'ann', peers: [w.at.line()], onDemand })
-    ann.issues.rows({ keys: ['e'] }).subscribe(() => {})
-    await w.pass(2000)
-    const write = (key: string) => w.reached(ann.issues.change(issues => issues.set(key, { team: 'ENG' })))
-    expect([await write('e'), await write('h')]).toEqual(['ok', 'failed'])
-  }),
 )
 
 test(

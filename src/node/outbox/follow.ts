@@ -264,6 +264,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   // Changes in the outbox are not in doubt: their entries show whether they wrote to a hidden field.
   const unknown = subtractContexts(verdict.doubtful, joinContexts(outbox.dots, doubtful))
   if (hasDots(unknown)) setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
+  setFollower(context, of, { isUpstreamEmpty: isEmpty })
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
     return

@@ -87,6 +87,8 @@ export interface Needs {
   readonly needs: CausalContext
   /** Those of `needs` that must not be missing in any field, because the sender has them whole. */
   readonly needsWhole?: CausalContext
+  /** True if an edge must load its maps with row rules before it can check the next entry. */
+  readonly needsMaps?: boolean
 }
 
 /** Entries that are checked, but not merged yet. */

@@ -67,6 +67,7 @@ import type { Needs } from './link'
 import { blocked, caughtUp, fellBehind, opened, takesSubmit } from './link-receiving'
 import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
+import { changesRuledMap, lacksRuledMaps } from './ruled-maps'
 import type { Inbound, OutboxSettings } from './settings'
 import { hasSecondServer, passOn, stopSending } from './several-sources'
 import { isDecided } from './shown'
@@ -98,6 +99,8 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
   let needs = decides && hasDots(vetoed) ? vetoed : undefined
   let isBlocked = needs !== undefined || !contextsDisjoint(standing, ledger.voids)
+  const lacksMaps = lacksRuledMaps(context, settings, of)
+  let needsMaps = false
   for (const sent of isBlocked ? [] : submittedEntries(inbound, bytes)) {
     const dots = dotsOf(sent.delta)
     let entry =
@@ -120,6 +123,11 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
       break
     }
     if (!isKnown && decides) {
+      needsMaps = lacksMaps && changesRuledMap(inbound, entry)
+      if (needsMaps) {
+        needs ??= emptyContext()
+        break
+      }
       const checked = settings.deciding().checkAtEdge(inbound, shown, entry, needs !== undefined)
       if (checked?.isVoid !== entry.isVoid) needs ??= dots
       if (checked === undefined) break
@@ -133,7 +141,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
-  if (needs !== undefined) moveLink(context, from, of, fellBehind, { needs })
+  if (needs !== undefined) moveLink(context, from, of, fellBehind, { needs, needsMaps })
   else moveLink(context, from, of, isBlocked ? blocked : opened)
   noteOnLink(context, from, of, { received: joinContexts(link.received, received) })
   if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
@@ -244,6 +252,7 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
   for (const of of classes) {
     const { receiving } = contactOf(context, name)[of]
     if (receiving.state !== 'behind' || !hasConfirmed(context, settings[of], name, receiving)) continue
+    if (receiving.needsMaps && lacksRuledMaps(context, settings, of)) continue
     moveLink(context, name, of, caughtUp)
     post(context, name, { kind: 'resend', of, isSplit: true })
   }

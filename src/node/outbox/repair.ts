@@ -61,6 +61,7 @@ import { guarded, showJoined } from './receive'
 import { withReturnedRows } from './returned-rows'
 import { isFollowing } from './roles'
 import { keepRowVersions, withIncludedDots } from './row-versions'
+import { lacksRuledMaps } from './ruled-maps'
 import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
 import { needsLost } from './settle-step'
@@ -85,7 +86,7 @@ type Taken = readonly [next: Confirmed, refusals: Reason[], reads?: readonly str
 export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {
   const { context, settings, from, of } = inbound
   // An edge that is fetching its own state answers the next `follow` afterwards.
-  if (!canAnswer(context, from)) return
+  if (!canAnswer(context, from) || lacksRuledMaps(context, settings, of)) return
   const { type } = settings[of]
   const before = confirmedWithLedger(context, of)
   const { replica } = before

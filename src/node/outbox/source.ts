@@ -72,6 +72,7 @@ import { newLink } from './link'
 import type { Claim, Follow, Reason, Verdict } from './messages'
 import { standingDots } from './pages'
 import { isFollowing } from './roles'
+import { lacksRuledMaps } from './ruled-maps'
 import type { OutboxSettings } from './settings'
 import { newContact } from './state'
 
@@ -113,7 +114,11 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     return
   }
   const verdicts = { eventual, causal }
+  // The rules for a repair need the rows, and so do those of an edge below this one.
+  const needsMaps = (of: DataClass): boolean =>
+    verdicts[of].action === 'repair' || contactOf(context, from).hello?.decides === true
   const mustWait = (of: DataClass): boolean =>
+    (needsMaps(of) && lacksRuledMaps(context, settings, of)) ||
     (!asked.isMutual && contactOf(context, from)[of].forwarded !== undefined) ||
     (verdicts[of].action === 'repair' ? isLoadingRows(context) : awaitsRepair(context, settings, from, of, asked))
   if (classes.some(mustWait)) {

@@ -32,6 +32,10 @@ export interface RowsHooks {
   afterRepair(context: StepContext, from: string, of: DataClass, isMerged: boolean): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */
   hasRowsOf(context: StepContext, neighbor: string): boolean
+  /** Returns true if this store has all rows of a partly loaded map that it may read. */
+  hasAllRows(context: StepContext, of: DataClass, map: string): boolean
+  /** Returns true if a patch of an upstream has taken effect since the start. */
+  hasPatch(context: StepContext, of: DataClass): boolean
 }
 
 /** Returns undefined if the node has not added the plug-in for partly loaded maps. */

@@ -9,7 +9,7 @@ import type { ReplicatedRequest, RequestEvent } from '../node-event'
 import { classes, type DataClass } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
-import type { Filter } from '../selection/filter'
+import { type Filter, filterOf, isCovered } from '../selection/filter'
 import {
   hasRows,
   informNeighbors,
@@ -141,6 +141,8 @@ export function rowsPart(settings: RowsSettings): Part {
     staleRowsOf,
     reportLost: (context, of, version, losses) => findLostRows(context as RowsContext, settings, of, version, losses),
     afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
+    hasAllRows: (context, of, map) => isCovered(filterOf(map, {}), (context as RowsContext).rows[of].loaded),
+    hasPatch: (context, of) => (context as RowsContext).rows[of].round !== undefined,
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
       return loaded.every(filter => hasRows(context as RowsContext, settings, filter))

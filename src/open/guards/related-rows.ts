@@ -39,8 +39,6 @@ export function relatedRowProblem(
   const declared = rules.readers?.get(map.label)
   const children = declaredChildren(rules, map)
   if (!declared?.readRows && !declared?.parent && children.length === 0) return undefined
-  // A row that this server has not loaded may be a hidden one.
-  if (rows().some(row => row.before === row.type.bottom) && !guard.isWhole(map)) throw notWhole(map, map)
   const { before, after } = versions()
   const info = before.infoOf(map.name)
   const rights = once(() => rightsIn(before, ruleOf(map)))
