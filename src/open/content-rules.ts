@@ -156,6 +156,9 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Room
     check,
     byField: new Map(Array.from(byField, ([field, rule]) => [field, sourceOf(rule)])),
     readers,
+    rowMaps: [...byField].flatMap(([field, rule]) =>
+      typeof rule === 'function' ? [] : [field].concat(rule.parent?.map ?? []),
+    ),
     preview: (context, rejected) => previewOf(check, context, rejected),
   })
   return Object.freeze(made)

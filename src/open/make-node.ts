@@ -32,6 +32,7 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
     readonly isVolatile: boolean
     readonly isFiltered: boolean
     readonly fitting: number
+    readonly rowMaps: readonly string[] | undefined
   }
 
 /** Nodes of one plan differ only in their names and change filters, so they share their parts. */
@@ -63,6 +64,7 @@ export function nodeMaker(
     fitting,
     onDemand: JSON.stringify(options.onDemand),
     keepRows: options.keepRows,
+    rowMaps: options.authorize && options.rules?.rowMaps,
     ...topologyOf(options),
     ...(sync && { sync }),
     ...(limits && { limits }),
@@ -169,7 +171,7 @@ const replicatedCode: ReplicatedCode = {
 
 function nodeOptions(
   plan: Plan,
-  { isVolatile, fitting, sync, limits, ...topology }: NodeLimits,
+  { isVolatile, fitting, sync, limits, rowMaps, ...topology }: NodeLimits,
   changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
@@ -178,7 +180,7 @@ function nodeOptions(
     eventual: plan.eventual,
     causal: plan.causal,
     isOrdered: plan.isOrdered,
-    topology,
+    topology: { ...topology, ruledMaps: plan.local.filter(({ label }) => rowMaps?.includes(label)) },
     groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
     isVolatile,
     ...(limits && { limits }),

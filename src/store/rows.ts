@@ -244,7 +244,9 @@ export function rowsPartOf(
   code: ReplicatedCode,
 ): Part {
   const maps = mapsOf(plan)
-  const names = onDemandFields(plan, onDemand && JSON.parse(onDemand)).map(({ name }) => name)
+  const names = onDemandFields(plan, onDemand && JSON.parse(onDemand))
+    .map(({ name }) => name)
+    .filter(name => !options.topology.ruledMaps?.some(map => map.name === name))
   return rowsPart({
     ...settingsOf(options, code),
     ...code,

@@ -85,6 +85,8 @@ export interface Rules<User = never> {
   readonly byField?: ReadonlyMap<string, unknown>
   /** The read rules of each map that has any. @internal */
   readonly readers?: ReadonlyMap<string, DeclaredReader>
+  /** The maps with rules per row, and their parents. @internal */
+  readonly rowMaps?: readonly string[]
   /** Returns why there is no memory for a change that adds so many bytes. A room server sets it. @internal */
   readonly checkGrowth?: (bytes: number) => string | undefined
   /** @internal */
