@@ -97,6 +97,8 @@ async function measure(rows: number, port: number, usage: (collects?: boolean) =
     for (let at = 0; at < count; at++) {
       const bytes = received()
       const before = await usage()
+      // The monitor misses a pause before its first tick.
+      await sleep(6)
       await run(at)
       // The other clients' updates belong to this run.
       await sleep(10)
