@@ -91,8 +91,8 @@ export function watchedInTabs(context: Context): ReadonlySet<string> {
 }
 
 /** Returns true while another tab may be about to supply the first value of a field. */
-export function expectsValue(node: NodeState & WithTabValues, field: string): boolean {
-  if (node.lastValues.has(field)) return false
+export function expectsValue(node: NodeState & Partial<WithTabValues>, field: string): boolean {
+  if (node.exchanges === undefined || node.lastValues?.has(field)) return false
   return awaitsTab(node) || [...node.exchanges.values()].some(({ asked }) => asked.get(field) === Infinity)
 }
 
