@@ -39,6 +39,13 @@ const bodies: readonly RowsBody[] = [
   ),
   { kind: 'repair', of: 'eventual', rows: bytes, loaded, position: 5 },
   { kind: 'refused', refusals: [{ id: window.id, reason: 'Too many' }] },
+  { kind: 'compare', of: 'causal', round: 2, maps: [{ map: 'cards', count: 4, buckets: [3] }] },
+  {
+    kind: 'compared',
+    of: 'causal',
+    round: 2,
+    maps: [{ map: 'cards', buckets: [3], hashes: [{ bucket: 7, hash: 9 }] }],
+  },
   { kind: 'interest', loaded: filters, loading: [] },
   { kind: 'patch', of: 'causal', round: 1, rows: bytes, end: undefined },
   {

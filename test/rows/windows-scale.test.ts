@@ -3,6 +3,7 @@
 import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import * as cache from '../../src/node/rows/cache'
 import * as filters from '../../src/node/selection/filter'
 import * as indexes from '../../src/node/selection/row-index'
 import { memoryBudget } from '../../src/rooms/memory-budget'
@@ -124,6 +125,57 @@ test(
     server.teams.change(teams => teams.set('ann', ['all']))
     await w.pass(1000)
     expect([issues.value.size, slices.mock.results.map(({ value }) => value)]).toEqual([1, [1000, 1000]])
+  }),
+)
+
+test.each([
+  ['joins', 'ab', 'abc', 100],
+  ['leaves', 'abc', 'ab', 0],
+  ['changes', 'ab', 'ac', 100],
+])(
+  'a client that %s a team while it is away receives only the rows that it lacks',
+  story(true, async (w, _: string, before: string, after: string, added: number) => {
+    const server = await w.serve(schema, serving)
+    server.transaction('eventual', ({ issues, teams }) => {
+      teams.set('ann', [...before])
+      for (let at = 0; at < 500; at++) issues.set(`${at}`, { team: 'aaabc'[at % 5]!, created: at, title: '' })
+    })
+    const options = { replica: 'ann', disk: w.disk(), peers: [w.at.line()] }
+    const first = await w.open(schema, options)
+    await w.pass(1000)
+    await w.close(first)
+    server.teams.change(teams => teams.set('ann', [...after]))
+    server.issues.change(issues => issues.set('0', { team: 'a', created: 0, title: 'edited' }))
+    const patches = vi.spyOn(cache, 'applyPatch')
+    onTestFinished(() => patches.mockRestore())
+    const { issues } = await w.open(schema, options)
+    await w.pass(1000)
+    const maps = patches.mock.calls.flatMap(([, { parts }]) => parts.flatMap(({ state }) => state))
+    expect(maps.reduce((sum, { size }) => sum + size, 0)).toBe(added + 1)
+    const readable = [...server.issues.value].filter(([, { team }]) => after.includes(team))
+    expect(Object.fromEntries(issues.value)).toEqual(Object.fromEntries(readable))
+  }),
+)
+
+test(
+  'a row that was kept for a rejected change stays if its membership has returned',
+  story(true, async w => {
+    const server = await w.serve(schema, { ...serving, canApply: () => false })
+    server.teams.change(teams => teams.set('ann', ['a']))
+    server.issues.change(issues => issues.set('1', { team: 'a', created: 1, title: 'old' }))
+    const line = Object.assign(w.at.line(), { latencyMs: 400 })
+    const { issues, teams } = await w.open(schema, { replica: 'ann', peers: [line], onRejected() {} })
+    await w.pass(10_000)
+    server.teams.change(edit => edit.delete('ann'))
+    await w.pass(300)
+    issues.change(edit => edit.set('1', { team: 'a', created: 1, title: 'new' }))
+    await w.pass(300)
+    expect(teams.value.size).toBe(0)
+    line.cut()
+    server.teams.change(edit => edit.set('ann', ['a']))
+    line.heal()
+    await w.pass(20_000)
+    expect(issues.value.get('1')?.title).toBe('old')
   }),
 )
 

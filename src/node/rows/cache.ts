@@ -124,7 +124,7 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
   const loaded = isSame ? undefined : new Map(end.mode === 'first' ? [] : before)
   for (const { id } of end.removed) loaded?.delete(id)
   for (const filter of end.added) if (hasMap(draft.maps, filter.field)) loaded?.set(filter.id, filter)
-  setCache(context, of, { loaded: loaded ?? before, position: end.position, round })
+  setCache(context, of, { loaded: loaded ?? before, position: end.position, round, hasCompared: false })
 }
 
 /** The rows of another tab, of an import, or of the node that this one replaces. */

@@ -32,6 +32,7 @@ import { lacksOf } from '../replicated/partial-state'
 import { refusalsOf, withinBudget } from '../selection/budget'
 import { basicOf, type Filter, type Filters, filterOf, isCovered, longestOf } from '../selection/filter'
 import { pinnedRows } from './cache'
+import { reportedRows, rowsPerBucket } from './compare'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { bucketBitsMax, type Refused, type RowsBody, type RowsMessage, type Want } from './messages'
 import { resumesFor } from './progress'
@@ -131,8 +132,6 @@ function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
   context.effects.unshift({ kind: 'send', to, message })
 }
 
-const rowsPerBucket = 8
-
 function wantOf(context: RowsContext, settings: RowsSettings, round: number, filters: Filters): Want {
   // While the whole state is being fetched again, report no rows as held. The new state learns the change ids of a row
   // only if that row is sent again.
@@ -140,9 +139,10 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
     .filter(of => followerOf(context, of).reset === undefined)
     .flatMap(of =>
       cachedMaps(context, settings, of).map(map => {
-        const cells = cellsIn(context.rows[of].table, map)
-        const bits = Math.min(bucketBitsMax, 32 - Math.clz32(cells.size / rowsPerBucket))
-        return { map: map.name, hashes: digestsOf(map, champEntries(cells), 1 << bits) }
+        const rows = reportedRows(context, map)
+        const length = 1 << Math.min(bucketBitsMax, 32 - Math.clz32(rows.length / rowsPerBucket))
+        const digests = digestsOf(map, rows, length)
+        return { map: map.name, hashes: Array.from({ length }, (_, at) => digests.get(at) ?? 0) }
       }),
     )
   const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {

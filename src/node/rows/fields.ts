@@ -163,14 +163,21 @@ export const bucketOf = (key: string, count: number): number => hashKey(key, 0) 
 /** Hashes have 42 bits. */
 const hashEnd = 0x400_0000_0000
 
-/** Returns one hash for each bucket of some cells. */
-export function digestsOf(map: RowMap, cells: Iterable<readonly [string, unknown]>, count: number): number[] {
-  const digests = new Array<number>(count).fill(0)
+/** With this many buckets, nearly every row has its own. */
+export const rowBuckets = 0x1000_0000
+
+/** Returns a hash for each bucket that has one of some cells. */
+export function digestsOf(
+  map: RowMap,
+  cells: Iterable<readonly [string, unknown]>,
+  count: number,
+): Map<number, number> {
+  const digests = new Map<number, number>()
   for (const [key, cell] of cells) {
     const writer = hashWriter(hashesBy(map.cell)(cell as object))
     writer.value(key)
     const at = bucketOf(key, count)
-    digests[at] = ((digests[at] as number) + writer.hash()) % hashEnd
+    digests.set(at, ((digests.get(at) ?? 0) + writer.hash()) % hashEnd)
   }
   return digests
 }

@@ -32,6 +32,25 @@ export interface Digests {
   readonly hashes: readonly number[]
 }
 
+/** Requests a hash for each row in some buckets of `want`. The first patch waits for the answer. */
+export interface Compare extends Pick<PatchPart, 'of' | 'round'> {
+  readonly kind: 'compare'
+  readonly maps: PatchEnd['cleared']
+}
+
+/** Answers `compare`. It may leave maps out. */
+export interface Compared extends Pick<PatchPart, 'of' | 'round'> {
+  readonly kind: 'compared'
+  readonly maps: readonly RowHashes[]
+}
+
+/** The rows in some buckets of `want`, in the much smaller buckets of `rowBuckets`. */
+export interface RowHashes {
+  readonly map: string
+  readonly buckets: readonly number[]
+  readonly hashes: readonly { readonly bucket: number; readonly hash: number }[]
+}
+
 /** Changes the filters of the last `want`. */
 export interface FilterChange {
   readonly kind: 'filters'
@@ -142,6 +161,8 @@ export type RowsBody =
   | RepairRows
   | Returning
   | Refused
+  | Compare
+  | Compared
 
 export interface RowsMessage extends PartOfTransfer {
   readonly to: 'rows'
@@ -188,6 +209,8 @@ const hashes: Format<readonly number[]> = {
 
 export const staleRows: Format<StaleRows> = /* @__PURE__ */ recordOf<StaleRows>({ dots, keyHashes: listOf(number) })
 
+const bucketLists = /* @__PURE__ */ listOf(recordOf({ map: text, count: number, buckets: listOf(number) }))
+
 const position = { of: /* @__PURE__ */ oneOf(classes), round: number, id: number, count: number }
 
 const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
@@ -211,7 +234,7 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
         needs: dots,
         edits: optional(bytes),
         dropped: listOf(recordOf({ map: text, keys: listOf(text) })),
-        cleared: listOf(recordOf({ map: text, count: number, buckets: listOf(number) })),
+        cleared: bucketLists,
         added: loadedFilters,
         removed: filters,
       }),
@@ -223,6 +246,14 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   repair: { of: oneOf(classes), rows: bytes, loaded: loadedFilters, position: number },
   returning: { of: oneOf(classes), stale: optional(staleRows) },
   refused: { refusals: listOf(recordOf({ id: text, reason: text })) },
+  compare: { of: oneOf(classes), round: number, maps: bucketLists },
+  compared: {
+    of: oneOf(classes),
+    round: number,
+    maps: listOf(
+      recordOf({ map: text, buckets: listOf(number), hashes: listOf(recordOf({ bucket: number, hash: number })) }),
+    ),
+  },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

@@ -10,6 +10,7 @@ import { classes, type DataClass } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
 import { type Filter, filterOf, isCovered } from '../selection/filter'
+import { answerComparison, receiveComparison } from './compare'
 import {
   hasRows,
   informNeighbors,
@@ -85,6 +86,8 @@ export function rowsPart(settings: RowsSettings): Part {
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
       else if (body.kind === 'refused') receiveRefusals(context, from, body)
+      else if (body.kind === 'compare') answerComparison(context, settings, from, body)
+      else if (body.kind === 'compared') receiveComparison(context, from, body)
       else if (body.kind === 'resume') receiveResume(context, from, body)
       else if (body.kind === 'repair' || body.kind === 'returning') keepForRepair(context, settings, from, body)
       else if (body.kind !== 'interest') receiveSeries(context, from, body)

@@ -28,6 +28,7 @@ import { type Filter, isSameCut } from '../selection/filter'
 import { select } from '../selection/selection'
 import { type Change, changeBetween } from '../selection/version'
 import { bytesOf } from '../sync/item-size'
+import { requestComparison } from './compare'
 import {
   addWriters,
   dotsBy,
@@ -141,7 +142,8 @@ interface Selected extends Pick<Stream, 'served' | 'holdings'> {
 /** Returns undefined if the patch must wait. */
 function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>): Selected | undefined {
   const { context, peer, sink, stream, selector, change } = serving
-  const { maps, mode, served } = stream
+  const { maps, mode, served, compared } = stream
+  if (compared === 'requested') return undefined
   const readers = maps.map(map => readerOf(context, peer, map))
   const wanted = readers.map(
     reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || servable(serving, reader),
@@ -159,9 +161,10 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
     const last = mode === 'next' ? stream.holdings.get(map) : undefined
     const selection = select(selector, change, rule, given, last?.selection)
     const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
+    const finer = compared?.find(each => each.map === map.name)
     const update = last
       ? nextUpdate(reader, serving, last, selection, writers)
-      : firstUpdate(reader, serving, selection, digests)
+      : firstUpdate(reader, serving, selection, digests, finer)
     if (update !== undefined) updates.push(update)
     holdings.set(map, last?.selection === selection && !last.withdrawn ? last : { selection })
     return selection.filters
@@ -199,6 +202,7 @@ export function patchFor(
   const selected = selectRows(serving, sending.isNamed, writers)
   if (selected === undefined) return 'later'
   const { updates, served: filters, holdings } = selected
+  if (requestComparison(serving, updates)) return { parts: [], stream: { ...stream, compared: 'requested' } }
   if (mode === 'offer' && !stream.isDue && !haveChanged(maps, step) && filters === served) return undefined
   if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served) {
     const isSame = !stream.isDue && holdings === stream.holdings

@@ -77,7 +77,7 @@ export function pin(
     return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
   }
   const isLong = hasLongFields || parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
-  if (!isLong || stream.mode === 'offer' || !context.outbox.decides || !knowsSeries(context, peer))
+  if (!isLong || stream.mode !== 'next' || !context.outbox.decides || !knowsSeries(context, peer))
     return { stream, queue: parts }
   scheduleExpiry(context)
   const patches = [{ first: 0, parts, version, needed, served, holdings }]

@@ -23,7 +23,7 @@ import { knowsTransfers } from '../traffic'
 import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
 import { markedMaps } from './markers'
-import type { Interest, PatchEnd, RepairRows, Resume, Returning, StaleRows, Want } from './messages'
+import type { Interest, PatchEnd, RepairRows, Resume, Returning, RowHashes, StaleRows, Want } from './messages'
 import type { Holding } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
@@ -72,6 +72,8 @@ export interface Cache {
   readonly lacks: readonly string[] | undefined
   readonly disk: CacheDisk
   readonly progress: Progress | undefined
+  /** True if it has answered `compare` since its last patch. */
+  readonly hasCompared?: boolean
 }
 
 /** A follower's position in a series (`series.ts`). */
@@ -175,6 +177,8 @@ export interface Stream {
   readonly unsent: CausalContext
   readonly sent: CausalContext
   readonly series: Series | undefined
+  /** Before its first patch: the hashes of single rows (`compare.ts`). */
+  readonly compared?: 'requested' | readonly RowHashes[]
 }
 
 /** A part of a patch, before it is encoded. */

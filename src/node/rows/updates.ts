@@ -16,8 +16,8 @@ import type { ReadRule } from '../selection/rights'
 import { eachMoved, eachRow, has, type Selection } from '../selection/selection'
 import type { Selector } from '../selection/selector'
 import type { Cells, Change } from '../selection/version'
-import { addWriters, bucketOf, cellsIn, digestsOf, type RowMap, withoutPast } from './fields'
-import type { Digests, PatchEnd } from './messages'
+import { addWriters, bucketOf, cellsIn, digestsOf, type RowMap, rowBuckets, withoutPast } from './fields'
+import type { Digests, PatchEnd, RowHashes } from './messages'
 
 /** One follower's view of one map. */
 export interface Reader {
@@ -49,7 +49,7 @@ export interface RowUpdate {
   /** The follower's cells for the rows in `whole` that it has. */
   readonly held: Entry[]
   readonly dropped: string[]
-  readonly cleared?: PatchEnd['cleared'][number]
+  readonly cleared?: PatchEnd['cleared']
 }
 
 /** The change that a patch covers. */
@@ -72,15 +72,31 @@ const updateOf = (map: RowMap, isStripped: boolean, whole: Entry[]): RowUpdate =
 const formOf = ({ map, isStripped }: Reader, cell: unknown): unknown => (isStripped ? withoutPast(map, cell) : cell)
 
 /** Returns the rows in the buckets whose hashes differ from those of the follower. */
-export function firstUpdate(reader: Reader, span: PatchSpan, selection: Selection, held?: Digests): RowUpdate {
+export function firstUpdate(
+  reader: Reader,
+  span: PatchSpan,
+  selection: Selection,
+  held?: Digests,
+  finer?: RowHashes,
+): RowUpdate {
   const { map, isStripped } = reader
   const all: Entry[] = []
   eachRow(span.selector, span.change.to, selection, (cell, key) => all.push([key, formOf(reader, cell)]))
   const count = held?.hashes.length ?? 1
-  const buckets = held ? digestsOf(map, all, count).flatMap((hash, at) => (hash === held.hashes[at] ? [] : at)) : [0]
-  const differs = new Set(buckets)
-  const whole = all.filter(([key]) => differs.has(bucketOf(key, count)))
-  return { ...updateOf(map, isStripped, whole), cleared: { map: map.name, count, buckets } }
+  const digests = held && digestsOf(map, all, count)
+  const differing = new Set(held?.hashes.flatMap((hash, at) => (hash === (digests?.get(at) ?? 0) ? [] : at)) ?? [0])
+  const compared = new Set(finer?.buckets)
+  for (const at of compared) differing.delete(at)
+  const rowsIn = (buckets: ReadonlySet<number>): Entry[] => all.filter(([key]) => buckets.has(bucketOf(key, count)))
+  const cleared = [{ map: map.name, count, buckets: [...differing] }]
+  if (finer === undefined) return { ...updateOf(map, isStripped, rowsIn(differing)), cleared }
+  const rows = rowsIn(compared)
+  const ours = digestsOf(map, rows, rowBuckets)
+  const theirs = new Map(finer.hashes.map(({ bucket, hash }) => [bucket, hash]))
+  const differs = (bucket: number): boolean => ours.get(bucket) !== theirs.get(bucket)
+  const lacking = rows.filter(([key]) => differs(bucketOf(key, rowBuckets)))
+  cleared.push({ map: map.name, count: rowBuckets, buckets: [...theirs.keys()].filter(differs) })
+  return { ...updateOf(map, isStripped, rowsIn(differing).concat(lacking)), cleared }
 }
 
 /** Returns all cells, for another store of the same user, such as a tab. */
