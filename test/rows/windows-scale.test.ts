@@ -4,6 +4,7 @@ import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import * as cache from '../../src/node/rows/cache'
+import * as selectors from '../../src/node/rows/selectors'
 import * as filters from '../../src/node/selection/filter'
 import * as indexes from '../../src/node/selection/row-index'
 import { memoryBudget } from '../../src/rooms/memory-budget'
@@ -176,6 +177,30 @@ test(
     line.heal()
     await w.pass(20_000)
     expect(issues.value.get('1')?.title).toBe('old')
+  }),
+)
+
+test(
+  'a client whose first rows wait for an index sees whole transactions',
+  story(true, async w => {
+    const server = await w.serve(schema, serving)
+    const add = (from: number, to: number) =>
+      server.transaction('eventual', ({ issues, teams }) => {
+        teams.set('ann', ['a', `${to}`])
+        for (let at = from; at < to; at++) issues.set(`${at}`, { team: 'a', created: at, title: '' })
+      })
+    add(0, 1100)
+    const work = vi.spyOn(selectors, 'scheduleWork').mockReturnValue()
+    onTestFinished(() => work.mockRestore())
+    const line = Object.assign(w.at.line(), { capacity: { up: 20_000, down: 20_000, hiddenBytes: 0 } })
+    const { issues, teams } = await w.open(schema, { replica: 'ann', peers: [line] })
+    const seen = new Set<string>()
+    teams.subscribe(() => seen.add(`${teams.value.get('ann')?.[1]} ${issues.value.size}`))
+    await w.pass(1000)
+    work.mockRestore()
+    add(1100, 1101)
+    await w.pass(20_000)
+    expect([...seen]).toEqual(['1101 1101'])
   }),
 )
 

@@ -34,9 +34,9 @@ import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { notifySync } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { receiveSyncMessage } from '../replicated/part'
+import { notifyMachines, receiveSyncMessage } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
-import { rowsHooks } from '../rows/hooks'
+import { type RestartSync, rowsHooks } from '../rows/hooks'
 import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from './agreement'
 import {
@@ -131,7 +131,14 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)
   if (classes.some(of => markedMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
-  rowsHooks(context)?.serve(context, from, asked)
+  rowsHooks(context)?.serve(context, from, asked, isAuthority(context) ? restarterOf(settings, from, asked) : undefined)
+}
+
+function restarterOf(settings: OutboxSettings, peer: string, asked: Follow): RestartSync {
+  return (context, of) => {
+    notifyMachines(context, settings, { kind: 'disconnected', peer }, [of])
+    startSync(context, settings, peer, of, asked)
+  }
 }
 
 /** Reports to a client which of its entries this edge has already. */

@@ -245,8 +245,9 @@ export function notifyMachines(
   context: StepContext,
   settings: Replicated,
   input: Extract<SyncInput, { peer: string }>,
+  some: readonly DataClass[] = classes,
 ): void {
-  for (const of of classes) {
+  for (const of of some) {
     const copy = copyFor(context, of, input.peer)
     if (copy === undefined) notifySync(context, settings[of], { ...input })
     else settings.peers().notifyCopy(context, copy, input)

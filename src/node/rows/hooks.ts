@@ -11,9 +11,12 @@ import type { Follow, Reason } from '../outbox/messages'
 import type { StepContext } from '../part'
 import type { StaleRows } from './messages'
 
+/** Starts anti-entropy with a follower again, as its `follow` did. */
+export type RestartSync = (context: StepContext, of: DataClass) => void
+
 export interface RowsHooks {
   /** Starts to send rows to a peer whose `follow` was accepted. */
-  serve(context: StepContext, peer: string, follow: Follow): void
+  serve(context: StepContext, peer: string, follow: Follow, restartSync: RestartSync | undefined): void
   /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
   /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */

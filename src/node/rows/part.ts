@@ -133,7 +133,7 @@ export function rowsPart(settings: RowsSettings): Part {
         const [records] = changedRecords(state, settings, of, emptyRows()[of].disk)
         return records.flatMap(({ key, value }) => (value && state.rows[of].position > 0 ? { key, value } : []))
       }),
-    serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
+    serve: (context, ...rest) => serve(context as RowsContext, settings, ...rest),
     mention,
     canResume,
     isHeld: (context, peer) =>

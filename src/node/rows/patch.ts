@@ -72,6 +72,8 @@ export interface Step {
   /** The maps of which this store holds only some rows itself. */
   readonly cached: readonly RowMap[]
   readonly changeSince: (base: Delta<AnyCrdt>) => Change
+  /** The followers whose first patch waits, even if later work in this step finishes their index. */
+  readonly waiting: Set<string>
   /** Followers that get the same rows share their bytes. */
   readonly made: Map<string, PatchContent>
 }
@@ -104,6 +106,7 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
     gain,
     cached: cachedMaps(context, settings, of),
     changeSince,
+    waiting: new Set(),
     made: new Map(),
   }
 }
@@ -132,6 +135,26 @@ export interface Sending {
   readonly peer: string
   /** True if more than the rows may have changed for this peer. */
   readonly isNamed: boolean
+}
+
+export function servingOf(
+  { context, peer }: Omit<Sending, 'isNamed'>,
+  step: Step,
+  sink: Sink,
+  stream: Stream,
+): Serving {
+  const { of, cached } = step
+  const base = stream.base ?? step.before
+  return {
+    context,
+    peer,
+    sink,
+    stream,
+    cached,
+    selector: selectorOf(context, of),
+    change: step.changeSince(base),
+    gain: base === step.before ? step.gain : undefined,
+  }
 }
 
 /** The rows and filters that a follower has after a patch, and the updates that lead there. */
@@ -188,16 +211,8 @@ export function patchFor(
   const { of, now, cached } = step
   const { round, maps, mode, served, unsent } = stream
   const base = stream.base ?? step.before
-  const serving: Serving = {
-    context,
-    peer,
-    sink,
-    stream,
-    cached,
-    selector: selectorOf(context, of),
-    change: step.changeSince(base),
-    gain: base === step.before ? step.gain : undefined,
-  }
+  if (step.waiting.has(peer)) return 'later'
+  const serving = servingOf(sending, step, sink, stream)
   const writers = new Set(unsent.ids)
   const selected = selectRows(serving, sending.isNamed, writers)
   if (selected === undefined) return 'later'

@@ -21,6 +21,7 @@ import { isAffected } from '../selection/selection'
 import { follow } from '../selection/selector'
 import type { Peer } from '../sync/sync-state'
 import type { RowMap, RowsSettings } from './fields'
+import { restartIfLate } from './late-start'
 import type { RowsMessage } from './messages'
 import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
 import { longBytes, pin } from './series'
@@ -42,6 +43,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (contact !== undefined && (contact !== old || isDeciding))
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }
+  for (const peer of context.rows.due) for (const step of steps) restartIfLate(context, peer, step)
   const { sinks } = context.rows
   const named = context.hasFinishedWork ? [...context.rows.due, ...waitingPeers(context)] : context.rows.due
   const hasLoaded = classes.some(

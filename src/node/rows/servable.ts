@@ -11,6 +11,7 @@ import { testablePart } from '../selection/filter-set'
 import { isReady } from '../selection/selection'
 import type { RowMap } from './fields'
 import type { RowsMessage } from './messages'
+import { scheduleWork } from './selectors'
 import { filtersIn, setSink } from './sinks'
 import { knowsWindows, type RowsContext, refusalOf, type Sink, type Stream, streamsOf } from './state'
 import { type PatchSpan, type Reader, readerOf } from './updates'
@@ -52,6 +53,8 @@ export function servable(serving: Serving, reader: Reader): readonly Filter[] | 
     else if (stream.served.has(filter.id) || isReady(selector, change.to, rule, filter)) filters.push(filter)
     else isWaiting = true
   }
+  // The timer wakes this follower, also if a search for another one does the work first.
+  if (isWaiting) scheduleWork(context, map.of)
   // Otherwise the follower would drop the rows of the remaining filters, only to receive them again.
   return isWaiting && stream.mode === 'first' ? undefined : filters
 }

@@ -102,7 +102,13 @@ export function filtersIn({ want, wanted }: Sink, map: RowMap): Filter[] {
     : [everyRow(map)]
 }
 
-export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
+export function serve(
+  context: RowsContext,
+  settings: RowsSettings,
+  peer: string,
+  follow: Follow,
+  restartSync: Sink['restartSync'],
+): void {
   const { round, claims, isMutual } = follow
   // A client that has taken this edge for an authority follows again when it learns better. Rows would only delay that.
   if (context.outbox.isEdge && isFollower(context) && classes.some(of => follow.sessions[of] !== 0)) return
@@ -143,7 +149,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
   // The hashes in a request from an earlier handshake are outdated.
   const current = want?.round === round ? want : want && { ...want, held: [] }
   const streams = byClass(streamOf)
-  setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {} })
+  setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {}, restartSync })
   context.hasNewDemand = true
 }
 

@@ -22,6 +22,7 @@ import type { Selector } from '../selection/selector'
 import { knowsTransfers } from '../traffic'
 import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
+import type { RestartSync } from './hooks'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, RepairRows, Resume, Returning, RowHashes, StaleRows, Want } from './messages'
 import type { Holding } from './updates'
@@ -134,6 +135,8 @@ export interface Sink {
   readonly isHeld: boolean
   /** Its sync handshakes, while this store still loads the rows of its first patch. */
   readonly hellos: readonly ClassMessage[]
+  /** Set if this store is the authority, which answers without a sync handshake (`late-start.ts`). */
+  readonly restartSync?: RestartSync | undefined
   readonly resumes: Readonly<Partial<Record<DataClass, Resume>>>
 }
 
