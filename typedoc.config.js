@@ -40,7 +40,8 @@ export default {
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
-    'Conditions',
+    ...['AnyQuery', 'AnyRow', 'Equalities', 'IfOrdered', 'SortPath', 'ValueOfRow', 'Where'],
+    ...['IfAmong', 'KeyPath', 'MapNames', 'RuleFilter', 'StrongNames', 'WithValue'],
     'Usable',
     'Types',
     'ArgsOf',
