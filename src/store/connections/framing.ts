@@ -35,6 +35,8 @@ export class Framing {
   #freeBytes: number
   /** Set while the code loads. */
   #waiting: Work[] | undefined
+  /** The newest report that has arrived without that code. It replaces those that wait, and may end their transfer. */
+  #report: Received | undefined
   #lacksCode = false
 
   constructor(link: FramedLink) {
@@ -101,9 +103,10 @@ export class Framing {
     }
     if (this.transfers) return this.transfers.read(received)
     if (kind !== 'progress' && kind !== 'kept') return received
-    // A report of only zeros belongs to no transfer.
+    if (kind === 'progress') this.#report = received
+    // A report of only zeros starts no transfer.
     if (body.some(byte => byte > 0) && (this.#waiting?.length ?? 0) < waitingMax)
-      this.withTransfers(transfers => transfers?.read(received))
+      this.withTransfers(transfers => transfers?.read(kind === 'kept' ? received : (this.#report as Received)))
     return undefined
   }
 
