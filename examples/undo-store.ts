@@ -13,6 +13,13 @@ history.undo()
 store.note.value // => ''
 history.redo()
 store.note.value // => 'Buy milk'
+
+// #endregion
+
+// #region editor
+import { bindTextarea } from 'meldkit/editor/textarea'
+
+export const bindNote = (element: HTMLTextAreaElement) => bindTextarea(store.note, element, { undoHistory: history })
 // #endregion
 await store.close()
 

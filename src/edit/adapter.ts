@@ -17,6 +17,7 @@ import type {
 } from './carets'
 import type { Changes } from './changes'
 import type { TextModel } from './text-model'
+import type { UndoHandle } from './undo-of'
 
 /** An eventual or causal field that is a text or a rich text, or holds one at `path`. */
 export type TextHandle = Pick<LocalHandle<AnyCrdt>, 'subscribe' | 'why'>
@@ -59,6 +60,13 @@ export interface EditorOptions extends Omit<BindingOptions, 'user'> {
    * @see docs/editors.md#draw-your-own-carets
    */
   readonly renderCaret?: CaretRenderer | undefined
+  /**
+   * A history from `undoOf` that includes this field. With it, the editor's undo also reverts changes outside its text.
+   * Default: undo changes only the text at `path`.
+   *
+   * @see docs/undo.md#in-an-editor
+   */
+  readonly undoHistory?: UndoHandle | undefined
 }
 
 /** The options that can change while an editor is bound. */
@@ -103,7 +111,7 @@ export interface EditorBinding<Position = number> extends Binding, BindingContro
 /** The undo and lifetime controls of an editor binding. */
 export interface Binding {
   /**
-   * Undoes this user's last step. Returns false if there is none.
+   * Undoes this user's last step in the editor's text. Returns false if there is none.
    *
    * @example
    * ```ts

@@ -12,8 +12,9 @@ import { caretReader, type StableSelection } from './carets'
 import { newLength, total } from './changes'
 import { fieldOf } from './field'
 import { shownText } from './shown-text'
-import { recorderOf, undoStackOf } from './undo-stack'
-import type { Crossed } from './undo-state'
+import { isHistoryOf, recorderOf, undoStackOf } from './undo-stack'
+import type { Crossed, UndoText } from './undo-state'
+import { undoTextAt } from './undo-text'
 
 type Selected = StableSelection & { readonly detail?: Json }
 
@@ -44,7 +45,7 @@ const labelMax = 200
 export function editable(
   handle: TextHandle,
   adapter: EditorAdapter,
-  { path = [], carets, ...options }: EditorOptions = {},
+  { path = [], carets, undoHistory, ...options }: EditorOptions = {},
 ): EditorCore {
   const field = fieldOf('Editor', handle)
   const { context, place } = field
@@ -53,6 +54,9 @@ export function editable(
     return `Editor: expected carets to be a field declared as weak(carets()), got ${show(carets)}.`
   })
   const text = shownText(field, path, adapter.model)
+  invariant(!undoHistory || isHistoryOf(field, undoHistory), 'argument', () => {
+    return `Editor: expected undoHistory to come from undoOf for this store, with the field ${show(place.label)}.`
+  })
   const readCarets = caretReader(carets, text.name, text.locate)
   const isReadOnly = (): boolean =>
     isDestroyed || !!options.readOnly || context.isClosed || !!context.rights.problemOf(place.label)
@@ -142,9 +146,9 @@ export function editable(
    * Undoes or redoes one step. It does not update the editor, because the handle of `undoOf` may call it in the middle
    * of an editor update.
    */
-  function cross(direction: 'undo' | 'redo'): Crossed | undefined {
+  function cross(direction: 'undo' | 'redo', only?: UndoText): Crossed | undefined {
     const before = text.read()
-    const step = undoStackOf(field).cross(direction, selection)
+    const step = undoStackOf(field).cross(direction, selection, only)
     if (text.read() !== before) {
       selection = step?.selection as Selected | undefined
       isUndo = true
@@ -152,9 +156,15 @@ export function editable(
     return step
   }
 
+  function can(direction: 'undo' | 'redo'): boolean {
+    if (!isWritable()) return false
+    return undoHistory ? undoStackOf(field).can(direction) : !!undoTextAt(field, path)?.nextStep(direction)
+  }
+
   function run(direction: 'undo' | 'redo'): boolean {
     pull()
-    const isDone = isWritable() && composed === undefined && !!cross(direction)
+    const isDone =
+      composed === undefined && can(direction) && !!cross(direction, undoHistory ? undefined : undoTextAt(field, path))
     pull()
     return isDone
   }
@@ -198,7 +208,7 @@ export function editable(
       schedule()
     },
     pull,
-    can: direction => isWritable() && undoStackOf(field).can(direction),
+    can,
     undo: () => run('undo'),
     redo: () => run('redo'),
     destroy() {

@@ -9,6 +9,7 @@ import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { shownOf } from '../node/outbox/context'
 import type { Path } from '../replica/cursors'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
+import { partScope } from '../types/product'
 import { reasonsOf } from '../types/reasons'
 import { isStruct } from '../types/shape'
 import { type StructState, scopeOf } from '../types/struct'
@@ -33,6 +34,11 @@ export function classState({ context, place }: StoreField): StructState {
  */
 export function classScope(edit: object): Scope<StructState> {
   return Reflect.get(edit, scopeOf)
+}
+
+/** Returns the scope of one field, given the same mutators. */
+export function fieldScope({ context, place }: StoreField, edit: object): Scope<unknown> {
+  return partScope(classScope(edit), context.plan[place.of].bottom, place.at)
 }
 
 /** Returns the type and state at a path inside a field. A missing key or element counts as empty. */

@@ -13,7 +13,8 @@ import { receiptFor } from '../store/receipts'
 import type { Subscribe } from '../store/watchers'
 import { facetsOf, showsSame } from '../types/facets'
 import type { StableSelection } from './carets'
-import { addTrack, nextStep, recorderOf } from './undo-stack'
+import { nextStep } from './undo-revert'
+import { addTrack, recorderOf } from './undo-stack'
 import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
 import { saveUndo } from './undo-storage'
 
@@ -66,7 +67,7 @@ export interface UndoHandle<Name extends string = string> {
    */
   readonly subscribe: Subscribe<UndoValue<Name>>
   /**
-   * Reverts the newest step that has a visible effect.
+   * Reverts the newest step that has a visible effect, but stops at a new row that another user has edited.
    *
    * @example
    * ```ts
@@ -82,7 +83,7 @@ export interface UndoHandle<Name extends string = string> {
    */
   readonly undo: () => UndoResult
   /**
-   * Reapplies the last undone step. Any new recorded change clears the redo steps.
+   * Reapplies the last undone step. A new recorded change clears the steps that `undo` has left.
    *
    * @example
    * ```ts
@@ -171,14 +172,12 @@ export interface UndoHandle<Name extends string = string> {
   readonly clear: () => void
 }
 
-const handles = /* @__PURE__ */ new WeakMap<UndoStack, { readonly names: string[]; readonly handle: UndoHandle }>()
-
 /**
  * Returns an undo history for some eventual and causal fields. It undoes this store's own changes and keeps those of
  * other users.
  *
- * Recording starts with the first call. The same fields, in any order, return the same history, and bound editors use
- * it too.
+ * Recording starts with the first call. The same fields, in any order, return the same history. It includes the steps
+ * of bound editors.
  *
  * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an
  * option is invalid.
@@ -215,7 +214,7 @@ export function undoOf<Values, const Name extends keyof Values & string>(
   const found = names.map(name => fieldNamed(store, name))
   const recorder = recorderOf((found[0] as StoreField).context)
   for (const { place } of found) {
-    const known = handles.get(recorder.tracks.get(place)?.stack as UndoStack)
+    const known = recorder.tracks.get(place)?.stack.owner
     if (known === undefined) continue
     invariant(valuesEqual(known.names, names), 'argument', () => {
       return (
@@ -242,7 +241,7 @@ export function undoOf<Values, const Name extends keyof Values & string>(
   saveUndo(recorder)
   for (const steps of [stack.undo, stack.redo]) steps.splice(0, steps.length - groupsMax)
   const handle = newHandle(recorder, stack, tracks)
-  handles.set(stack, { names, handle })
+  stack.owner = { names, handle }
   return handle as UndoHandle<Name>
 }
 

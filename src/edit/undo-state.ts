@@ -9,7 +9,7 @@ import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'
 import type { StoreContext } from '../store/context'
 import type { LocalField } from '../store/plan'
-import type { AnyCrdt, Facets } from '../types/contract'
+import type { AnyCrdt, Facets, Restored } from '../types/contract'
 
 /** How a change is recorded. */
 export interface StepOptions {
@@ -46,6 +46,18 @@ export interface Step {
   after?: readonly (Json | undefined)[] | undefined
   /** Oldest first. */
   readonly edits: Map<Track, FieldEdit[]>
+  /** Set if an editor's undo or redo made the step, which then changes only that text. It is not saved. */
+  readonly text?: UndoText | undefined
+}
+
+/** The text to which an editor limits an undo or redo. */
+export interface UndoText {
+  readonly track: Track
+  isChangedBy(edit: FieldEdit): boolean
+  /** Returns the newest step that has something to revert in this text. */
+  nextStep(direction: Direction): Step | undefined
+  /** Reverts a step in this text. Returns true if the step has nothing left to revert in the field. */
+  revert(mutators: object, step: Step, direction: Direction, restored: Restored): boolean
 }
 
 /** The steps that can be undone and redone. The next one is the last. */
@@ -56,6 +68,8 @@ export interface UndoStack extends Steps {
   groupMs: number
   groupsMax: number
   persist: boolean
+  /** The result of `undoOf`, and the fields that it was given. */
+  owner?: { readonly handle: { readonly subscribe: object }; readonly names: readonly string[] }
   /** The options of the changes that are being made. */
   options: StepOptions
   /** When the newest step last grew; undefined once it has ended. */
@@ -64,9 +78,9 @@ export interface UndoStack extends Steps {
   record<Result>(options: StepOptions, change: () => Result): Result
   /**
    * Undoes or redoes a step, and returns its selection. `selection` is the fallback for the inverse step. Returns
-   * undefined if there is nothing to do.
+   * undefined if nothing visible changed. With `text`, it changes only that text.
    */
-  cross(direction: Direction, selection?: Json): Crossed | undefined
+  cross(direction: Direction, selection?: Json, text?: UndoText): Crossed | undefined
   can(direction: Direction): boolean
 }
 
@@ -102,7 +116,7 @@ export interface Recorder {
    * For each text (by name) and each carets field: the undo function of the editor that used it last. That function
    * also restores the editor's selection.
    */
-  readonly editors: Map<unknown, UndoStack['cross']>
+  readonly editors: Map<unknown, (direction: Direction) => Crossed | undefined>
   /** The highest number of any step or stored record. */
   count: number
   /** Set during an undo or redo: commits it, and returns the step that reverts it. */

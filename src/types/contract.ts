@@ -283,6 +283,13 @@ export interface Facets<State> {
 
   /** Returns the type and state of the child at one step of a path, or undefined. Only for composite types. */
   part?(state: State, step: Scalar): readonly [type: AnyCrdt, state: unknown] | undefined
+
+  /** Lists only: finds an element in another version, where it may have another index. @internal */
+  readonly elements?: {
+    idAt(state: State, index: number): Scalar | Dot
+    /** Like `part`, for an id. */
+    find(state: State, id: Scalar | Dot): readonly [type: AnyCrdt, state: unknown] | undefined
+  }
 }
 
 /** A function that returns the key of a record in an array, with hints for `reconcile`. */
@@ -312,6 +319,10 @@ export interface Restored {
    * @internal
    */
   readonly author?: ReplicaId
+  /** The texts that an editor has already reverted, by their states after the change. They are skipped. @internal */
+  readonly revertedTexts?: ReadonlySet<unknown>
+  /** Called when a row that the change created or restored stays, because it has been edited since. @internal */
+  readonly onRowKept?: (() => void) | undefined
   /** Returns the current dot of a write, or `dot` itself if the write was never restored. */
   find(dot: Dot): Dot
   /**

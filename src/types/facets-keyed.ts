@@ -30,6 +30,7 @@ import {
   dotMapInverse,
   type EditFacets,
   holds,
+  insideRow,
   isBuiltOn,
   isRevocation,
   keepingNames,
@@ -77,14 +78,19 @@ function undoKey(undo: KeyUndo): void {
   const isSameRow = was || marksOf(next).some(mark => holds(marksOf(old), mark))
   if (isSameRow && revokeDeletion(scope, slot.bottom, old, next)) undoEdits(undo)
   else if (was && !is) restoreRow(undo)
-  else if (!was && (is || isRevocation(old, next))) undoCreation(undo)
+  else if (!was && (is || isRevocation(old, next))) {
+    undoCreation(undo)
+    if (slot.alive(scope.peek())) undo.restored.onRowKept?.()
+  }
   // Writing to a row that another replica has cleared would restore a part of it.
   else if (isSameRow ? slot.alive(scope.peek()) || isCreated(scope.peek()) : !isMarked(old) && !isMarked(next))
     undoEdits(undo)
 }
 
 function undoContent({ child, facetsOf, restored, slot, scope, next }: KeyUndo, before: unknown): void {
-  if (before !== next[1]) facetsOf(child).inverse(contentOf(scope, slot.bottom, slot.rule), before, next[1], restored)
+  if (before === next[1]) return
+  const inside = insideRow(restored, () => slot.alive(scope.peek()))
+  facetsOf(child).inverse(contentOf(scope, slot.bottom, slot.rule), before, next[1], inside)
 }
 
 function undoEdits(undo: KeyUndo): void {

@@ -182,6 +182,12 @@ export function keepingNames(restored: Restored): Restored {
   }
 }
 
+/** Returns the `Restored` for the content of a row. No user sees the rows that stay inside a deleted one. */
+export function insideRow(restored: Restored, isVisible: () => boolean): Restored {
+  const { onRowKept } = restored
+  return onRowKept ? { ...restored, onRowKept: () => isVisible() && onRowKept() } : restored
+}
+
 /**
  * Returns true if the content in `scope` has writes besides those of `made`. It tries the undo on a copy and looks at
  * what is left.
@@ -207,7 +213,7 @@ export function isBuiltOn({ child, facetsOf, restored }: RowUndo, scope: Scope<u
     owner: () => null,
     needsDelta: () => true,
   }
-  facetsOf(child).inverse(copy, child.bottom, made, { ...restored, note: () => undefined })
+  facetsOf(child).inverse(copy, child.bottom, made, { ...restored, note: () => undefined, onRowKept: undefined })
   if (!hasRemovable(child, left)) return false
   // A grow-only counter survives every undo, so compare the write ids too.
   const dotsIn = (state: unknown): readonly string[] => {

@@ -15,7 +15,7 @@ import type { ProductState } from './product'
 import { type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** The optional functions of a type (its facets) that only read a state. */
-export type Reasons<State = unknown> = Pick<Facets<State>, 'why' | 'part'>
+export type Reasons<State = unknown> = Omit<Facets<State>, 'reconcile' | 'inverse'>
 
 /**
  * Returns the reasons of a type.

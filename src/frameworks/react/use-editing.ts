@@ -86,7 +86,7 @@ export function useTextarea(handle: TextHandle, options: EditorOptions = {}): (e
   })
   // A path is mostly written inline, so it is compared by value.
   const path = JSON.stringify(options.path ?? [])
-  const { carets } = options
+  const { carets, undoHistory } = options
   return useCallback(
     element => {
       const renderCaret: CaretRenderer = caret => latest.current.renderCaret?.(caret)
@@ -95,11 +95,12 @@ export function useTextarea(handle: TextHandle, options: EditorOptions = {}): (e
         ? bindTextarea(handle, element as HTMLTextAreaElement, {
             ...latest.current,
             carets,
+            undoHistory,
             path: JSON.parse(path),
             renderCaret,
           })
         : undefined
     },
-    [handle, carets, path],
+    [handle, carets, undoHistory, path],
   )
 }

@@ -250,6 +250,7 @@ export function restoreSequence<C extends Content>(
   restored: Restored,
   children?: ChildUndo<C>,
 ): Copy[] {
+  if (restored.revertedTexts?.has(after)) return []
   let shown: CollectedDots
   let hidden: CollectedDots
   walkPair(after, before, {
@@ -309,7 +310,9 @@ function deleteElements<C extends Content>(
     for (let counter = from; counter <= to; counter++) {
       const dot: Dot = { id, counter }
       const now = currentDot(scope.peek(), dot, restored)
-      if (now && !children?.inserted(dot, now)) found = collectDot(found, now.id, now.counter)
+      if (!now) continue
+      if (children?.inserted(dot, now)) restored.onRowKept?.()
+      else found = collectDot(found, now.id, now.counter)
     }
   })
   const present = joinContexts(subtractContexts(elements, singles), contextOfDots(found))

@@ -109,6 +109,41 @@ export const controlScenarios: Record<string, Scenario> = {
     ] as const),
   ),
 
+  async 'undo by keyboard changes only the row of the editor, unless it has an undoHistory'({ alice, field }) {
+    const show = (row: string, isWide = false) =>
+      alice.page.evaluate(
+        ([path, isWide]) => {
+          const undoHistory = meldkitEdit.undoOf(tab.store, ['rows'])
+          tab.unmount(tab.editor)
+          tab.editor = tab.mount({ path, ...(isWide && { undoHistory }) })
+        },
+        [[row, field], isWide] as const,
+      )
+    const rows = () =>
+      alice.page.evaluate(
+        field =>
+          [...tab.store.rows.value].map(([key, row]) => `${key}:${Object(row[field]).text ?? row[field]}`.trim()),
+        field,
+      )
+    const pressOften = async (key: string) => {
+      await alice.select(0)
+      for (let i = 0; i < 4; i++) await alice.press(key)
+    }
+    for (const row of ['a', 'b']) {
+      await show(row)
+      await alice.select(0)
+      await alice.commit('tea')
+      await eventually(rows).toContain(`${row}:tea`)
+    }
+    await pressOften(keys.undo)
+    await eventually(rows).toEqual(['a:tea', 'b:'])
+    await pressOften(keys.redo)
+    await eventually(rows).toEqual(['a:tea', 'b:tea'])
+    await show('b', true)
+    await pressOften(keys.undo)
+    await eventually(rows).toEqual([])
+  },
+
   async 'undo from a button that has the focus restores the selection'(room) {
     const { alice } = room
     await given(room, 'a cat')

@@ -1,12 +1,13 @@
 // The fields that editors are bound to in tests.
 
-import { causal, richDocument, richText, text, weak } from 'meldkit'
+import { causal, orMap, richDocument, richText, struct, text, weak } from 'meldkit'
 import { carets } from 'meldkit/edit'
 
 export const schema = {
   note: causal(text()),
   rich: causal(richText()),
   page: causal(richDocument()),
+  rows: causal(orMap(struct({ note: text(), rich: richText(), page: richDocument() }))),
   carets: weak(carets()),
 }
 

@@ -1,6 +1,6 @@
 // Runs in the page: a store on IndexedDB with one bound editor. Tests reach it as the global `tab`.
 
-import type { BindingOptions } from 'meldkit/edit'
+import type { EditorOptions } from 'meldkit/edit'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
@@ -64,10 +64,14 @@ async function openTab(driver: Driver, { room, field, name, isOnline }: TabOptio
   const store = await open(schema, { store: room, storage: indexedDbStorage(room), peers: [transport] })
   const mounted = new Map<DrivenEditor, HTMLElement>()
 
-  /** Adds an editor to the page: bound to the field, or unbound with a text. */
-  function mount(options: BindingOptions = {}, text?: string): DrivenEditor {
+  /** Adds an editor to the page: bound to the field or to a `path` in the rows, or unbound with a text. */
+  function mount(options: EditorOptions = {}, text?: string): DrivenEditor {
     const parent = document.body.appendChild(document.createElement('section'))
-    const editor = driver(parent, text ?? store[field], { carets: store.carets, user: { name }, ...options })
+    const editor = driver(parent, text ?? store[options.path ? 'rows' : field], {
+      carets: store.carets,
+      user: { name },
+      ...options,
+    })
     mounted.set(editor, parent)
     return editor
   }

@@ -21,7 +21,7 @@ import {
   liveEntries,
   removeLive,
 } from '../../dot-fun'
-import { holds, isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-shared'
+import { holds, insideRow, isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-shared'
 import { reconcilePart, refuse } from '../../plain'
 import { attempt, copyState } from '../../record-fields'
 import { isCreated, isPresent, marksOf, type Row } from '../../row-marks'
@@ -76,6 +76,7 @@ function undoMovable(
     if (!isPresent(old) && (isPresent(next) || isRevocation(old, next))) {
       if (isUntouched(key, next)) inserted.push(key)
       else if (restored.author) undoContent(key, old, next)
+      else if (isPresent(rowNow(key))) restored.onRowKept?.()
     } else if (isCreated(old)) changed.push({ key, old, next, index: slot ? slotIndex(before, slot) : -1 })
   })
   deleteKeys(list, inserted)
@@ -117,7 +118,8 @@ function undoMovable(
     if (old[2] === next[2]) return
     const [facets, held] = [facetsOf(child), elementContentScope(list, key)]
     const isByValue = isRewritten(key, next)
-    facets.inverse(held, old[2], next[2], restored)
+    const inside = insideRow(restored, () => isPresent(rowNow(key)))
+    facets.inverse(held, old[2], next[2], inside)
     if (isByValue) attempt(() => facets.reconcile(held, child.view(old[2]), () => undefined))
   }
 
@@ -189,6 +191,13 @@ export function movableFacets(
     part(state, step) {
       if (!isIndex(step, lengthOf(state) - 1)) return undefined
       return [parts.child, champGet(elementsOf(state), keyAt(state, step))?.[2]]
+    },
+    elements: {
+      idAt: keyAt,
+      find(state, key: string) {
+        const row = champGet(elementsOf(state), key)
+        return row && isPresent(row) ? [parts.child, row[2]] : undefined
+      },
     },
   }
 }

@@ -218,6 +218,7 @@ export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknow
       unmarkDeleted(scope, changes)
     },
     inverse(scope, before, after, restored) {
+      if (restored.revertedTexts?.has(after)) return
       const [present] = scope.read()
       flat.inverse(scope, before, after, restored)
       // A line counts as deleted if the change had created all of it, even if other users have typed there since.

@@ -49,6 +49,7 @@ export function inverseRich(
   restored: Restored,
   kind: RichKind,
 ): void {
+  if (restored.revertedTexts?.has(after)) return
   const written: MarkEntry[] = []
   const removed = new Set<string>()
   eachDifference(before[1], after[1], (key, old, now) => {

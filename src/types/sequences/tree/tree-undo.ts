@@ -12,7 +12,7 @@ import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { FacetsOf, Restored, Scope } from '../../contract'
-import { holds, isBuiltOn, keepingNames } from '../../facets-shared'
+import { holds, insideRow, isBuiltOn, keepingNames } from '../../facets-shared'
 import { copyState } from '../../record-fields'
 import { dotOnly } from '../dots'
 import { contentScope, deleteNode, placeBetween, removeMoves, type TreeKind } from './tree-edit'
@@ -58,6 +58,7 @@ export function undoTree(
   for (const old of topDown(was, returning)) if (!rebuilt.has(old.node)) undoNode(old, revoked.has(old))
   undoCreations(topDown(is, untouched).reverse())
   if (restored.author) for (const { node } of leaving) if (isVisible(current(), node)) undoContent(node)
+  if (restored.onRowKept && leaving.some(({ node }) => isVisible(current(), node))) restored.onRowKept()
 
   /** Returns the node's effective move if that is `op`, or an undo's replacement for it. */
   function stillEffective(op: Op | undefined): Op | undefined {
@@ -71,7 +72,9 @@ export function undoTree(
 
   function undoContent(node: NodeId): void {
     const [old, next] = [contentIn(was, node), contentIn(is, node)]
-    if (child && old !== next) facetsOf(child).inverse(contentScope(kind, scope, node), old, next, restored)
+    if (!child || old === next) return
+    const inside = insideRow(restored, () => isVisible(current(), node))
+    facetsOf(child).inverse(contentScope(kind, scope, node), old, next, inside)
   }
 
   /** Undoes the edits, the moves and the deletion of a node that was there before the change. */

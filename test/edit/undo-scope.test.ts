@@ -1,0 +1,164 @@
+// How far an undo reaches: that of an editor, and that of a store.
+
+import { causal, eventual, lwwMap, lwwRegister, orMap, struct, text } from 'meldkit'
+import { undoOf } from 'meldkit/edit'
+import { describe, expect, test } from 'vitest'
+import { modelEditor } from './model-editor'
+import { type Container, containers, tracker } from './undo-scope-world'
+import { inWorld } from './undo-support'
+
+type App = Awaited<ReturnType<typeof tracker>>
+
+const typeIn = (app: App, row: string, insert: string) =>
+  app.inEditor(app.stepOf(row), 'title', editor => editor.type({ insert }))
+const undoIn = (app: App, row: string) => app.inEditor(app.stepOf(row), 'title', editor => editor.undo())
+
+describe.each(containers)('$name', (container: Container) => {
+  const story = (name: string, body: (app: App) => unknown) =>
+    test(
+      name,
+      inWorld(async world => void (await body(await tracker(world, container)))),
+    )
+
+  story('an editor keeps the new row that it shows, and the wider history then removes it', async app => {
+    app.add('c')
+    typeIn(app, 'c', 'typo')
+    expect([undoIn(app, 'c'), undoIn(app, 'c'), app.read('c', 'title')]).toEqual([true, false, ''])
+    await app.reload()
+    expect(app.inEditor(app.stepOf('c'), 'title', editor => [editor.can('undo'), editor.can('redo')])).toEqual([
+      false,
+      true,
+    ])
+    expect([app.history().undo().kind, app.stepOf('c')]).toEqual(['undone', undefined])
+    app.history().redo()
+    app.history().redo()
+    expect(app.read('c', 'title')).toBe('typo')
+  })
+
+  story('two editors use up a step that changed both texts', app => {
+    typeIn(app, 'a', 'one')
+    typeIn(app, 'b', 'two')
+    undoIn(app, 'a')
+    expect([app.read('a', 'title'), app.read('b', 'title'), !!app.history().value.undo]).toEqual(['', 'two', true])
+    undoIn(app, 'b')
+    expect([app.read('b', 'title'), app.history().value.undo]).toEqual(['', undefined])
+  })
+
+  story("an editor's redo does not erase the text of a restored row", app => {
+    app.edit('a', row => row.title.insert(0, 'theirs'), app.peer)
+    app.sync()
+    app.edit('a', (_, all, step) => all.delete(step))
+    app.history().undo()
+    expect([app.inEditor(app.stepOf('a'), 'title', editor => editor.redo()), app.read('a', 'title')]).toEqual([
+      false,
+      'theirs',
+    ])
+  })
+
+  story('an editor undoes its typing in a row that a peer has deleted and restored', app => {
+    typeIn(app, 'a', 'mine')
+    app.sync()
+    const theirs = undoOf(app.peer, ['issues'] as never[])
+    app.edit('a', (_, all, step) => all.delete(step), app.peer)
+    theirs.undo()
+    app.sync()
+    expect([undoIn(app, 'a'), app.read('a', 'title')]).toEqual([true, ''])
+  })
+
+  story('a store stops at a new row that a peer has edited, also after a reload', async app => {
+    typeIn(app, 'a', 'older')
+    app.history().endStep()
+    app.add('c')
+    app.sync()
+    app.edit('c', row => row.votes.increment(), app.peer)
+    app.sync()
+    await app.reload()
+    expect([app.history().undo().kind, app.read('a', 'title'), app.read('c', 'votes')]).toEqual(['nothing', 'older', 1])
+    expect([app.history().undo().kind, app.read('a', 'title')]).toEqual(['undone', ''])
+  })
+
+  story('a store passes over a new row that a peer has edited and deleted', app => {
+    typeIn(app, 'a', 'older')
+    app.history().endStep()
+    app.add('c')
+    app.sync()
+    app.edit('c', row => row.votes.increment(), app.peer)
+    app.edit('c', (_, all, step) => all.delete(step), app.peer)
+    app.sync()
+    expect([app.history().undo().kind, app.read('a', 'title')]).toEqual(['undone', ''])
+  })
+})
+
+const Card = struct({ title: lwwRegister(''), number: lwwRegister(0) })
+const schema = {
+  note: causal(text()),
+  pages: eventual(orMap(text())),
+  settings: eventual(lwwMap<string>()),
+  boards: eventual(orMap(struct({ cards: orMap(Card) }), { onConflict: 'delete' })),
+}
+
+test.each([false, true])(
+  'a nested row stops an undo unless its parent is deleted (%s), and an overwritten value never does',
+  inWorld(async ({ open }, isDeleted: boolean) => {
+    const store = await open({}, schema)
+    store.boards.change(boards => boards.create('work'))
+    const history = undoOf(store, ['note', 'boards', 'settings'], { groupMs: 0 })
+    store.note.change(note => note.insert(0, 'older'))
+    store.boards.change(boards => boards.at('work').cards.at('new').title.set('Oops'))
+    store.settings.change(settings => settings.set('theme', 'dark'))
+    history.ignore(() => {
+      store.settings.change(settings => settings.set('theme', 'light'))
+      store.boards.change(boards => boards.at('work').cards.at('new').number.set(2))
+      if (isDeleted) store.boards.change(boards => boards.delete('work'))
+    })
+    history.undo()
+    expect(store.note.value).toBe(isDeleted ? '' : 'older')
+  }),
+)
+
+test(
+  'an editor reaches other fields only with undoHistory',
+  inWorld(async ({ open }) => {
+    const store = await open({}, schema)
+    const undoHistory = undoOf(store, ['note', 'pages'])
+    store.pages.change(pages => pages.at('a').insert(0, 'tea'))
+    const [narrow, wide] = [modelEditor(store.note), modelEditor(store.note, { undoHistory })]
+    expect([narrow.can('undo'), narrow.undo(), store.pages.value.size]).toEqual([false, false, 1])
+    expect([wide.can('undo'), wide.undo(), store.pages.value.size]).toEqual([true, true, 0])
+    expect([narrow.redo(), wide.redo(), store.pages.value.size]).toEqual([false, true, 1])
+    for (const wrong of [undoOf(store, ['settings']), true as never])
+      expect(() => modelEditor(store.note, { undoHistory: wrong })).toThrow('expected undoHistory to come from undoOf')
+  }),
+)
+
+test(
+  'an editor leaves the steps of an earlier row with its key to the wider history',
+  inWorld(async ({ open }) => {
+    const store = await open({}, schema)
+    const history = undoOf(store, ['pages'], { groupMs: 0 })
+    const editor = modelEditor(store.pages, { path: ['a'] })
+    editor.type({ insert: 'first' })
+    store.pages.change(pages => pages.delete('a'))
+    expect([editor.undo(), store.pages.value.size]).toEqual([false, 0])
+    editor.type({ insert: 'second' })
+    expect([editor.undo(), editor.undo(), store.pages.value.get('a')]).toEqual([true, false, ''])
+    history.undo()
+    history.undo()
+    expect(store.pages.value.get('a')).toBe('first')
+  }),
+)
+
+test(
+  'an editor can redo although the application records the time of each edit',
+  inWorld(async ({ open, pass }) => {
+    const store = await open({}, schema)
+    undoOf(store, ['note', 'settings'])
+    store.note.subscribe(note => store.settings.change(settings => settings.set('edited', `at ${note.length}`)))
+    const editor = modelEditor(store.note)
+    editor.type({ insert: 'tea' })
+    await pass(1)
+    editor.undo()
+    await pass(1)
+    expect([store.settings.value.get('edited'), editor.redo(), store.note.value]).toEqual(['at 0', true, 'tea'])
+  }),
+)
