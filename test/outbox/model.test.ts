@@ -17,6 +17,7 @@ import {
   allFeatures,
   firstSeedOfApps,
   firstSeedOfSeveral,
+  firstSeedWithEditors,
   firstSeedWithFeed,
   firstSeedWithLines,
   firstSeedWithRows,
@@ -197,6 +198,16 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })
 })
+
+test.skipIf(only !== undefined)(
+  'schedules with undo in editors satisfy the oracle',
+  { timeout: 60_000 * byDepth(2, 14, 1000) },
+  async () => {
+    const result = await search(seedsFrom(firstSeedWithEditors, byDepth(2, 14, 1000)))
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+    expect(result.statistics.has('undo in the editor of a row')).toBe(true)
+  },
+)
 
 describe.skipIf(only !== undefined)('the model finds that', () => {
   /** The seeds that have passed without a mistake. Several mutants share one. */

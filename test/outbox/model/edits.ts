@@ -4,6 +4,7 @@
 import { pendingChanges, type Receipt } from 'meldkit/store'
 import { randomBits } from '../../../src/lab/simulate/keyed-random'
 import { type Cluster, handleOf, type Running } from './cluster'
+import { crossInEditor } from './editor-undo'
 import { type Change, changeText, createdKeys, type Effect, type History, keyOf } from './history'
 import { kinds } from './kinds'
 import { recordOwners } from './row-rules'
@@ -87,12 +88,16 @@ export class Editor {
     return change
   }
 
-  cross(running: Running, direction: 'undo' | 'redo', of: DataClass): void {
+  cross(running: Running, direction: 'undo' | 'redo', of: DataClass, editor?: number): void {
     const { store, instance } = running
     const fields = running.fields.filter(field => field.of === of)
     const before = fields.map(field => [handleOf(store, field.name).value, countsIn(running, field)] as const)
     const { pending } = store.status().server
-    const receipt = this.unlessRefused(() => running.undo[of]?.[direction]().receipts[0])
+    const receipt = this.unlessRefused(() =>
+      editor === undefined
+        ? running.undo[of]?.[direction]().receipts[0]
+        : running.undo[of] && crossInEditor(running, direction, of, editor, this.history),
+    )
     const own = this.history.changes.filter(change => change.instance.user === instance.user && change.of === of)
     // One without a visible effect has no receipt.
     if (receipt?.operation !== undefined || store.status().server.pending > pending) {

@@ -138,7 +138,7 @@ class Run {
         return cluster.with(step.by, running => void editor.change(running, step.edits, step.pick))
       case 'undo':
       case 'redo':
-        return cluster.with(step.by, running => editor.cross(running, step.do, step.of))
+        return cluster.with(step.by, running => editor.cross(running, step.do, step.of, step.editor))
       case 'start':
         await cluster.start(step.by)
         return this.checkOfflineRows(step.by)

@@ -36,6 +36,8 @@ export const firstSeedWithLines = 4_000_001
 export const firstSeedOfApps = 5_000_001
 /** Seeds from this one on have windows, memberships and child rows. A quarter each have finite lines or are apps. */
 export const firstSeedWithWindows = 6_000_001
+/** Seeds from this one on also undo and redo in editors. */
+export const firstSeedWithEditors = 7_000_001
 
 /** Seven seeds in a row have all topologies. */
 const roundOf = (seed: number): number => Math.floor((seed - firstSeedWithLines) / 7)
@@ -133,7 +135,7 @@ export interface FieldEdit {
 /** `by` names a tab, such as `ann 1`, or is `server`. */
 export type Step =
   | { readonly do: 'change'; readonly by: string; readonly edits: readonly FieldEdit[]; readonly pick: number }
-  | { readonly do: 'undo' | 'redo'; readonly by: string; readonly of: DataClass }
+  | { readonly do: 'undo' | 'redo'; readonly by: string; readonly of: DataClass; readonly editor?: number }
   /** Each of these ends a running store, which the next `start` or edit opens again. */
   | { readonly do: 'close' | 'leave' | 'crash'; readonly by: string }
   | { readonly do: 'start'; readonly by: string }
@@ -345,8 +347,9 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
   const change = (by: string, some: readonly Field[] = fields): Step => drawChange(by, some, dice, false)
   function withMaps(plain: Schedule): Schedule {
-    const schedule = hasRowsAt(seed) ? withRows(plain, dice, change) : plain
-    return seed < firstSeedWithWindows ? schedule : withWindows(schedule, dice, change)
+    let schedule = hasRowsAt(seed) ? withRows(plain, dice, change) : plain
+    if (seed >= firstSeedWithWindows) schedule = withWindows(schedule, dice, change)
+    return seed >= firstSeedWithEditors && dice.has('undo') ? withEditors(schedule, dice) : schedule
   }
   if (isAppAt(seed)) {
     const plain: Schedule = { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, fields, users, steps }
@@ -367,4 +370,14 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
 export function homeOf({ topology, users }: Schedule, user: string): string {
   const servers = serversOf(topology)
   return servers[users.findIndex(({ name }) => name === user)] ?? servers.at(-1)!
+}
+
+/** Adds an undo or redo in an editor after some changes. `editor` selects one of the texts that have such a step. */
+function withEditors(schedule: Schedule, { below, pick }: Dice): Schedule {
+  const steps = schedule.steps.flatMap((step): Step[] => {
+    if (step.do !== 'change' || step.by === 'server' || below(2) === 0) return [step]
+    const { of } = pick(schedule.fields)
+    return [step, { do: pick(['undo', 'undo', 'redo']), by: step.by, of, editor: below(100) }]
+  })
+  return { ...schedule, steps }
 }
