@@ -122,7 +122,9 @@ export const controlScenarios: Record<string, Scenario> = {
     const rows = () =>
       alice.page.evaluate(
         field =>
-          [...tab.store.rows.value].map(([key, row]) => `${key}:${Object(row[field]).text ?? row[field]}`.trim()),
+          [...tab.store.rows.value]
+            .map(([key, row]) => `${key}:${Object(row[field]).text ?? row[field]}`.trim())
+            .sort(),
         field,
       )
     const pressOften = async (key: string) => {
