@@ -72,10 +72,15 @@ export function positionIn({ at, content }: ShownLine, offset: number): number {
   return at + Math.min(position, content.size)
 }
 
+/** Returns the index of the line at or after a position. */
+export function lineIndex(lines: readonly ShownLine[], position: number): number {
+  const before = countLeading(lines, line => endOf(line) < position)
+  return Math.min(before, lines.length - 1)
+}
+
 /** Returns the line at or after a position, and the offset in it. */
 export function lineAround(lines: readonly ShownLine[], position: number): readonly [index: number, offset: number] {
-  const before = countLeading(lines, line => endOf(line) < position)
-  const index = Math.min(before, lines.length - 1)
+  const index = lineIndex(lines, position)
   const { at, content } = lines[index] as ShownLine
   let offset = 0
   content.forEach((node, start) => {

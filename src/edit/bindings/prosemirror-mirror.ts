@@ -7,13 +7,23 @@
 
 import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
 import type { EditorState, Transaction } from 'prosemirror-state'
+import { Mapping, StepMap } from 'prosemirror-transform'
 import { findLastIndex } from '../../core/collections/arrays'
 import { paragraph } from '../blocks'
 import { changedLines, filler, type Line, lineAt, lineStart, withoutFillers } from '../blocks-lines'
 import { editLines, splice, type ValidEnds, withoutRange } from '../blocks-mirror'
 import type { Changes } from '../changes'
 import { built } from './prosemirror-build'
-import { endOf, lineAround, positionIn, type ShownLine, shownLine, shownLines, unitsOf } from './prosemirror-lines'
+import {
+  endOf,
+  lineAround,
+  lineIndex,
+  positionIn,
+  type ShownLine,
+  shownLine,
+  shownLines,
+  unitsOf,
+} from './prosemirror-lines'
 import type { Translator } from './prosemirror-schema'
 import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemirror-steps'
 
@@ -103,7 +113,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     }
     const wanted = Fragment.from(result.nodes)
     const now = shownLines(schema, result.nodes, start)
-    const finder = (all: ShownLine[], own: Line[]) => (position: number) => all[0] && own[lineAround(all, position)[0]]
+    const finder = (all: ShownLine[], own: Line[]) => (position: number) => all[0] && own[lineIndex(all, position)]
     const moved = rewrapped(shown.slice(from, to), now)
     const current = doc.content.cut(start, end)
     let isPatched = false
@@ -141,13 +151,15 @@ export function mirror(schema: Translator, content: Changes): Mirror {
         const range = widened(tr.before, from, lineAround(shown, end)[0] + 1)
         ;[from, to] = range
         newer = readBlocks(tr.doc, range[2], range[3] + growth)
+        // A format has a step for each line, and none of them moves a position.
+        const mapping = new Mapping(tr.mapping.maps.filter(map => map !== StepMap.empty))
         older = shown.slice(from, to).map(old => {
-          const { pos, deleted } = tr.mapping.mapResult(endOf(old), old.node.isLeaf ? -1 : 1)
-          return { ...old, key: deleted || pos }
+          const { pos, deleted } = mapping.mapResult(endOf(old), old.node.isLeaf ? -1 : 1)
+          return withKey(old, deleted || pos)
         })
       }
       const [index, offset] = newer[0] ? lineAround(newer, end + growth) : [0, 0]
-      const keyed = isInline ? newer : newer.map(now => ({ ...now, key: endOf(now) }))
+      const keyed = isInline ? newer : newer.map(now => withKey(now, endOf(now)))
       const unsettled = withoutRange(settled, [from, to], lines.length)
       const changes = editLines(lines, [from, to], older, keyed, lineStart(newer, index) + offset)
       if (!isInline || changes.some(step => 'retain' in step && step.marks)) settled = unsettled
@@ -180,10 +192,10 @@ export function mirror(schema: Translator, content: Changes): Mirror {
           if (!view?.text || !line.text || old.isFiller || old.block !== line.block) return false
           const content = schema.inlineOf(line.spans, view.node.type)
           patches.push([from + i, line, content])
-          return view.node.type.validContent(content)
+          // Each patch moves all later lines, so many are cheaper in one go.
+          return patches.length <= 8 && view.node.type.validContent(content)
         })
-      // Each patch moves all later lines, so many are cheaper in one go.
-      if (!isInline || patches.length > 8) return redraw(state, from, to, changed)
+      if (!isInline) return redraw(state, from, to, changed)
       for (const [i, line, content] of patches) {
         const old = shown[i] as ShownLine
         patchInline(tr, old.at, old.content, content)
@@ -221,6 +233,10 @@ export function mirror(schema: Translator, content: Changes): Mirror {
           : [[line.at - 1, endOf(line) + 1, type] as const]
       }),
   }
+}
+
+function withKey({ text, spans, block }: Line, key: unknown): Line {
+  return { text, spans, block, key }
 }
 
 /** Returns the old and new range of the lines whose depth changed, if the number of lines stayed. */

@@ -14,6 +14,7 @@ import { fieldOf } from '../field'
 import { richModel } from '../rich-model'
 import { caretElement, selectionColor } from './caret-element'
 import { forwardEvents } from './dom-events'
+import { registerSteps } from './prosemirror-bulk'
 import { growthOf, mirror } from './prosemirror-mirror'
 import { translator, type UnknownContent } from './prosemirror-schema'
 
@@ -249,6 +250,7 @@ export function bindingPlugin(
   check?: (view: EditorView) => void,
 ): readonly [Plugin, (view?: EditorView) => ViewCore | undefined, BindingControls] {
   fieldOf('Editor', handle)
+  registerSteps()
   const causes = new WeakMap<Node, Transaction>()
   const sessions = new Map<EditorView | undefined, Session>()
   const sync = (view: EditorView): void => sessions.get(view)?.sync()

@@ -4,9 +4,20 @@
  * Steps run from the end to the start, which keeps the old positions valid.
  */
 
-import { Fragment, type Node, Slice } from 'prosemirror-model'
-import { ReplaceAroundStep, ReplaceStep, type Step, type Transform } from 'prosemirror-transform'
-import { commonItems, commonText } from '../blocks-match'
+import { Fragment, Mark, type Node, Slice } from 'prosemirror-model'
+import {
+  AddMarkStep,
+  AddNodeMarkStep,
+  AttrStep,
+  RemoveMarkStep,
+  RemoveNodeMarkStep,
+  ReplaceAroundStep,
+  ReplaceStep,
+  type Step,
+  type Transform,
+} from 'prosemirror-transform'
+import { commonItems, commonText, type Run } from '../blocks-match'
+import { bulkStep } from './prosemirror-bulk'
 import { isContainer, unitsOf } from './prosemirror-lines'
 
 /** Blocks at a position. `lineAt` returns the stored line at a position, which distinguishes equal nodes. */
@@ -15,52 +26,93 @@ type Side = readonly [content: Fragment, at: number, lineAt: (position: number) 
 /** The start and end of a range, as ProseMirror positions. */
 export type Range = readonly [from: number, to: number]
 
+/** A block, its position, and the first stored line in it. */
+type Child = { readonly node: Node; readonly at: number; readonly line: unknown }
+
+/** Takes steps, to apply them or to collect them. */
+type Target = { readonly doc: Node; step(step: Step): unknown }
+
+/** More steps than this are applied as one. */
+const stepsMax = 100
+
 /** Replaces a range, exactly or not at all. */
-export function replace(tr: Transform, from: number, to: number, content: Fragment): void {
+export function replace(tr: Target, from: number, to: number, content: Fragment): void {
   if (from < to || content.size > 0) tr.step(new ReplaceStep(from, to, new Slice(content, 0, 0)))
 }
 
 /** Changes the inline content at a position. */
 export function patchInline(tr: Transform, at: number, older: Fragment, newer: Fragment): void {
-  if ([older, newer].some(({ content }) => content.some(node => node.childCount)))
-    return void patchRange(tr, at, older, newer)
+  applySteps(tr, at, older, target => inlineSteps(target, at, older, newer))
+}
+
+/** Changes blocks. May throw if the schema forbids an intermediate state. */
+export function patchBlocks(tr: Transform, older: Side, newer: Side): void {
+  applySteps(tr, older[1], older[0], target => blockSteps(target, older, newer))
+}
+
+/** `collect` adds the steps that change `older`, and returns their result. */
+function applySteps(tr: Transform, at: number, older: Fragment, collect: (target: Target) => Fragment): void {
+  const steps: Step[] = []
+  const content = collect({ doc: tr.doc, step: step => steps.push(step) })
+  if (steps.length > stepsMax) tr.step(bulkStep(at, at + older.size, content, steps))
+  else for (const step of steps) tr.step(step)
+}
+
+function inlineSteps(tr: Target, at: number, older: Fragment, newer: Fragment): Fragment {
+  if ([older, newer].some(({ content }) => content.some(node => node.childCount))) {
+    rangeStep(tr, at, older, newer)
+    return newer
+  }
+  const was = unitsOf(older)
+  const now = unitsOf(newer)
+  const kept: Run[] = was === now ? [[0, 0, was.length]] : commonText(was, now)
   let oldEnd = older.size
   let newEnd = newer.size
-  for (const [from, to, length] of commonText(unitsOf(older), unitsOf(newer)).reverse()) {
+  for (const [from, to, length] of kept.reverse()) {
     replace(tr, at + from + length, at + oldEnd, newer.cut(to + length, newEnd))
-    const was = older.cut(from, from + length)
-    const now = newer.cut(to, to + length)
-    if (!was.eq(now))
-      now.forEach((node, offset) => {
-        const start = at + from + offset
-        const end = at + from + offset + node.nodeSize
-        for (const old of was.cut(offset, offset + node.nodeSize).content) {
-          if (old.sameMarkup(node)) continue
-          if (old.type !== node.type) replace(tr, start, end, Fragment.from(node))
-          else patchAttrs(tr, start, old, node)
-          // Marks of one type have an order.
-          for (const mark of old.marks) tr.removeMark(start, end, mark)
-          for (const mark of node.marks) tr.addMark(start, end, mark)
-        }
-      })
+    markupSteps(tr, at + from, older.cut(from, from + length), newer.cut(to, to + length))
     oldEnd = from
     newEnd = to
   }
+  return newer
 }
 
-function patchAttrs(tr: Transform, at: number, older: Node, newer: Node): void {
-  for (const [name, value] of Object.entries(newer.attrs))
-    if (older.attrs[name] !== value) tr.setNodeAttribute(at, name, value)
+/** Changes the marks and inline nodes of content whose text stays. */
+function markupSteps(tr: Target, at: number, older: Fragment, newer: Fragment): void {
+  let index = 0
+  let oldStart = at
+  newer.forEach((node, offset) => {
+    const start = at + offset
+    for (let from = start; from < start + node.nodeSize; ) {
+      const old = older.child(index)
+      const to = Math.min(oldStart + old.nodeSize, start + node.nodeSize)
+      if (old.type !== node.type) replace(tr, from, to, newer.cut(from - at, to - at))
+      else if (!old.sameMarkup(node)) {
+        attrSteps(tr, from, old, node)
+        // Marks of one type have an order.
+        for (const mark of old.marks) tr.step(new RemoveMarkStep(from, to, mark))
+        for (const mark of node.marks) tr.step(new AddMarkStep(from, to, mark))
+      }
+      if (to === oldStart + old.nodeSize) {
+        oldStart = to
+        index++
+      }
+      from = to
+    }
+  })
+}
+
+function attrSteps(tr: Target, at: number, older: Node, { attrs }: Node): void {
+  for (const name in attrs) if (older.attrs[name] !== attrs[name]) tr.step(new AttrStep(at, name, attrs[name]))
 }
 
 /** Replaces what lies between the first and the last difference. For a split or a join, that is only the boundary. */
-function patchRange(tr: Transform, at: number, older: Fragment, newer: Fragment): void {
+function rangeStep(tr: Target, at: number, older: Fragment, newer: Fragment): void {
   const start = older.findDiffStart(newer)
   const end = older.findDiffEnd(newer)
   if (start === null || !end) return
   const overlap = Math.max(start - Math.min(end.a, end.b), 0)
-  const step = new ReplaceStep(at + start, at + end.a + overlap, tr.doc.copy(newer).slice(start, end.b + overlap))
-  if (!stepTo(tr, step, at, newer)) replace(tr, at, at + older.size, newer)
+  tr.step(new ReplaceStep(at + start, at + end.a + overlap, tr.doc.copy(newer).slice(start, end.b + overlap)))
 }
 
 /** Applies a step and returns true, but only if the resulting document has `content` at the position `at`. */
@@ -94,39 +146,72 @@ export function rewrap(tr: Transform, at: number, older: Fragment, newer: Fragme
   }
 }
 
-/** Changes blocks. Throws if the schema forbids an intermediate state. */
-export function patchBlocks(tr: Transform, older: Side, newer: Side): void {
-  type Child = { readonly node: Node; readonly at: number; readonly line: unknown }
-  const children = ([content, start, lineAt]: Side): Child[] => {
-    const all: Child[] = []
-    content.forEach((node, offset) => {
-      let first = start + offset + 1
-      for (let inner = node; isContainer(inner); inner = inner.child(0)) first++
-      all.push({ node, at: start + offset, line: lineAt(first) })
-    })
-    return all
+function childrenOf([content, start, lineAt]: Side): Child[] {
+  const all: Child[] = []
+  content.forEach((node, offset) => {
+    let first = start + offset + 1
+    for (let inner = node; isContainer(inner); inner = inner.child(0)) first++
+    all.push({ node, at: start + offset, line: lineAt(first) })
+  })
+  return all
+}
+
+/** Returns the indices of the old and new blocks that continue each other, descending to `[-1, -1]`. */
+function pairsOf(older: readonly Child[], newer: readonly Child[]): [number, number][] {
+  const indices = new Map(older.map(({ line }, i) => [line, i]))
+  const texts = (list: readonly Child[]): string[] => list.map(({ node }) => node.textContent)
+  const pairs: [number, number][] = []
+  let oldEnd = older.length
+  let newEnd = newer.length
+  for (let j = newEnd - 1; j >= -1; j--) {
+    const i = j < 0 ? j : (indices.get(newer[j]?.line) ?? oldEnd)
+    if (i >= oldEnd) continue
+    // A format of many lines may arrive together with a new line. Their texts then identify them.
+    if (oldEnd - i !== newEnd - j && Math.min(oldEnd - i, newEnd - j) > 2)
+      for (const [x, y] of commonItems(texts(older.slice(i + 1, oldEnd)), texts(newer.slice(j + 1, newEnd))).reverse())
+        pairs.push([i + 1 + x, j + 1 + y])
+    pairs.push([i, j])
+    oldEnd = i
+    newEnd = j
   }
-  const patch = ({ node: was, at }: Child, { node: now, at: newAt }: Child): void => {
-    if (was.eq(now)) return
-    if (was.type !== now.type) {
-      if (was.isLeaf || now.isLeaf || !now.type.validContent(was.content))
-        return void replace(tr, at, at + was.nodeSize, Fragment.from(now))
-      tr.setNodeMarkup(at, now.type, now.attrs)
-    } else if (!was.sameMarkup(now)) patchAttrs(tr, at, was, now)
-    if (now.isTextblock) patchInline(tr, at + 1, was.content, now.content)
-    else patchBlocks(tr, [was.content, at + 1, older[2]], [now.content, newAt + 1, newer[2]])
+  return pairs
+}
+
+/** The result has the old node for each unchanged block, because the view finds its node views by identity. */
+function blockSteps(tr: Target, older: Side, newer: Side): Fragment {
+  const patched = ({ node: was, at }: Child, { node: now, at: newAt }: Child): Node => {
+    if (was.eq(now)) return was
+    const end = at + was.nodeSize
+    if (was.type === now.type) {
+      if (!was.sameMarkup(now)) attrSteps(tr, at, was, now)
+      if (!Mark.sameSet(was.marks, now.marks)) {
+        for (const mark of was.marks) tr.step(new RemoveNodeMarkStep(at, mark))
+        for (const mark of now.marks) tr.step(new AddNodeMarkStep(at, mark))
+      }
+    } else if (was.isLeaf || now.isLeaf || !now.type.validContent(was.content)) {
+      replace(tr, at, end, Fragment.from(now))
+      return now
+    } else tr.step(new ReplaceAroundStep(at, end, at + 1, end - 1, new Slice(Fragment.from(now.copy()), 0, 0), 1, true))
+    return now.copy(
+      now.isTextblock
+        ? inlineSteps(tr, at + 1, was.content, now.content)
+        : blockSteps(tr, [was.content, at + 1, older[2]], [now.content, newAt + 1, newer[2]]),
+    )
   }
-  const a = children(older)
-  const b = children(newer)
+  const a = childrenOf(older)
+  const b = childrenOf(newer)
+  const nodes = b.map(child => child.node)
   const fragment = (list: readonly Child[]): Fragment => Fragment.from(list.map(child => child.node))
   let end = older[1] + older[0].size
-  for (const [i, j] of [...commonItems(a, b, (x, y) => x.line === y.line).reverse(), [-1, -1] as const]) {
-    const gone = a.splice(i + 1)
-    const added = b.splice(j + 1)
-    if (gone.length !== added.length) patchRange(tr, gone[0]?.at ?? end, fragment(gone), fragment(added))
-    else while (gone.length > 0) patch(gone.pop() as Child, added.pop() as Child)
-    if (i < 0) return
-    end = (a[i] as Child).at
-    patch(a.pop() as Child, b.pop() as Child)
+  for (const [i, j] of pairsOf(a, b)) {
+    if (a.length - i !== b.length - j)
+      rangeStep(tr, a[i + 1]?.at ?? end, fragment(a.splice(i + 1)), fragment(b.splice(j + 1)))
+    while (a.length > Math.max(i, 0)) {
+      const was = a.pop() as Child
+      const now = b.pop() as Child
+      nodes[b.length] = patched(was, now)
+      end = was.at
+    }
   }
+  return Fragment.from(nodes)
 }
