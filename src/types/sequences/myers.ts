@@ -34,7 +34,7 @@ export function replacements(
   const m = newLength - start - end
   if (n === 0 && m === 0) return []
   const whole: Replacement = { at: start, removed: n, from: start, to: start + m }
-  if (n === 0 || m === 0) return [whole]
+  if (n === 0 || m === 0 || Math.abs(n - m) > editsMax) return [whole]
   return middle(n, m, (i, j) => isSame(start + i, start + j), start, editsMax) ?? [whole]
 }
 
