@@ -14,10 +14,11 @@ export function treesOf(lines: readonly Line[], isCode = (type: string): boolean
   const open: Tree[] = []
   const siblings = (): Tree[] => open.at(-1)?.children ?? roots
   for (const line of lines) {
-    const { parents = [], opens: _, separate, ...shape } = line.block
+    const { type, attrs, id, parents = [], separate }: Block & Parent = line.block
+    const shape = compact<Parent>({ type, attrs, id })
     open.length = sharedDepth(open, line.block)
     for (const parent of parents.slice(open.length)) {
-      const tree = { ...parent, children: [] }
+      const tree = Object.assign({}, parent, { children: [] })
       siblings().push(tree)
       open.push(tree)
     }
@@ -26,7 +27,7 @@ export function treesOf(lines: readonly Line[], isCode = (type: string): boolean
       last.lines.push(line)
       // A first line that was added concurrently lacks a new attribute, such as the language.
       if (!last.attrs) Object.assign(last, shape)
-    } else siblings().push({ ...shape, lines: [line] })
+    } else siblings().push(Object.assign(shape, { lines: [line] }))
   }
   return roots
 }
@@ -45,14 +46,15 @@ export function linesOf<L>(
   const all: (readonly [L, Block])[] = []
   let opens = 0
   const visit = (siblings: readonly Tree<L>[], parents: readonly Parent[]): void =>
-    siblings.forEach(({ children, lines = [], ...shape }, i) => {
-      const isRepeated = siblings[i - 1]?.type === shape.type
+    siblings.forEach(({ children, lines = [], type, attrs, id }, i) => {
+      const isRepeated = siblings[i - 1]?.type === type
       if (children?.length) {
-        if (opens > 0 || isRepeated || shape.type.endsWith('Item')) opens++
-        visit(children, [...parents, compact<Parent>(shape)])
+        if (opens > 0 || isRepeated || type.endsWith('Item')) opens++
+        visit(children, [...parents, compact<Parent>({ type, attrs, id })])
       }
       lines.forEach((line, j) => {
-        all.push([line, compact<Block>({ ...shape, parents, opens, separate: !j && isRepeated && isCode(shape.type) })])
+        const separate = !j && isRepeated && isCode(type)
+        all.push([line, compact<Block & Parent>({ type, attrs, id, parents, opens, separate })])
         opens = 0
       })
     })

@@ -37,9 +37,17 @@ export function filtered(values: object | undefined, keeps: (name: string, value
   return Object.fromEntries(Object.entries(values ?? {}).filter(([name, value]) => keeps(name, value)))
 }
 
+function isFilled(part: unknown): boolean {
+  return !!part && (typeof part !== 'object' || (Array.isArray(part) ? part : Object.keys(part)).length > 0)
+}
+
 /** Returns an object without the properties that are falsy or empty. */
 export function compact<T extends object>(value: { readonly [Key in keyof T]: T[Key] | undefined }): T {
-  return filtered(value, (_, part) => part && (typeof part !== 'object' || Object.keys(part).length > 0)) as T
+  if (Object.hasOwn(value, '__proto__')) return filtered(value, (_, part) => isFilled(part)) as T
+  // A loop is several times faster, and every line of a document passes through here.
+  const kept: Partial<typeof value> = {}
+  for (const name of Object.keys(value) as (keyof T)[]) if (isFilled(value[name])) kept[name] = value[name]
+  return kept as T
 }
 
 /** Returns the value of a mark with several items: each one once, in a fixed order. A single item stands for itself. */
@@ -59,9 +67,12 @@ export function readShape(value: unknown): Parent | undefined {
 export function readBlock(value: unknown): Block {
   if (!value) return paragraph
   const { parents: listed, opens, separate } = Object(value)
-  const parents = Array.isArray(listed) ? listed.slice(0, depthMax).flatMap(parent => readShape(parent) ?? []) : []
-  return compact<Block>({
-    ...(readShape(value) ?? paragraph),
+  const parents = Array.isArray(listed) ? (listed.slice(0, depthMax).map(readShape).filter(Boolean) as Parent[]) : []
+  const { type, attrs, id }: Parent = readShape(value) ?? paragraph
+  return compact<Block & Parent>({
+    type,
+    attrs,
+    id,
     parents,
     opens: Number.isInteger(opens) && opens > 0 ? Math.min(opens, parents.length) : 0,
     separate: separate === true,
