@@ -20,6 +20,11 @@ export function withLineFeeds(text: string): string {
   return text.replace(/\r\n?/g, '\n')
 }
 
+/** Returns true for a step that inserts `\r`. */
+export function insertsReturn(step: Changes[number]): boolean {
+  return 'insert' in step && step.insert.includes('\r')
+}
+
 const returnsIn = /* @__PURE__ */ memoByIdentity((state: object): readonly number[] =>
   [...viewText(textOf(state)).matchAll(/\r\n/g)].map(match => match.index),
 )
@@ -31,6 +36,8 @@ export function hidingReturns(model: TextModel): ShownModel {
   const toStored = (state: unknown, at: number): number => at + hidden(state).filter((cr, i) => cr - i < at).length
   const toShown = (state: unknown, at: number): number => at - hidden(state).filter(cr => cr < at).length
   const mapped = (changes: Changes, state: unknown, map: typeof toShown, newer?: unknown): Changes => {
+    hasReturns ||= changes.some(insertsReturn)
+    if (!hasReturns) return changes
     let at = 0
     let to = 0
     return changes.map(step => {
@@ -38,7 +45,6 @@ export function hidingReturns(model: TextModel): ShownModel {
       at += oldLength(step)
       to += newLength(step)
       if (!('insert' in step)) return resized(step, map(state, at) - map(state, from))
-      hasReturns ||= step.insert.includes('\r')
       // An insertion may end with the `\r` of a `\r\n` whose `\n` is in the next step.
       const isSplit = hidden(newer).includes(to - 1)
       return { ...step, insert: withLineFeeds(isSplit ? step.insert.slice(0, -1) : step.insert) }

@@ -49,25 +49,36 @@ export function richModel(
       !richChanges || length(state) === 0 || ![10, 13].includes(unitIn(textOf(state).root, length(state) - 1))
 
     function shown(step: RichChange): RichChange {
-      const { marks = {}, ...bare } = step as RichChange & { readonly marks?: Values }
-      const known = Object.entries(marks)
-        .filter(([name]) => isSupported(name))
-        .map(([name, value]) => [name, canOverlap ? withoutIds(value) : value])
-      return known.length === 0 ? bare : { ...bare, marks: Object.fromEntries(known) }
+      const all = marksOf(step)
+      const names = Object.keys(all)
+      const known = names.filter(name => isSupported(name))
+      const shownValue = (name: string): Json => (canOverlap ? withoutIds(all[name] as Json) : (all[name] as Json))
+      const isKept = known.length === names.length && known.every(name => shownValue(name) === all[name])
+      if (isKept && (known.length > 0 || !('marks' in step))) return step
+      const { marks: _, ...bare } = step as RichChange & { readonly marks?: Values }
+      return known.length === 0
+        ? bare
+        : { ...bare, marks: Object.fromEntries(known.map(name => [name, shownValue(name)])) }
+    }
+
+    function format(edit: OpenRich, changes: Changes): boolean {
+      const earlier = edit.snapshot()
+      return writeMarks(earlier, changes, isSupported, (from, to, name, value, isNew) => {
+        const isSet = canOverlap?.(name)
+        const mayMerge = isSet || earlier.mayMerge(from, to, name)
+        if (canOverlap && mayMerge && edit.setOverlapping(from, to, name, [value ?? []].flat())) return
+        if (!tools || !(isSet || /^(block|textStyle|link)$/.test(name) || isPlainObject(value)))
+          replaceMark(edit, from, to, name, value)
+        else if (isNew && !mayMerge) tools.markNew(edit, from, to, name, value)
+        else tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
+      })
     }
 
     function write(edit: OpenRich, changes: Changes, read: () => unknown): boolean {
-      const setMark: SetMark = (from, to, name, value, isNew) => {
-        const isSet = canOverlap?.(name)
-        if (canOverlap && edit.setOverlapping(from, to, name, [value ?? []].flat())) return
-        if (!tools || !(isSet || /^(block|textStyle|link)$/.test(name) || isPlainObject(value)))
-          return replaceMark(edit, from, to, name, value)
-        tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
-      }
       const before = read() as RichTextState
       const isExact = plainModel.write(tools?.spaced(edit, changes) ?? edit, changes, read)
       const isMarked = richChanges
-        ? writeMarks(edit, changes, isSupported, setMark)
+        ? format(edit, changes)
         : changes.every(step => Object.values(marksOf(step)).every(value => value === null))
       tools?.trackLines(edit, before, changes)
       return isExact && isMarked
@@ -114,7 +125,8 @@ function insertsLine(step: RichChange): boolean {
 
 /** Turns overlapping marks by id into one value, or an array of different values. */
 function withoutIds(value: Json): Json {
-  return /^\d+@/.test(`${Object.keys(Object(value))}`) ? asSet(Object.values(value as Values)) : value
+  const hasIds = isPlainObject(value) && /^\d+@/.test(Object.keys(value as Values)[0] ?? '')
+  return hasIds ? asSet(Object.values(value as Values)) : value
 }
 
 /** Sets a mark, or removes it for null. `isNew` is true for text that the same change inserted. */
@@ -128,7 +140,7 @@ export function replaceMark(edit: RichTextEdit, from: number, to: number, name: 
 
 /** Writes the marks of changes whose text is written. Returns false if the type does not declare one of them. */
 export function writeMarks(
-  edit: RichTextEdit,
+  edit: Pick<RichTextEdit, 'marksAt'>,
   changes: Changes,
   knows: (mark: string) => boolean,
   setMark: SetMark,

@@ -19,7 +19,7 @@ import type { EditorAdapter } from './adapter'
 import type { StableSelection, TextSelection } from './carets'
 import { type Changes, changedRange, checkChanges, moved, newLength, oldLength, total, transformed } from './changes'
 import { classScope, classState, editAt, partAt } from './field'
-import { hidingReturns, withLineFeeds } from './line-endings'
+import { hidingReturns, insertsReturn, withLineFeeds } from './line-endings'
 import { isText, marksOf, plainModel, textOf } from './text-model'
 
 /** A text as one editor shows it. */
@@ -180,6 +180,7 @@ export function trimmed(changes: Changes): Changes {
 
 /** Returns the changes that correct the line endings of an edit in the editor. */
 function lineFeedsFor(typed: Changes): Changes {
+  if (!typed.some(insertsReturn)) return []
   return typed.flatMap<Changes[number]>(step =>
     'insert' in step && step.insert.includes('\r')
       ? [{ ...step, insert: withLineFeeds(step.insert) }, { delete: newLength(step) }]

@@ -58,7 +58,8 @@ import { type Cached, cached, type RichTextState } from './rich-state'
 /** Returns the operations ascending by rank, except removed overlapping marks and their removals. O(m log m). */
 export function activeOps(state: MarkState): MarkEntry[] {
   const all = opsOf(state)
-  const ended = new Set(all.map(endedBy))
+  const ended = new Set(all.map(endedBy).filter(Boolean))
+  if (ended.size === 0) return all.sort(compareRanks)
   return all.filter(entry => endedBy(entry) === undefined && !ended.has(dotText(entry))).sort(compareRanks)
 }
 
@@ -71,23 +72,23 @@ export function anchorsOf(entries: readonly MarkEntry[]): Anchor[] {
 /** The ends of an operation: `2i` is before element `i` (counting tombstones), `2i + 1` after it, and NaN unknown. */
 export type Extent = readonly [from: number, to: number]
 
-/** Returns a lookup for the extents of these operations. O((spans + m) log m). */
+/** Returns a lookup for the extents of these operations. O((spans + m) log spans). */
 export function extentsOf(root: Node<string>, entries: readonly MarkEntry[]): (entry: MarkEntry) => Extent {
-  const byWriter = new Map<ReplicaId, Anchor[]>()
-  for (const anchor of anchorsOf(entries).sort((a, b) => a.counter - b.counter)) pushTo(byWriter, anchor.id, anchor)
-  const positions = new Map<Anchor, number>()
+  const byWriter = new Map<ReplicaId, { readonly first: number; readonly length: number; readonly at: number }[]>()
   let passed = 0
-  if (byWriter.size > 0)
+  if (entries.length > 0)
     eachSpan(root, ({ run, offset, length }) => {
-      const first = run.start + offset
-      const anchors = byWriter.get(run.id) ?? []
-      const countBelow = (counter: number): number => countLeading(anchors, anchor => anchor.counter < counter)
-      for (const anchor of anchors.slice(countBelow(first), countBelow(first + length)))
-        positions.set(anchor, 2 * (passed + anchor.counter - first) + Number(anchor.isAfter))
+      pushTo(byWriter, run.id, { first: run.start + offset, length, at: passed })
       passed += length
     })
-  const positionOf = (anchor: Anchor | null | undefined, edge: number): number =>
-    anchor ? (positions.get(anchor) ?? NaN) : edge
+  for (const spans of byWriter.values()) spans.sort((a, b) => a.first - b.first)
+  const positionOf = (anchor: Anchor | null | undefined, edge: number): number => {
+    if (!anchor) return edge
+    const { id, counter, isAfter } = anchor
+    const spans = byWriter.get(id) ?? []
+    const span = spans[countLeading(spans, ({ first, length }) => first + length <= counter)]
+    return span && span.first <= counter ? 2 * (span.at + counter - span.first) + Number(isAfter) : NaN
+  }
   return ({ value }) => [positionOf(value?.start, -1), positionOf(value?.end, Infinity)]
 }
 
@@ -146,14 +147,17 @@ export function probeOf(text: TextState, anchor: Anchor | null): Probe | undefin
 /** A build costs about as much as visiting this many boundaries for each operation. */
 const visitsPerOp = 16
 
+/** Returns true if so many operations are new that one pass over the text costs less than a search for each. */
+export function isBulk(older: RichTextState, [text, marks]: RichTextState): boolean {
+  return marks.size - older[1].size > 32 + older[1].size / 4 + text.root.visible / 256
+}
+
 /** Updates the layout of an ancestor. Returns undefined if something was dropped since, or if building is cheaper. */
-function updateLayout(
-  { state: older, value: layout }: Cached<Layout>,
-  [text, marks]: RichTextState,
-): Layout | undefined {
+function updateLayout({ state: older, value: layout }: Cached<Layout>, state: RichTextState): Layout | undefined {
+  if (isBulk(older, state)) return undefined
+  const [text, marks] = state
   // A build also walks the text, which may be long and have few marks.
   const walk = 16 + text.root.visible / 64
-  if (marks.size > 2 * older[1].size + walk) return undefined
   let { tree, pending, referrers } = layout
   let budget = visitsPerOp * (marks.size + walk)
   const todo = new Set<MarkEntry>()

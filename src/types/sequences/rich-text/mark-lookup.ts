@@ -9,7 +9,9 @@ import { dotText } from '../../../clocks/dot'
 import { forReaders } from '../../../codec/read-only'
 import { frozenArray, isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
 import { indexBeside } from '../cursor'
-import { pathAt } from '../span-tree'
+import type { Span } from '../span'
+import { indexAtPath, type Node, type Path, pathAt, spanAt } from '../span-tree'
+import { pathTo } from '../state'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
@@ -134,6 +136,10 @@ export function marksOf(values: ReadonlyMap<string, Json>): Marks {
 /** Combines the winning operations at one position into marks. */
 export function marksFrom(ops: readonly MarkEntry[]): Marks {
   if (ops.length === 0) return noMarks
+  const only = ops.length === 1 && ops[0]?.value
+  // Most formatted text has one ordinary mark.
+  if (only && only.value !== null && !only.overlaps && !only.name.includes(separator))
+    return forReaders(recordOf([only.name], [only.value]) as Marks)
   const values = new Map<string, Json>()
   const sets = new Map<string, Map<string, Json>>()
   const sorted = [...ops].sort(compareRanks)
@@ -178,9 +184,10 @@ export function formatsIn(state: RichTextState, start: number, end: number): rea
   const formats: Format[] = []
   let from = start
   let winners = winnersOf(state, start)
+  const indexOf = ascendingIndices(text)
   if (end - start > 1)
     visitBoundaries(layoutOf(state).tree, probeOfIndex(text, start), probeOfIndex(text, end - 1), next => {
-      const to = indexOfAnchor(text, next.anchor as Anchor) as number
+      const to = indexOf(next.anchor as Anchor)
       if (to > from) formats.push({ from, to, winners })
       from = to
       winners = next.winners
@@ -194,6 +201,30 @@ export function formatsIn(state: RichTextState, start: number, end: number): rea
 export function indexOfAnchor(text: TextState, anchor: Anchor): number | undefined {
   const index = indexBeside(text, anchor, anchor.isAfter)
   return index && index + Number(cutsPair(text, index))
+}
+
+/** Like `indexOfAnchor`, for anchors of the text in ascending order. It searches the tree once for each leaf. */
+function ascendingIndices(text: TextState): (anchor: Anchor) => number {
+  let spans: readonly Span<string>[] = []
+  let next = 0
+  let start = 0
+  return function indexOf(anchor) {
+    for (; next < spans.length; next++) {
+      const { run, offset, length, isLive, content } = spans[next] as Span<string>
+      const within = anchor.counter - run.start - offset
+      if (run.id === anchor.id && within >= 0 && within < length) {
+        const index = isLive ? start + within + Number(anchor.isAfter) : start
+        const mayCut = !isLive || (content as string).charCodeAt(within) >= 0xd800
+        return index + Number(mayCut && cutsPair(text, index))
+      }
+      if (isLive) start += length
+    }
+    const path = pathTo(text, anchor) as Path<string>
+    spans = (path.nodes[path.depth] as Node<string>).spans
+    next = path.at[path.depth] as number
+    start = indexAtPath(path) - (spanAt(path).isLive ? path.within : 0)
+    return indexOf(anchor)
+  }
 }
 
 /** The position of the unit with an index. */

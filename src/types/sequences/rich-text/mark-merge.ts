@@ -41,15 +41,26 @@ export function lineId(text: TextState, lineFeed: number): string {
   return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
 }
 
+/** Sets a mark on newly inserted text as a whole, without reading the marks there. */
+export function markNew({ scope, kind }: OpenRich, from: number, to: number, name: string, value: Json): void {
+  const [text] = scope.peek()
+  const rule = ruleFor(kind, name) as Rule
+  const { start, end } = rangeOf(text, from, to, rule, value === null && !rule.isSingle)
+  // The block of a new line loses against every change. It names its line feed, which an undo preserves.
+  if (name === 'block') writeOp(scope, markOp(name, checkValue(value), start, end, dotAtIndex(text, from)), 0)
+  else writeOp(scope, markOp(name, checkValue(value), start, end, null))
+}
+
 /** Gives a range the value of a mark, or null to remove it. For `block` and `embed`, the range is one character. */
 export function mergeMark(
-  { scope, kind }: OpenRich,
+  edit: OpenRich,
   start: number,
   end: number,
   name: string,
   value: Json,
   merging: Merging,
 ): void {
+  const { scope, kind } = edit
   const [text] = scope.peek()
   const rule = ruleFor(kind, name) as Rule
   const [isBlock, isSet] = [name === 'block', merging === 'set']
@@ -108,10 +119,7 @@ export function mergeMark(
   formatsIn(scope.read(), start, end).forEach(({ to, winners }, i, all) => {
     if (to < end && !rule.isSingle && valuesEqual(own(winners), own(all[i + 1]?.winners))) return
     const range = rangeOf(text, from, to, isSet ? tight : rule, value === null && !rule.isSingle)
-    // The block of a new line loses against every change. It names its line feed, which an undo preserves.
-    if (merging === 'new' && isBlock)
-      writeOp(scope, markOp(name, checkValue(value) as Json, range.start, range.end, dotAtIndex(text, from)), 0)
-    else if (merging === 'new') write(range, value, [name])
+    if (merging === 'new') markNew(edit, from, to, name, value)
     const shown = shownAt(from)
     const hasFields = isBlock || isSet || name === 'textStyle' || (shown && isPlainObject(wanted))
     if ((adopted || !valuesEqual(shown, value)) && !(hasFields && writePatches(range, from)))

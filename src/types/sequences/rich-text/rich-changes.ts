@@ -10,7 +10,7 @@ import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
 import type { TextState } from '../text/text'
 import { elementChanges, textChanges } from '../text/text-changes'
-import { layoutOf } from './mark-layout'
+import { isBulk, layoutOf } from './mark-layout'
 import { type Format, formatsIn, indexOfAnchor, type Marks, marksFrom, noMarks, valueIn } from './mark-lookup'
 import { endedBy, type MarkEntry, type MarkOp, opAt } from './mark-op'
 import type { RichTextState } from './rich-state'
@@ -80,6 +80,7 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
 
 /** Returns the ranges of the newer text where retained units may have other marks, ascending by start. */
 export function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
+  if (isBulk(older, newer)) return everywhere
   // An operation that both have differs if it is pending in just one.
   const [was, is] = [layoutOf(older).pending, layoutOf(newer).pending]
   const waiting = was === is ? [] : [...unsharedItems(was, is), ...unsharedItems(is, was)]
@@ -108,18 +109,20 @@ export function rangeIn(text: TextState, { value }: MarkEntry): Range | undefine
 }
 
 /** Adds a step, or extends the last one if it is of the same kind and has the same marks. */
-function append(out: RichChange[], step: { retain: number } | { insert: string }, marks: Marks): void {
+function append(out: RichChange[], step: { retain?: number; insert?: string; marks?: Marks }, marks: Marks): void {
   const last = out.at(-1)
   const kind = 'retain' in step ? 'retain' : 'insert'
-  if (last && kind in last && valuesEqual(Object(last).marks ?? noMarks, marks))
-    Object(last)[kind] += Object(step)[kind]
-  else out.push(valuesEqual(marks, noMarks) ? step : { ...step, marks })
+  if (last && kind in last && valuesEqual(Object(last).marks ?? noMarks, marks)) Object(last)[kind] += step[kind]
+  else {
+    if (Object.keys(marks).length > 0) step.marks = marks
+    out.push(step as RichChange)
+  }
 }
 
 /** Returns the marks that differ, with null for removed ones. */
 export function difference(was: Marks, is: Marks): Marks {
   const changed: Record<string, Json> = {}
-  for (const name of Object.keys({ ...was, ...is }).sort())
+  for (const name of Object.keys(was).concat(Object.keys(is)).sort())
     if (!valuesEqual(valueIn(was, name), valueIn(is, name))) changed[name] = valueIn(is, name)
   return changed
 }

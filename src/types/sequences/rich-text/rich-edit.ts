@@ -14,7 +14,7 @@ import { setText, type TextEdit, textEdit, viewText } from '../text/text'
 import { wellFormed } from '../text/unicode'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { conflictKey, layoutOf, opsBetween, probeOf } from './mark-layout'
-import { formatsIn, marksAt, marksFrom, probeOfIndex, valueIn, winnersAfter, winnersOf } from './mark-lookup'
+import { formatsIn, marksAt, marksFrom, noMarks, probeOfIndex, valueIn, winnersAfter, winnersOf } from './mark-lookup'
 import {
   type Anchor,
   anchorAt,
@@ -146,13 +146,23 @@ export interface OpenRich extends RichTextEdit {
    * there.
    */
   setOverlapping(from: number, to: number, name: string, values: readonly Json[]): boolean
+  snapshot(): MarkSnapshot
+}
+
+/**
+ * The marks as they were, for ranges that later writes have not touched. Reading the current marks instead would update
+ * the layout after every write.
+ */
+export interface MarkSnapshot extends Pick<RichTextEdit, 'marksAt'> {
+  /** Returns false if marks of this name do not overlap, and no operation on the range concerns them. */
+  mayMerge(from: number, to: number, name: string): boolean
 }
 
 export function richEdit(scope: Scope<RichTextState>, kind: RichKind): RichTextEdit {
   return { __proto__: methods, scope, kind, plain: textEdit(textScope(scope, kind)) } as unknown as RichTextEdit
 }
 
-const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRich> = {
+const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping' | 'snapshot'> & ThisType<OpenRich> = {
   get length() {
     return this.plain.length
   },
@@ -215,6 +225,17 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
     const state = scope.read()
     if (typeof id === 'string')
       for (const entry of opsLabelled(state[1], layoutOf(state).referrers, id)) endMark(scope, entry)
+  },
+  snapshot() {
+    const state = this.scope.read()
+    const isUnmarked = state[1].size === 0
+    return {
+      marksAt: index => (isUnmarked ? noMarks : marksAt(state, index)),
+      mayMerge: (from, to, name) =>
+        !!this.kind.rules[name]?.overlaps ||
+        (!isUnmarked &&
+          formatsIn(state, from, to).some(({ winners }) => winners.some(op => op.value?.name.includes(name)))),
+    }
   },
   setOverlapping(from, to, name, values) {
     const { scope, kind } = this

@@ -16,7 +16,7 @@ import type { TextEdit, TextState } from '../text/text'
 import { type AnyStep, textChanges } from '../text/text-changes'
 import { textBetween } from '../text/text-value'
 import { formatsIn, indexOfAnchor, marksAt, marksFrom, originOf, winnersAfter, winnersOf } from './mark-lookup'
-import { lineId, mergeMark } from './mark-merge'
+import { lineId, markNew, mergeMark } from './mark-merge'
 import { type Anchor, anchorAt, deletedName, type MarkOp, markOp, opAt, opNamed, rangeOf, standInName } from './mark-op'
 import { insertAfter, type OpenRich } from './rich-edit'
 import { formatsNear, type Repair, repairsNear } from './rich-repairs'
@@ -230,6 +230,6 @@ export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknow
 }
 
 /** Bindings get these from the type, so that a binding for a plain text does not include them. */
-export const tools = { lineId, mergeMark, repairsNear, spaced, trackLines }
+export const tools = { lineId, markNew, mergeMark, repairsNear, spaced, trackLines }
 
 export type DocumentTools = typeof tools

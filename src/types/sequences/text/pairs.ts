@@ -34,6 +34,13 @@ export function isLineStart({ root }: State, index: number): boolean {
 /** Returns the index of the first line feed from `index` on in a direction, or the index just outside the text. */
 export function lineFeedFrom({ root }: State, index: number, direction: 1 | -1): number {
   let at = index
-  while (at >= 0 && at < root.visible && unitIn(root, at) !== 10) at += direction
+  while (at >= 0 && at < root.visible) {
+    const path = pathAt(root, at)
+    const { content, length } = spanAt(path)
+    for (let i = path.within; i >= 0 && i < length; i += direction) {
+      if ((content as string).charCodeAt(i) === 10) return at
+      at += direction
+    }
+  }
   return at
 }
