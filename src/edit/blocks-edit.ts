@@ -58,6 +58,7 @@ function changedMarks(stored: Values, was: Values, now: Values): Values {
 
 /** Maps the depths of one block's parents to those of another's. */
 function sameParents({ parents: a = [] }: Block, { parents: b = [] }: Block): Map<number, number> {
+  if (a.length === 0 || b.length === 0) return new Map()
   const kinds = (parents: readonly Parent[]): unknown[] => parents.map(({ type }) => isCell(type) || type).reverse()
   // Reversed, so that the outermost parents match first.
   return new Map(commonItems(kinds(a), kinds(b)).map(([i, j]) => [a.length - 1 - i, b.length - 1 - j]))
@@ -125,7 +126,7 @@ export function editOf(
     const last = changes.at(-1)
     if ('retain' in step && last && 'retain' in last && valuesEqual(last.marks ?? {}, marks))
       Object(last).retain += step.retain
-    else changes.push(compact<object>({ ...step, marks }) as Changes[number])
+    else changes.push(Object.keys(marks).length > 0 ? Object.assign(step, { marks }) : step)
   }
   let index = 0
   let offset = 0
@@ -177,6 +178,7 @@ export function editOf(
  * editor hides.
  */
 function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undefined, offset: number): Values {
+  if (offset === 0) return marks
   const [full, seen] = [stored, shown].map(line => sliced(line?.spans ?? [], offset - 1, offset)[0]?.marks)
   return Object.fromEntries(
     Object.entries(marks).map(([name, value]) => [name, (valuesEqual(value, seen?.[name]) && full?.[name]) || value]),
@@ -196,11 +198,25 @@ function eachStretch(lists: readonly (readonly Span[])[], visit: (length: number
   }
 }
 
+/** Returns true if the editor kept all lines, and changed the text of many. */
+function editsManyLines(older: readonly Line[], newer: readonly Line[]): boolean {
+  return (
+    older.length === newer.length &&
+    older.every(({ key }, i) => key !== undefined && key === newer[i]?.key) &&
+    older.filter(({ text }, i) => text !== newer[i]?.text).length > 50
+  )
+}
+
 /** Returns, for each new line, what it keeps of the old ones. */
 function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Infinity): Piece[][] {
   const pieces = newer.map((): Piece[] => [])
   const size = (line: Line | undefined): number => (line as Line).text.length + 1
   const joined = (lines: readonly Line[]): string => lines.map(line => `${line.text}\n`).join('')
+  // Compared as one text, the edits of a replace-all would exceed the bound, and rewrite everything between them.
+  if (editsManyLines(older, newer))
+    return older.map((line, i) =>
+      commonText(joined([line]), joined([newer[i] as Line])).flatMap<Piece>(run => (run[2] > 0 ? [[i, ...run]] : [])),
+    )
   const same = commonItems(older, newer, (a, b) => a.key === b.key && a.text === b.text)
   let i = 0
   let j = 0
@@ -289,7 +305,9 @@ function blocksToStore(
   const isTouched = heirs.map(({ isSame, follows }, j) => !isSame || !follows || heirs[j - 1]?.isSame === false)
   const isReshaped = isTouched.includes(true) || older.length !== newer.length
   const byLine = new Map(heirs.map(heir => [heir.line, heir]))
-  const ids = tableIds(isReshaped ? treesOf(newer) : [], (line, depth) => {
+  const hasTables = newer.some(({ block }) => block.parents?.some(({ type }) => type.startsWith('table')))
+  const hasIds = hasTables || stored.some(({ block }) => block.parents?.some(parent => parent.id))
+  const ids = tableIds(isReshaped && hasIds ? treesOf(newer) : [], (line, depth) => {
     const { block, isNew } = byLine.get(line) as (typeof heirs)[number]
     if (isNew || !block.parents?.some(parent => parent.id)) return undefined
     return block.parents[sameParents(line.block, block).get(depth) ?? -1]?.id
@@ -307,6 +325,7 @@ function blocksToStore(
       if (!isNeeded && !(isSplit && (isPadding || valuesEqual(newer[j - 1]?.block, was)))) return undefined
       isAfterFiller = true
     } else if (!isWritten) return block
+    if ([line.block, was, block].every(each => valuesEqual(paragraph, each))) return paragraph
     const base = isNew ? { ...block, type: was.type, attrs: {} } : block
     return mergedBlock(isSplit ? { ...base, opens: 0, separate: false } : base, was, line.block, ids.get(line))
   })

@@ -3,6 +3,8 @@
  */
 
 import { valuesEqual } from '../codec/value'
+import { memoByIdentity } from '../core/base/memo'
+import { countLeading } from '../core/collections/arrays'
 import { type Block, filtered, paragraph, readBlock, type Values } from './blocks'
 import { type Changes, changedRange, oldLength } from './changes'
 
@@ -52,11 +54,19 @@ export function lineAt(lines: readonly Line[], position: number): readonly [inde
   return [index, offset]
 }
 
-/** Returns the spans between two offsets. */
+const startsOf = /* @__PURE__ */ memoByIdentity((spans: readonly Span[]): number[] => {
+  const starts = [0]
+  for (const { text } of spans) starts.push((starts.at(-1) as number) + text.length)
+  return starts
+})
+
+/** Returns the spans between two offsets. Many spans are indexed, since an edit may slice them once for each. */
 export function sliced(spans: readonly Span[], from: number, to: number): Span[] {
   const parts: Span[] = []
-  let start = 0
-  for (const { text, marks } of spans) {
+  const first = spans.length > 32 && from > 0 ? countLeading(startsOf(spans), start => start <= from) - 1 : 0
+  let start = first && (startsOf(spans)[first] as number)
+  for (let i = first; i < spans.length; i++) {
+    const { text, marks } = spans[i] as Span
     if (start >= to) break
     if (Math.max(from, start) < Math.min(to, start + text.length))
       parts.push({ text: text.slice(Math.max(from - start, 0), to - start), marks })
@@ -96,11 +106,7 @@ export function changedLines(
       const isEnded = stop > line.text.length
       if (isKept && isEnded && !marks && offset + spans.length === 0) changed.push(line)
       else if (isKept) {
-        for (const span of sliced(line.spans, offset, stop))
-          add(
-            span.text,
-            filtered({ ...span.marks, ...marks }, (_, value) => value !== null),
-          )
+        for (const span of sliced(line.spans, offset, stop)) add(span.text, withMarks(span.marks, marks))
         if (isEnded) end(marks?.block === undefined ? line.block : readBlock(marks.block))
       }
       left -= stop - offset
@@ -120,6 +126,12 @@ export function changedLines(
   while (offset + spans.length > 0 && to < lines.length) pass(storedLength(lines[to] as Line) - offset || 1, true)
   if (spans.length > 0) end(paragraph)
   return [from, to, changed]
+}
+
+/** Applies changed marks, where null removes one. */
+function withMarks(marks: Values, changed: Values | undefined): Values {
+  const all = changed ? { ...marks, ...changed } : marks
+  return Object.values(all).includes(null) ? filtered(all, (_, value) => value !== null) : all
 }
 
 /** Returns lines as they are stored. */
