@@ -135,7 +135,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
       const { checked } = $propertiesOf(node)
       trees.push({ type: checked === undefined ? 'listItem' : 'taskItem', attrs: checked ? { checked } : {}, children })
     } else if (isContainer && type !== 'paragraph' && type !== 'heading') trees.push({ ...shape, children })
-    else trees.push(...children)
+    else for (const child of children) trees.push(child)
   }
 
   function $locate(node: LexicalNode, offset: number): readonly [string, number] {

@@ -66,7 +66,10 @@ export function built(
     const addLines = (node: Node | undefined, tree: Tree, canWrap: boolean): boolean => {
       if (!node?.isBlock) return false
       const own = tree.lines as Line[]
-      const spans = own.flatMap((line, i) => (i > 0 ? [{ text: '\n', marks: {} }, ...line.spans] : line.spans))
+      const spans =
+        own.length === 1
+          ? (own[0] as Line).spans
+          : own.flatMap((line, i) => (i > 0 ? [{ text: '\n', marks: {} }, ...line.spans] : line.spans))
       const content = schema.inlineOf(spans, node.type)
       if (!node.type.validContent(content)) return false
       if (!makeRoom(node)) return wrap(node, tree, canWrap)

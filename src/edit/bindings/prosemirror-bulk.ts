@@ -8,13 +8,28 @@ import { type Mappable, Mapping, ReplaceStep, Step, StepMap, StepResult } from '
 
 const stepType = 'meldkitSteps'
 
+const listedMax = 500
+
 /**
  * Returns one step that replaces a range with `content`, and maps positions as `steps` do. They must have that result,
  * and none of them may move the range of a later one.
  */
 export function bulkStep(from: number, to: number, content: Fragment, steps: readonly Step[]): Step {
   const list = new StepList(steps, false)
-  return new BulkStep(from, to, new Slice(content, 0, 0), list.getMap(), () => list)
+  return new BulkStep(from, to, new Slice(content, 0, 0), summarized(list.getMap(), from, to, content.size), () => list)
+}
+
+/**
+ * Returns a map that moves positions exactly, but lists very many changed ranges as one. Plugins compare each listed
+ * range with all others, as Tiptap's links do.
+ */
+function summarized(map: StepMap, from: number, to: number, size: number): StepMap {
+  let count = 0
+  map.forEach(() => {
+    count++
+  })
+  if (count > listedMax) map.forEach = visit => visit(from, to, from, from + size)
+  return map
 }
 
 /** Lets `Step.fromJSON` read a bulk step that an application has mapped. */

@@ -2,7 +2,7 @@
  * Reads ProseMirror nodes as lines that know their position.
  */
 
-import type { Fragment, Node } from 'prosemirror-model'
+import { Fragment, type Node } from 'prosemirror-model'
 import { countLeading } from '../../core/collections/arrays'
 import type { Block } from '../blocks'
 import { type Line, lineOf } from '../blocks-lines'
@@ -34,18 +34,31 @@ export function shownLines(schema: Translator, blocks: readonly Node[], start: n
       const at = next
       next += node.nodeSize
       // `node.children` needs prosemirror-model 1.24.
-      if (isContainer(node)) return { ...schema.shapeOf(node), children: trees(node.content.content, at) }
-      let end = -1
-      const lines = unitsOf(node.content)
-        .split('\n')
-        .map(({ length }) => {
-          end += length + 1
-          return { at: at + end - length, content: node.content.cut(end - length, end), node }
-        })
-      return { ...schema.shapeOf(node), lines }
+      if (isContainer(node)) return Object.assign(schema.shapeOf(node), { children: trees(node.content.content, at) })
+      return Object.assign(schema.shapeOf(node), { lines: linesInside(node, at) })
     })
   }
   return linesOf(trees(blocks, start), schema.isCode).map(([location, block]) => shownLine(schema, location, block))
+}
+
+/** Splits the content of a block at its line feeds. */
+function linesInside(node: Node, start: number): LineLocation[] {
+  if (!node.content.content.some(({ text }) => text?.includes('\n')))
+    return [{ at: start, content: node.content, node }]
+  const lines: Node[][] = [[]]
+  for (const child of node.content.content)
+    if (!child.text) lines.at(-1)?.push(child)
+    else
+      child.text.split('\n').forEach((text, i) => {
+        if (i > 0) lines.push([])
+        if (text) lines.at(-1)?.push(node.type.schema.text(text, child.marks))
+      })
+  let next = start
+  return lines.map(nodes => {
+    const line = { at: next, content: Fragment.from(nodes), node }
+    next += line.content.size + 1
+    return line
+  })
 }
 
 /** Returns true for a node that holds blocks. */

@@ -118,7 +118,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     const current = doc.content.cut(start, end)
     let isPatched = false
     try {
-      if (!moved || !rewrap(tr, start, current, wanted, ...moved))
+      if (!current.eq(wanted) && (!moved || !rewrap(tr, start, current, wanted, ...moved)))
         patchBlocks(tr, [current, start, finder(shown, lines)], [wanted, start, finder(now, result.lines)])
       isPatched = tr.doc.content.cut(start, end + growthOf(tr)).eq(wanted)
     } catch {

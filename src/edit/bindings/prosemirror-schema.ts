@@ -4,6 +4,7 @@
 
 import { DOMSerializer, Fragment, Mark, type MarkType, type Node, type NodeType, type Schema } from 'prosemirror-model'
 import { isPlainObject, type Json, valuesEqual } from '../../codec/value'
+import { memoByIdentity } from '../../core/base/memo'
 import { asSet, compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
 import type { Span } from '../blocks-lines'
 
@@ -29,6 +30,8 @@ export interface Translator {
   readonly inlineOf: (spans: readonly Span[], parent: NodeType) => Fragment
 }
 
+const none: Values = /* @__PURE__ */ Object.freeze({})
+
 const usualNames: Readonly<Record<string, string>> = {
   strong: 'bold',
   em: 'italic',
@@ -47,14 +50,17 @@ export function translator(
 ): Translator {
   const plain = schema.nodes.paragraph ?? Object.values(schema.nodes).find(type => type.isTextblock)
   const renamed = new Map(Object.entries({ ...usualNames, [`${plain?.name}`]: 'paragraph', ...names }))
-  const nameOf = ({ name }: NodeType | MarkType): string =>
-    renamed.get(name) ?? name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
+  const nameOf = memoByIdentity(
+    ({ name }: NodeType | MarkType): string =>
+      renamed.get(name) ?? name.replace(/_(.)/g, (_, letter) => letter.toUpperCase()),
+  )
   const byName = <T extends NodeType | MarkType>(types: Record<string, T>): Map<string, T> =>
     new Map(Object.values(types).map(type => [nameOf(type), type]))
   const nodes = byName(schema.nodes)
   const marks = byName(schema.marks)
-  const attrNames = (type: NodeType | MarkType): [stored: string, own: string][] =>
-    Object.keys(type.spec.attrs ?? {}).map(name => [renamed.get(`${nameOf(type)}.${name}`) ?? name, name])
+  const attrNames = memoByIdentity((type: NodeType | MarkType): [stored: string, own: string][] =>
+    Object.keys(type.spec.attrs ?? {}).map(name => [renamed.get(`${nameOf(type)}.${name}`) ?? name, name]),
+  )
   const made = new Map<string, Node | Mark | undefined>()
 
   function attrsOf({ type, attrs }: Node | Mark): Values {
@@ -89,7 +95,7 @@ export function translator(
   }
 
   function create(type: NodeType | MarkType, attrs: Values): Node | Mark | undefined {
-    const key = type.name + JSON.stringify(attrs)
+    const key = attrs === none ? type.name : type.name + JSON.stringify(attrs)
     if (made.has(key)) return made.get(key)
     const own = new Map(attrNames(type))
     const known = Object.entries(attrs).flatMap(([name, value]) => {
@@ -112,6 +118,7 @@ export function translator(
   }
 
   function valuesOf(set: readonly Mark[]): Values {
+    if (set.length === 0) return none
     const values: Record<string, Json> = {}
     for (const mark of set) {
       const name = nameOf(mark.type)
@@ -125,16 +132,20 @@ export function translator(
 
   function marksOf(values: Values, parent: NodeType): readonly Mark[] {
     let set = Mark.none
-    for (const [name, type] of marks)
-      for (const value of values[name] && parent.allowsMarkType(type) ? [values[name]].flat() : []) {
+    marks.forEach((type, name) => {
+      const stored = values[name]
+      if (!stored || !parent.allowsMarkType(type)) return
+      for (const value of Array.isArray(stored) ? stored : [stored]) {
         const first = name === 'link' ? 'href' : attrNames(type)[0]?.[0]
-        const attrs = isPlainObject(value) ? (value as Values) : first && value !== true ? { [first]: value } : {}
+        const attrs = isPlainObject(value) ? (value as Values) : first && value !== true ? { [first]: value } : none
         set = ((create(type, attrs) ?? report('mark', name)) as Mark | undefined)?.addToSet(set) ?? set
       }
+    })
     return set
   }
 
   function shapeOf(node: Node): Shape {
+    if (node.isBlock && node.marks.length + attrNames(node.type).length === 0) return { type: nameOf(node.type) }
     const extra = node.isInline ? { $content: spansOf(node.content) as never } : { $marks: valuesOf(node.marks) }
     return compact<Shape>({ type: nameOf(node.type), attrs: { ...attrsOf(node), ...compact<Values>(extra) } })
   }
@@ -146,11 +157,10 @@ export function translator(
     }))
   }
 
-  function nodeOf(
-    { type: name, attrs: { $content, $marks, ...attrs } = {} }: Shape,
-    parent: NodeType,
-  ): Node | undefined {
-    const type = nodes.get(name)
+  function nodeOf(shape: Shape, parent: NodeType): Node | undefined {
+    const type = nodes.get(shape.type)
+    if (type?.isBlock && !shape.attrs) return create(type, none) as Node | undefined
+    const { $content, $marks, ...attrs } = shape.attrs ?? none
     const node = type && (create(type, attrs) as Node | undefined)
     if (!node?.isInline) return node?.mark(marksOf(Object($marks), parent))
     const spans = [$content]
@@ -162,17 +172,20 @@ export function translator(
   }
 
   function inlineOf(spans: readonly Span[], parent: NodeType): Fragment {
-    return Fragment.from(
-      spans.flatMap(({ text, marks: values }) => {
-        const set = marksOf(values, parent)
-        const shape = readShape(values.embed)
-        const node = shape && nodeOf(shape, parent)
-        if (node?.isInline && parent.contentMatch.matchType(node.type))
-          return Array.from(text, unit => (unit === objectUnit ? node.mark(set) : schema.text(unit, set)))
+    const content: Node[] = []
+    for (const { text, marks: values } of spans) {
+      const set = marksOf(values, parent)
+      const shape = values.embed ? readShape(values.embed) : undefined
+      const node = shape && nodeOf(shape, parent)
+      if (node?.isInline && parent.contentMatch.matchType(node.type))
+        for (const unit of text) content.push(unit === objectUnit ? node.mark(set) : schema.text(unit, set))
+      else {
         if (shape) report('embed', shape.type)
-        return schema.text(text, set)
-      }),
-    )
+        content.push(schema.text(text, set))
+      }
+    }
+    // `slice` drops the spare capacity.
+    return Fragment.from(content.slice())
   }
 
   return {

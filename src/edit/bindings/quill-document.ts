@@ -34,6 +34,9 @@ export interface QuillDocument {
 /** Quill compares and patches in quadratic time, so larger changes replace the whole content. */
 const patchMax = 2000
 
+/** Quill searches all lines for each one that it patches. */
+const patchedLinesMax = 200
+
 /** The first `show` replaces what the editor holds. */
 export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocument {
   const { editor, scroll } = quill
@@ -79,17 +82,49 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
     return editor.delta.slice().delete(length)
   }
 
+  /** Applies changed inline formats directly to their lines, which saves Quill the search. */
+  function restyle(from: number, changed: readonly Line[]): Delta {
+    scroll.batchStart()
+    changed.forEach((line, i) => {
+      if (line === stored[from + i]) return
+      const { key, ops } = shown[from + i] as Shown
+      let at = 0
+      for (const { retain, attributes } of deltaOf(ops).diff(rendered([line])).ops) {
+        if (typeof retain !== 'number' || at >= line.text.length) break
+        for (const name in attributes) key.formatAt(at, retain, name, attributes[name])
+        at += retain
+      }
+    })
+    scroll.batchEnd()
+    scroll.optimize()
+    return editor.update(null)
+  }
+
   function patch(from: number, to: number, changed: readonly Line[], isLarge: boolean): Delta {
     const within = (start: number, end?: number): Line[] =>
       stored.slice(start, from).concat(changed, stored.slice(to, end))
     if (isLarge) return replaceAll(within(0))
+    let applied = new Delta()
+    const old = stored.slice(from, to)
+    const kept = new Set(old)
+    const isMany = changed.filter(line => !kept.has(line)).length > patchedLinesMax
+    if (isMany) {
+      const keeps = (part: keyof Line): boolean => old.every((line, i) => line[part] === changed[i]?.[part])
+      if (old.length !== changed.length || !keeps('text')) return replaceAll(within(0))
+      if (!keeps('block')) {
+        const before = editor.delta
+        replaceAll(within(0))
+        // Listeners get only the formats, so the positions that they track stay valid.
+        return before.diff(editor.delta)
+      }
+      applied = restyle(from, changed)
+    }
     const isInline = isInlineChange(stored, [from, to], changed) && !!stored[from]?.text === !!changed[0]?.text
     const range = isInline ? ([from, to] as const) : lines.around(from, to)
     const wanted = within(...range)
     const target = rendered(wanted, isInline ? lineFormats(shown[from]?.ops).table : undefined)
     const length = scroll.length() - lineStart(stored, range[1]) + lineStart(stored, range[0]) + target.length()
-    let now = shown.slice(...range)
-    let applied = new Delta()
+    let now = isMany ? read(range) : shown.slice(...range)
     // Quill gets some changes next to block embeds and code right only at the second attempt.
     for (let attempt = 0; attempt < 2; attempt++) {
       // Quill's comparison never ends on half an emoji, which a wrong first attempt can also leave.
