@@ -3,20 +3,38 @@
  */
 
 import { type DefaultTreeAdapterMap, defaultTreeAdapter, parse } from 'parse5'
-import { invariant, show } from '../../core/base/error'
-import type { Receipt } from '../../store/receipt'
-import type { TextHandle } from '../adapter'
 import { compact, objectUnit, paragraph, readShape, type Shape, type Values } from '../blocks'
 import { lineOf, type Span } from '../blocks-lines'
-import { linesIn, linesOf, type Tree } from '../blocks-tree'
-import { checkDepth, checkUrls, type DocumentOptions, documentOf } from './access'
-import { difference } from './difference'
+import type { Tree } from '../blocks-tree'
+import { checkDepth } from './access'
 import { blockTags } from './html-write'
-import { isMarkupMark, markTags, markupTrees } from './markup'
-import { type FormatLine, matched } from './match'
+import { markTags } from './markup'
 
 type Node = DefaultTreeAdapterMap['childNode']
 type Element = DefaultTreeAdapterMap['element']
+
+/** A visible element, with lazy access to its content. */
+export interface SourceElement {
+  readonly tag: string
+  /** Line feeds in values have become spaces. */
+  readonly attrs: Readonly<Record<string, string>>
+  /** The marks around it. */
+  readonly marks: Values
+  /** Returns its text with all whitespace, as in a code block. */
+  readonly text: () => string
+  /** Returns its content as one or more blocks. Its text gets `shape`, such as that of a heading. */
+  readonly blocks: (shape?: Shape) => Tree[]
+}
+
+/** Reads an element as blocks or as inline content. Returns undefined to leave it to the rules for plain HTML. */
+export type ElementReader = (
+  element: SourceElement,
+) => { readonly blocks?: Tree[]; readonly spans?: readonly Span[] } | undefined
+
+interface Reader {
+  readonly readElement: ElementReader | undefined
+  readonly drop: (kind: string, node: Node) => void
+}
 
 /** Leaves room for wrappers around the 100 containers that a block may have. */
 const depthMax = 400
@@ -84,7 +102,7 @@ function collapsed(spans: readonly Span[]): Span[] {
 }
 
 /** Reads the content of an element. `shape` is that of its text, if it is a paragraph or heading. */
-function blocksIn(nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] {
+function blocksIn(reader: Reader, nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] {
   const trees: Tree[] = []
   let spans: Span[] = []
   const endLine = (): void => {
@@ -98,6 +116,7 @@ function blocksIn(nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] 
   }
   const visit = (node: Node, marks: Values): void => {
     if (!isElement(node)) {
+      if (node.nodeName === '#comment') reader.drop('comment', node)
       // Runs without a line break are kept, since editors keep repeated spaces.
       const text = rawText(node).replace(/[ \t\n]+/g, run => (run.includes('\n') ? softSpace : run))
       for (const part of text.match(/\n|[^\n]+/g) ?? []) spans.push({ text: part, marks })
@@ -105,11 +124,20 @@ function blocksIn(nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] 
     }
     const { tagName: tag } = node
     const { href, title, src, alt, style = '' } = attrsOf(node)
-    const blocks = blocksOf(node, marks, shape)
+    if (/^(video|audio|iframe|svg|script)$/.test(tag)) reader.drop(tag, node)
+    const own = reader.readElement?.({
+      tag,
+      attrs: attrsOf(node),
+      marks,
+      text: () => rawText(node),
+      blocks: inner => orEmpty(blocksIn(reader, node.childNodes, marks, inner)),
+    })
+    const blocks = own ? own.blocks : blocksOf(reader, node, marks, shape)
     if (blocks) {
       endLine()
       for (const block of blocks) trees.push(block)
-    } else if (tag === 'br' || tag === 'img') {
+    } else if (own?.spans) for (const span of own.spans) spans.push(span)
+    else if (tag === 'br' || tag === 'img') {
       const embed =
         tag === 'br' ? { type: 'hardBreak' } : { type: 'image', attrs: compact<Values>({ src, alt, title }) }
       spans.push({ text: objectUnit, marks: { ...marks, embed } })
@@ -136,10 +164,10 @@ function trimmed(spans: readonly Span[]): Span[] {
 }
 
 /** Returns the blocks of an element, or undefined if it is inline. */
-function blocksOf(element: Element, marks: Values, outer?: Shape): Tree[] | undefined {
+function blocksOf(reader: Reader, element: Element, marks: Values, outer?: Shape): Tree[] | undefined {
   const { tagName: tag, childNodes } = element
   const attrs = attrsOf(element)
-  const content = (shape?: Shape): Tree[] => blocksIn(childNodes, marks, shape)
+  const content = (shape?: Shape): Tree[] => blocksIn(reader, childNodes, marks, shape)
   if (tag === 'p') return content(outer ?? paragraph)
   if (/^h[1-6]$/.test(tag)) return content({ type: 'heading', attrs: { level: Number(tag[1]) } })
   if (tag === 'hr') return [leaf({ type: 'horizontalRule' })]
@@ -162,6 +190,7 @@ function blocksOf(element: Element, marks: Values, outer?: Shape): Tree[] | unde
   if (tag === 'table') {
     const part = (isCaption: boolean): Tree[] =>
       blocksIn(
+        reader,
         childNodes.filter(node => (node.nodeName === 'caption') === isCaption),
         marks,
       )
@@ -191,16 +220,13 @@ function listsOf(shape: Shape, items: readonly Tree[]): Tree[] {
   return lists
 }
 
-/** Sets a document from HTML, or from a source that `toHtml` converts. */
-export function setMarkup(
-  call: string,
-  handle: TextHandle,
-  source: string,
-  options: DocumentOptions | undefined,
-  toHtml?: (source: string) => string,
-): Receipt {
-  const { name, lines, write } = documentOf(call, handle, options, isMarkupMark)
-  invariant(typeof source === 'string', 'argument', () => `${call}: expected a string, got ${show(source)}.`)
+/** Returns the blocks of HTML. `name` names the field in errors. */
+export function readHtml(
+  name: string,
+  html: string,
+  readElement?: ElementReader,
+  onDropped?: (kind: string, offset: number) => void,
+): Tree[] {
   let depth = 0
   // The parser takes quadratic time for deep nesting, so it is stopped early.
   const treeAdapter = {
@@ -208,15 +234,7 @@ export function setMarkup(
     onItemPush: () => checkDepth(name, ++depth, depthMax),
     onItemPop: () => void depth--,
   }
-  // Files from Windows often start with a byte order mark.
-  const text = source.replace(/^\ufeff/, '')
-  const trees = orEmpty(blocksIn(parse(toHtml?.(text) ?? text, { treeAdapter }).childNodes, {}))
-  checkUrls(name, trees)
-  const parsed = linesOf(trees).map(([line, block]) => {
-    checkDepth(name, block.parents?.length ?? 0)
-    return { ...line, block }
-  })
-  const [older, newer] = [markupTrees(lines, !!toHtml), markupTrees(parsed, !!toHtml)]
-  for (const line of newer.flatMap(linesIn) as FormatLine[]) line.key = undefined
-  return write(difference(older, matched(older, newer)))
+  const { childNodes } = parse(html, { treeAdapter, sourceCodeLocationInfo: !!onDropped })
+  const drop = (kind: string, node: Node): void => onDropped?.(kind, node.sourceCodeLocation?.startOffset ?? 0)
+  return orEmpty(blocksIn({ readElement, drop }, childNodes, {}))
 }

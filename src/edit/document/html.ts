@@ -7,10 +7,13 @@
 import type { Receipt } from '../../store/receipt'
 import type { TextHandle } from '../adapter'
 import { type DocumentOptions, documentOf } from './access'
-import { setMarkup } from './html-read'
+import type { Dropped, MarkupOptions } from './dropped'
 import { blockHtml } from './html-write'
 import { isMarkupMark, markupTrees } from './markup'
 import { visible } from './match'
+import { setMarkup } from './set-markup'
+
+export type { Dropped, MarkupOptions }
 
 /**
  * Returns a document as HTML, with all text escaped and without script URLs.
@@ -51,6 +54,6 @@ export function getHtml(handle: TextHandle, options?: DocumentOptions): string {
  *
  * @see docs/editors/server.md
  */
-export function setHtml(handle: TextHandle, html: string, options?: DocumentOptions): Receipt {
+export function setHtml(handle: TextHandle, html: string, options?: MarkupOptions): Receipt {
   return setMarkup('setHtml', handle, html, options)
 }

@@ -8,10 +8,11 @@ import markdownIt, { type MarkdownIt, type StateCore } from 'markdown-it'
 import type { Receipt } from '../../store/receipt'
 import type { TextHandle } from '../adapter'
 import { type DocumentOptions, documentOf } from './access'
-import { setMarkup } from './html-read'
+import type { MarkupOptions } from './dropped'
 import { escaped } from './html-write'
 import { markdownOf } from './markdown-write'
 import { isMarkupMark, markupTrees } from './markup'
+import { setMarkup } from './set-markup'
 
 /** Returns a parser for CommonMark with the tables, task lists and strikethrough of GitHub. */
 function markdownParser(): MarkdownIt {
@@ -112,6 +113,8 @@ export function getMarkdown(handle: TextHandle, options?: DocumentOptions): stri
  *
  * @see docs/editors/server.md
  */
-export function setMarkdown(handle: TextHandle, markdown: string, options?: DocumentOptions): Receipt {
-  return setMarkup('setMarkdown', handle, markdown, options, source => markdownParser().render(source))
+export function setMarkdown(handle: TextHandle, markdown: string, options?: MarkupOptions): Receipt {
+  return setMarkup('setMarkdown', handle, markdown, options, {
+    toHtml: source => ({ html: markdownParser().render(source) }),
+  })
 }
