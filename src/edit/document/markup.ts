@@ -16,6 +16,12 @@ export const markTags = [
   ['bold', 'strong'],
   ['underline', 'u'],
   ['strike', 's'],
+  ['superscript', 'sup'],
+  ['subscript', 'sub'],
+  ['highlight', 'mark'],
+  ['ins', 'ins'],
+  ['small', 'small'],
+  ['kbd', 'kbd'],
   ['code', 'code'],
 ] as const
 
