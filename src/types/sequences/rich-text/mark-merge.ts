@@ -102,10 +102,11 @@ export function mergeMark(
       const target = parent && !parent.includes('Item') && Object(shown).parents?.[parent] ? '' : line
       // A concurrent change of the nesting may keep a parent that this one removes.
       if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
-      const [older, newer] = [was, now].map(part => ({ __proto__: null, ...(part as Marks) })) as unknown as [
-        Marks,
-        Marks,
-      ]
+      // Spreading a string or bytes would make a property for each character of a photo.
+      const [older, newer] = [was, now].map(part => ({
+        __proto__: null,
+        ...(isPlainObject(part) && (part as Marks)),
+      })) as unknown as [Marks, Marks]
       if (groups.test(path.join('\n')))
         for (const key in { ...older, ...newer }) patch(older[key], newer[key], ...path, key)
       else write(target ? ofLine : ofContainer, now === undefined ? [] : [now], [name, target, ...path])
