@@ -8,15 +8,20 @@ import { filler, type Line } from './blocks-lines'
 import { linesIn, type Tree } from './blocks-tree'
 
 /** The limit of HTML. */
-const colspanMax = 1000
+export const colspanMax = 1000
 
 /** Returns true for the types of cells. */
 export function isCell(type: string | undefined): boolean {
   return type === 'tableCell' || type === 'tableHeader'
 }
 
-function span(value: unknown, max = colspanMax): number {
+/** Reads a colspan or rowspan from any value. */
+export function span(value: unknown, max = colspanMax): number {
   return Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
+}
+
+function hasId(type: string): boolean {
+  return isCell(type) || type === 'table' || type === 'tableRow'
 }
 
 function hasRowspans(rows: readonly Tree[]): boolean {
@@ -40,13 +45,15 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     ),
   )
   const singles = (cells: readonly Tree[]): number => cells.filter(cell => !cell.attrs?.colspan).length
-  const columns = rows.reduce<Tree[]>(
-    (most, { children: cells }) => (singles(cells) > singles(most) ? cells : most),
-    [],
-  )
+  const most = rows.reduce((count, row) => Math.max(count, singles(row.children)), 1)
+  const columns = rows.find(row => singles(row.children) === most)?.children ?? []
   const plainColumns = singles(columns) === columns.length ? columns : []
   /** For each column, the first row that no cell covers yet. */
   const free: number[] = []
+  /** For each row, how many of its cells have each id. */
+  const ids = (isRagged ? rows : []).map(row =>
+    row.children.reduce((counts, { id }) => counts.set(id, (counts.get(id) ?? 0) + 1), new Map<unknown, number>()),
+  )
   const widths = rows.map((row, y) => {
     let x = 0
     const isCovered = (column: number): boolean => (free[column] ?? 0) > y
@@ -54,8 +61,8 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
       const { colspan: wanted, rowspan: height, colwidth, ...others } = cell.attrs ?? {}
       const isTaken = (across: number, down: number): boolean =>
         isRagged &&
-        !!rows[y + down]?.children.some(
-          other => other.id && other !== cell && [cell.id, plainColumns[x + across]?.id].includes(other.id),
+        [cell.id, plainColumns[x + across]?.id].some(
+          id => id && (ids[y + down]?.get(id) ?? 0) > Number(down === 0 && id === cell.id),
         )
       let colspan = 1
       let rowspan = 1
@@ -80,14 +87,19 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   // A merged cell reappears if a user typed in it concurrently. The cell that covered it then shrinks.
   if (!isRagged && widths.some(width => width !== widths[0])) return squared(children, true)
   const hasSpans = hasRowspans(rows)
-  return rows.map(({ children: cells, lines, ...row }, y) => {
-    let x = 0
-    for (let width = widths[y] as number; width < Math.max(free.length, 1); width++) {
+  return rows.map(({ children: own, lines, ...row }, y) => {
+    const type = own.length > 1 && own.every(cell => cell.type === 'tableHeader') ? 'tableHeader' : 'tableCell'
+    const present = new Set(own.map(cell => cell.id))
+    const cells: Tree[] = []
+    let missing = Math.max(free.length, 1) - (widths[y] as number)
+    for (let x = 0; x < own.length || missing > 0; )
       // A missing cell goes into its column, unless that could push other cells under a rowspan.
-      while (x < cells.length && (hasSpans || cells.some(cell => cell.id === columns[x]?.id))) x++
-      const type = cells.length > 1 && cells.every(cell => cell.type === 'tableHeader') ? 'tableHeader' : 'tableCell'
-      cells.splice(x++, 0, { type, children: [{ ...paragraph, lines: (cells.length === 0 && lines) || [filler()] }] })
-    }
+      if (own[x] && (missing === 0 || hasSpans || present.has(columns[cells.length]?.id))) cells.push(own[x++] as Tree)
+      else {
+        cells.push({ type, children: [{ ...paragraph, lines: (!own[0] && !cells[0] && lines) || [filler()] }] })
+        present.add(undefined)
+        missing--
+      }
     return compact<Tree>({ ...row, children: cells, lines: cells.length > 0 ? [] : lines })
   })
 }
@@ -111,7 +123,7 @@ function withoutStrays(rows: Row[]): Row[] {
     const isKept = (cell: Tree): boolean =>
       linesIn(cell).some(line => line.text) || (side === sideOf(y) && next.children.some(({ id }) => id === cell.id))
     if (row.lines || next.lines || row.children.some(isKept)) return
-    next.children[side > 0 ? 'unshift' : 'push'](...row.children)
+    next.children = side > 0 ? row.children.concat(next.children) : next.children.concat(row.children)
     taken.add(row)
   })
   return rows.filter(row => !taken.has(row))
@@ -127,32 +139,44 @@ export function tableIds(
   storedId: (line: Line, depth: number) => string | undefined,
 ): Map<Line, string[]> {
   const ids = new Map<Line, string[]>()
-  /** Returns the stored id of each sibling, if it has one. A cell takes one entry for each column that it spans. */
-  const kept = (siblings: readonly Tree[], depth: number): (string | undefined)[] => {
+  /** Returns the stored ids of siblings, by the column in which each starts. */
+  const kept = (siblings: readonly Tree[], depth: number): Map<number, string> => {
+    const own = new Map<number, string>()
     const used = new Set<unknown>([undefined])
-    return siblings.flatMap(tree => {
-      const all = linesIn(tree).map(line => storedId(line, depth))
+    let x = 0
+    for (const tree of siblings) {
+      const lines = linesIn(tree)
       // A row prefers the id on its middle line, since its first and last cells may come from another row. A merged
       // cell keeps the id of its first column.
-      const id = [all[isCell(tree.type) ? 0 : all.length >> 1], ...all].find(id => !used.has(id))
-      used.add(id)
-      return Array.from({ length: span(tree.attrs?.colspan) }, (_, i) => (i ? undefined : id))
-    })
+      const preferred = lines[isCell(tree.type) ? 0 : lines.length >> 1]
+      const line = [preferred, ...lines].find(line => line && !used.has(storedId(line, depth)))
+      if (line) own.set(x, storedId(line, depth) as string)
+      used.add(own.get(x))
+      x += span(tree.attrs?.colspan)
+    }
+    return own
   }
-  const visit = (
-    siblings: readonly Tree[],
-    path: string[],
-    own: (string | undefined)[],
-    rows: (typeof own)[],
-  ): void => {
+  const visit = (siblings: readonly Tree[], path: string[], own: Map<number, string>, columns: Set<string>[]): void => {
     const inner = siblings.map(tree => kept(tree.children ?? [], path.length + 1))
     // With rowspans, a cell's index does not determine its column. New cells then get ids of their own.
-    const lenders = hasRowspans(siblings) ? [] : inner
+    const isShared = !hasRowspans(siblings)
+    const lent: Set<string>[] = []
+    if (isShared) for (const row of inner) for (const [x, id] of row) lent[x] = (lent[x] ?? new Set()).add(id)
+    const used = new Set(own.values())
     let x = 0
     siblings.forEach(({ type, attrs, children, lines = [] }, i) => {
-      if (isCell(type)) own[x] ??= rows.find(row => row[x] && !own.includes(row[x]))?.[x]
-      if (isCell(type) || type === 'table' || type === 'tableRow') own[x] ??= Math.random().toString(36).slice(2, 8)
-      if (children) visit(children, [...path, own[x] ?? ''], inner[i] ?? [], lenders)
+      let id = own.get(x)
+      if (isCell(type))
+        for (const other of columns[x] ?? []) {
+          if (!used.has(other)) id ??= other
+          if (id) break
+        }
+      if (hasId(type)) {
+        id ??= Math.random().toString(36).slice(2, 8)
+        used.add(id)
+        columns[x] = (columns[x] ?? new Set()).add(id)
+      }
+      if (children) visit(children, [...path, id ?? ''], inner[i] as typeof own, isShared ? lent : [])
       x += span(attrs?.colspan)
       if (path.some(Boolean)) for (const line of lines) ids.set(line, path)
     })

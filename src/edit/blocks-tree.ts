@@ -64,5 +64,11 @@ export function linesOf<L>(
 
 /** Returns the lines inside a tree. */
 export function linesIn(tree: Tree): Line[] {
-  return tree.children?.flatMap(linesIn) ?? tree.lines ?? []
+  const all: Line[] = []
+  const visit = ({ children, lines = [] }: Tree): void => {
+    if (children) children.forEach(visit)
+    else for (const line of lines) all.push(line)
+  }
+  visit(tree)
+  return all
 }
