@@ -200,7 +200,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [...toOpen, 'edit', ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`)],
     packages: {
       'markdown-it': 'edit/document',
-      parse5: 'edit/document/html-read',
+      parse5: 'edit/document',
       'prosemirror-model': 'edit/document/prosemirror',
       yjs: 'edit/document',
     },

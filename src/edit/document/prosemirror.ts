@@ -15,9 +15,11 @@ import { translator } from '../bindings/prosemirror-schema'
 import { type Line, lineOf } from '../blocks-lines'
 import { type Tree, treesOf } from '../blocks-tree'
 import { withLineFeeds } from '../line-endings'
-import { checkDepth, checkUrls, type DocumentOptions, documentOf } from './access'
+import { checkUrls, type DocumentOptions, documentOf } from './access'
 import { difference } from './difference'
+import { checkContent, checkDepth, checkLimit, counterOf, sizeOf } from './limits'
 import { matched } from './match'
+import { fittedTables } from './table-layout'
 
 /** The options of `getProseMirror` and `setProseMirror`. */
 export interface ProseMirrorDocumentOptions extends DocumentOptions {
@@ -102,32 +104,44 @@ export function setProseMirror(
 ): Receipt {
   const { name, format, lines, doc, write } = shown('setProseMirror', handle, schema, options)
   const treesIn = (node: Node, keys: readonly Line[]): Tree[] => {
-    const all = shownLines(format, node.inlineContent ? [node] : node.content.content, 0).map(({ spans, block }, i) => {
-      checkDepth(name, block.parents?.length ?? 0)
-      return { ...lineOf(spans, block), key: keys[i] }
-    })
+    const own = shownLines(format, node.inlineContent ? [node] : node.content.content, 0)
+    const all = own.map(({ spans, block }, i) => ({ ...lineOf(spans, block), key: keys[i] }))
     return treesOf(all, format.isCode)
   }
   const next = parsed(name, schema, json)
-  checkUrls(name, next)
+  const newer = fittedTables(name, treesIn(next.node, []))
+  checkContent(name, newer, next.length)
+  checkUrls(name, next.node)
   const older = treesIn(doc, lines)
-  return write(difference(older, matched(older, treesIn(next, [])), format.isCode))
+  return write(difference(older, matched(older, newer), format.isCode))
 }
 
-/** A document stores no carriage returns, as when a user pastes them. */
-function withOwnLineEndings(json: object): object {
-  const { text, content } = Object(json)
-  if (typeof text === 'string') return { ...json, text: withLineFeeds(text) }
-  return Array.isArray(content) ? { ...json, content: content.map(withOwnLineEndings) } : json
-}
-
-function parsed(name: string, schema: Schema, json: object): Node {
+/** Returns the document of some JSON, and about how many characters the JSON has. */
+function parsed(name: string, schema: Schema, json: object): { readonly node: Node; readonly length: number } {
+  const countElements = counterOf(name, 'elements')
+  const countLines = counterOf(name, 'lines')
+  let length = 0
+  const prepared = (part: object, depth: number): object => {
+    const { content, ...own } = Object(part)
+    // Lines and their inline nodes are below the last container. `checkContent` applies the exact limit.
+    checkDepth(name, depth, 200)
+    countElements(1)
+    length += sizeOf([own.type, own.text, own.attrs, own.marks])
+    checkLimit(name, 'length', length)
+    if (typeof own.text !== 'string')
+      return Array.isArray(content) ? { ...own, content: content.map(child => prepared(child, depth + 1)) } : part
+    // A document stores no carriage returns, as when a user pastes them.
+    const text = withLineFeeds(own.text)
+    for (const _ of text.matchAll(/\n/g)) countLines(1)
+    return { ...own, text }
+  }
   try {
-    const node = schema.nodeFromJSON(withOwnLineEndings(json))
+    const node = schema.nodeFromJSON(prepared(json, 0))
     if (node.type !== schema.topNodeType) throw new Error(`The top node must be ${schema.topNodeType.name}`)
     node.check()
-    return node
+    return { node, length }
   } catch (error) {
+    if (Object(error).name === 'InvariantError') throw error
     throw new InvariantError(
       'argument',
       `${name}: the JSON does not fit the schema. ${(error as Error).message}.`,

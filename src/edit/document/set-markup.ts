@@ -6,12 +6,14 @@ import { invariant, show } from '../../core/base/error'
 import type { Receipt } from '../../store/receipt'
 import type { TextHandle } from '../adapter'
 import { linesIn, linesOf } from '../blocks-tree'
-import { checkDepth, checkUrls, documentOf } from './access'
+import { checkUrls, documentOf } from './access'
 import { difference } from './difference'
 import { type Dropped, type MarkupOptions, type Position, positionsIn, reporterOf } from './dropped'
 import { type ElementReader, readHtml } from './html-read'
+import { checkContent, checkLimit } from './limits'
 import { isMarkupMark, markupTrees } from './markup'
 import { type FormatLine, matched } from './match'
+import { fittedTables } from './table-layout'
 
 /** The HTML of a source in another format. */
 export interface Converted {
@@ -24,8 +26,8 @@ export interface Converted {
 
 /** The differences between a format and plain HTML. */
 export interface MarkupFormat {
-  /** Converts Markdown. */
-  readonly toHtml?: (source: string) => Converted
+  /** Converts Markdown. `name` is that of the document, for errors. */
+  readonly toHtml?: (source: string, name: string) => Converted
   readonly readElement?: ElementReader
 }
 
@@ -39,19 +41,18 @@ export function setMarkup(
 ): Receipt {
   const { name, lines, write } = documentOf(call, handle, options, isMarkupMark)
   invariant(typeof source === 'string', 'argument', () => `${call}: expected a string, got ${show(source)}.`)
+  checkLimit(name, 'length', source.length)
   const report = reporterOf(call, options?.onDropped)
   // Files from Windows often start with a byte order mark.
   const text = source.replace(/^\ufeff/, '')
-  const converted = toHtml?.(text) ?? { html: text }
+  const converted = toHtml?.(text, name) ?? { html: text }
   const dropped = converted.dropped?.slice() ?? []
   const positionOf = report && (converted.positionOf ?? positionsIn(converted.html))
   const onDropped = positionOf && ((kind: string, offset: number) => dropped.push({ kind, ...positionOf(offset) }))
-  const trees = readHtml(name, converted.html, readElement, onDropped)
+  const trees = fittedTables(name, readHtml(name, converted.html, readElement, onDropped))
+  checkContent(name, trees, source.length)
   checkUrls(name, trees)
-  const parsed = linesOf(trees).map(([line, block]) => {
-    checkDepth(name, block.parents?.length ?? 0)
-    return { ...line, block }
-  })
+  const parsed = linesOf(trees).map(([line, block]) => ({ ...line, block }))
   const [older, newer] = [markupTrees(lines, !!toHtml), markupTrees(parsed, !!toHtml)]
   for (const line of newer.flatMap(linesIn) as FormatLine[]) line.key = undefined
   for (const each of dropped.sort((a, b) => a.line - b.line || a.column - b.column)) report?.(each)
