@@ -201,6 +201,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     packages: {
       'markdown-it': 'edit/document',
       parse5: 'edit/document',
+      'markdown-it-footnote': 'edit/document/markdown-extensions',
       'prosemirror-model': 'edit/document/prosemirror',
       yjs: 'edit/document',
     },

@@ -53,6 +53,7 @@ async function build() {
   writeDeclarations()
   await Promise.all([writeCode(), bundleDeclarations()])
   writeOtherFormats()
+  writeLicenses()
   rmSync(join(root, 'dist'), { recursive: true, force: true })
   renameSync(output, join(root, 'dist'))
 }
@@ -115,6 +116,14 @@ function deprecatedExports(files) {
     return `export {\n${lines.join('')}} from './${distName(entry)}.cjs';\n`
   })
   return statements.join('')
+}
+
+/** The build bundles these packages, so that users need not install them. */
+const bundled = ['markdown-it-footnote']
+
+function writeLicenses() {
+  const notice = name => `${name}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`
+  writeFileSync(join(output, 'THIRD-PARTY-LICENSES.txt'), bundled.map(notice).join('\n'))
 }
 
 function writeOtherFormats() {

@@ -82,7 +82,7 @@ async function converts(set, get, content) {
 const uses = {
   'document/html': ({ getHtml, setHtml }) => converts(setHtml, getHtml, '<ul><li><p>a &amp; <em>b</em></p></li></ul>'),
   'document/markdown': ({ getMarkdown, setMarkdown }) =>
-    converts(setMarkdown, getMarkdown, '- [x] **a** [b](/ä)\n\n| c |\n| --- |\n| ~~d~~ |\n'),
+    converts(setMarkdown, getMarkdown, '- [x] **a** [b](/ä)[^e]\n\n| c |\n| --- |\n| ~~d~~ |\n\n[^e]: $\\pi$\n'),
   async 'document/prosemirror'({ getProseMirror, setProseMirror }) {
     const { Schema } = await import('prosemirror-model')
     const schema = new Schema({ nodes: { doc: { content: 'paragraph+' }, paragraph: { content: 'text*' }, text: {} } })

@@ -7,9 +7,22 @@ import { type DefaultTreeAdapterMap, parseFragment } from 'parse5'
 import { describe, expect, test } from 'vitest'
 import { isScriptUrl } from '../../src/edit/blocks'
 import { slow } from '../support/depth'
-import { contentOf, formats, knownBlocks, linesAt, pageWith, storedBlocks } from './support'
+import { contentOf, extendedBlocks, formats, knownBlocks, linesAt, pageWith, storedBlocks } from './support'
 
 const documents = storedBlocks.map(contentOf)
+const extended = extendedBlocks.map(contentOf)
+
+test.each(formats.slice(0, 2))("$name keeps Markdown's extensions, however they were edited", slow, ({ get, set }) =>
+  fc.assert(
+    fc.asyncProperty(extended, async content => {
+      const [page, copy] = [await pageWith(content), await pageWith()]
+      const source = get(page)
+      expect(set(page, source).operation, source).toBeUndefined()
+      set(copy, source)
+      expect(get(copy)).toBe(source)
+    }),
+  ),
+)
 
 describe.each(formats)('$name', ({ name, get, set }) => {
   test('setting what was read writes nothing', slow, () =>
@@ -61,16 +74,23 @@ describe.each(formats)('$name', ({ name, get, set }) => {
   )
 })
 
+const oneOf = (...names: string[]) => new RegExp(`^(${names.join('|')})$`)
+const safeTags = oneOf(
+  '#text|p|h[1-6]|pre|code|hr|br|img|a|strong|em|u|s|blockquote|[ou]l|li|input|table|tbody|t[rdh]',
+  'sup|span|div|details|summary',
+)
+const safeAttributes = oneOf(
+  'href|src|alt|title|class|align|start|(col|row)span|type|disabled|checked|id|open',
+  'data-(type|checked|markdown|label|fence)',
+)
+
 function expectSafe(html: string): void {
   const visit = (node: DefaultTreeAdapterMap['childNode']): void => {
-    expect(node.nodeName).toMatch(
-      /^(#text|p|h[1-6]|pre|code|hr|br|img|a|strong|em|u|s|blockquote|[ou]l|li|input|table|tbody|t[rdh])$/,
-    )
+    expect(node.nodeName).toMatch(safeTags)
     if (!('attrs' in node)) return
     for (const { name, value } of node.attrs) {
-      expect(name).toMatch(
-        /^(href|src|alt|title|class|align|start|(col|row)span|type|disabled|checked|data-(type|checked))$/,
-      )
+      expect(name).toMatch(safeAttributes)
+      if (name === 'id') expect(value).toMatch(/^footnote-/)
       expect(/href|src/.test(name) && isScriptUrl(value)).toBe(false)
     }
     node.childNodes.forEach(visit)
@@ -79,7 +99,9 @@ function expectSafe(html: string): void {
 }
 
 test('hostile text adds no element, attribute or script URL to the HTML', () =>
-  fc.assert(fc.asyncProperty(documents, async content => expectSafe(getHtml(await pageWith(content))))))
+  fc.assert(
+    fc.asyncProperty(fc.oneof(documents, extended), async content => expectSafe(getHtml(await pageWith(content)))),
+  ))
 
 test('malformed stored values are read safely, and kept', slow, () => {
   const names = ['level', 'language', 'start', 'checked', 'colspan', 'rowspan', 'align', 'src', 'alt', 'href', 'title']
@@ -128,6 +150,7 @@ test('any text is valid Markdown and HTML', slow, () => {
     '<a>',
     '<hr>',
     '<h2>',
+    ...['<details>', '<summary>', '</summary>', '$', '$$', '[^1]', '[^1]: ', '[!TIP]', '---\n', 'a: b', 'www.a/', '_'],
   ]
   const source = fc.array(fc.constantFrom(...parts, 'a', ' ', '\n', '\n\n', '- ', '> ', '|', '*', '[ ]', '\ufffc'), {
     size: 'medium',

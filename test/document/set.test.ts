@@ -61,7 +61,7 @@ test.each([
   ['\ufeff# a\r\n\r\nb\r\n', '# a\n\nb\n'],
   ['List<U>, the <b> tag and </i>\n\n<B>a</B>', 'List\\<U>, the \\<b> tag and \\</i>\n\n**a**\n'],
   ['1. a\n2. [x] b\n3. c', '1. a\n\n+ [x] b\n\n3. c\n'],
-  ['```js{1,3}\na\n```', '```js\na\n```\n'],
+  ['```js{1,3}\na\n```', '```js{1,3}\na\n```\n'],
   ['<https://a.b/c%20d>', '[https://a.b/c%20d](https://a.b/c%20d)\n'],
   ['![a\nb](/c "d\ne")', '![a b](/c "d e")\n'],
 ])('the Markdown %j reads as %j', async (source, expected) => {

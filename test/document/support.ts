@@ -141,6 +141,60 @@ export const storedBlocks = fc.array(blocks(2, 'callout'), { minLength: 1, maxLe
  */
 export const knownBlocks = fc.array(blocks(2, 'blockquote'), { minLength: 1, maxLength: 4 })
 
+const sources = {
+  math: ['$a_b$', '$$\\{a\\} * b$$', '$`<a>`$', '$\\|a|$', '$a', 'b$'],
+  footnoteReference: ['[^1]', '[^A"<b>]', '[^', '1]'],
+  alert: ['[!NOTE]', '[!tip]- a'],
+}
+const lookalike = fc.constantFrom(
+  ...Object.values(sources).flat(),
+  ...['$', '$$', '5', ':', '(a)', 'a: b', 'a = b', '+++', '...', 'www.a.b/_c_/', 'https://a.b/~c*', '_a@b.c'],
+)
+const extendedLine = fc.array(
+  fc.oneof(
+    span,
+    fc.record({ text: lookalike, marks: valuesOf({ superscript: on, bold: on }) }),
+    ...Object.entries(sources).map(([markdown, texts]) =>
+      fc.record({ text: fc.constantFrom(...texts), marks: fc.oneof(none, marks).map(own => ({ ...own, markdown })) }),
+    ),
+  ),
+  { maxLength: 4 },
+)
+
+function extended(depth: number): fc.Arbitrary<Block> {
+  const prose = (type: string) => leaf(type, none, fc.tuple(extendedLine))
+  const fence = fc.constantFrom('---', '+++', '$$').map(fence => ({ fence }))
+  const code = some(fc.array(fc.record({ text: fc.oneof(lookalike, text), marks: none }), { maxLength: 1 }))
+  const leaves = fc.oneof(
+    { arbitrary: prose('paragraph'), weight: 4 },
+    prose('heading'),
+    leaf(
+      'codeBlock',
+      fc.oneof(
+        fence,
+        text.map(info => ({ info })),
+      ),
+      code,
+    ),
+    blocks(depth && 1, 'blockquote'),
+  )
+  if (depth === 0) return leaves
+  const inner = extended(depth - 1)
+  return fc.oneof(
+    { arbitrary: leaves, weight: 3 },
+    holding('blockquote', none, inner),
+    holding('footnoteDefinition', fc.constantFrom({ label: '1' }, { label: 'a"<b>' }), inner),
+    holding('bulletList', none, holding('listItem', none, inner)),
+    holding('table', none, holding('tableRow', none, holding('tableHeader', none, prose('paragraph')))),
+    fc
+      .tuple(prose('detailsSummary'), holding('detailsContent', none, inner))
+      .map(children => ({ type: 'details', children })),
+  )
+}
+
+/** Blocks with Markdown's extensions, both valid and broken, and with text that looks like them. */
+export const extendedBlocks = fc.array(extended(2), { minLength: 1, maxLength: 4 })
+
 export const contentOf = (trees: readonly Block[]): Content =>
   linesOf(trees).flatMap(([spans, block]) => [
     ...spans.map(({ text, marks }) => [text, marks] as const),

@@ -3,10 +3,11 @@
  */
 
 import { valuesEqual } from '../../codec/value'
-import { readShape, type Values } from '../blocks'
+import { compact, readShape, type Values } from '../blocks'
 import type { Span } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
 import { markTags } from './markup'
+import { footnoteKey, labelOf } from './markup-syntax'
 import { visible } from './match'
 
 /** The tag of each block that has just one. */
@@ -36,6 +37,28 @@ function startTag(tag: string, attrs: Values = {}): string {
 export function imageHtml({ src = '', alt = '', ...title }: Values = {}): string {
   return startTag('img', { src, alt, ...title })
 }
+
+/** Returns the element of a code block, around escaped code. */
+export function codeHtml({ language, fence, info }: Values, code: string): string {
+  const outer = startTag('pre', compact<Values>({ 'data-fence': fence, 'data-info': info }))
+  return `${outer}${startTag('code', language ? { class: `language-${language}` } : {})}${code}</code></pre>`
+}
+
+/** Returns the element for text with the mark `markdown`. `print` turns its label or formula into content. */
+export function syntaxHtml(kind: unknown, source: string, print = escaped): string {
+  if (kind === 'math') return `<span data-markdown="math">${print(source)}</span>`
+  const label = labelOf(source)
+  const tag = kind === 'alert' ? 'strong' : 'sup'
+  const text = kind === 'alert' ? label.charAt(0).toUpperCase() + label.slice(1).toLowerCase() : `[${label}]`
+  return `${startTag(tag, { 'data-markdown': `${kind}`, 'data-label': label })}${print(text)}</${tag}>`
+}
+
+/** Returns the start tag of a footnote's definition. */
+export function footnoteStart(label: string, id?: string): string {
+  return startTag('div', compact<Values>({ 'data-markdown': 'footnoteDefinition', 'data-label': label, id }))
+}
+
+const footnoteId = (label: string): string => `footnote-${footnoteKey(label)}`
 
 /** Returns the attributes of a link. */
 export function linkOf({ link }: Values): Values {
@@ -87,8 +110,11 @@ export function nested(
 }
 
 /** Returns the HTML of a line's content. */
-export function inlineHtml(spans: readonly Span[]): string {
+export function inlineHtml(spans: readonly Span[], linksFootnotes = false): string {
   const print = ({ text, marks }: Span): string => {
+    const isLinked = linksFootnotes && marks.markdown === 'footnoteReference' && !marks.link
+    const link = (shown: string) => `${startTag('a', { href: `#${footnoteId(labelOf(text))}` })}${escaped(shown)}</a>`
+    if (marks.markdown) return syntaxHtml(marks.markdown, text, isLinked ? link : escaped)
     const embed = readShape(marks.embed)
     return !embed ? escaped(text) : embed.type === 'image' ? imageHtml(embed.attrs) : '<br>'
   }
@@ -99,7 +125,7 @@ export function inlineHtml(spans: readonly Span[]): string {
 export function blockHtml({ type, attrs = {}, children, lines = [] }: Tree): string {
   const inner = children
     ? visible(children).map(blockHtml).join('')
-    : lines.map(line => inlineHtml(line.spans)).join('\n')
+    : lines.map(line => inlineHtml(line.spans, true)).join('\n')
   const element = (tag: string, own?: Values, content = inner): string => `${startTag(tag, own)}${content}</${tag}>`
   switch (type) {
     case 'horizontalRule':
@@ -109,7 +135,18 @@ export function blockHtml({ type, attrs = {}, children, lines = [] }: Tree): str
     case 'heading':
       return element(`h${attrs.level ?? 1}`)
     case 'codeBlock':
-      return element('pre', {}, element('code', attrs.language ? { class: `language-${attrs.language}` } : {}))
+      return codeHtml(attrs, inner)
+    case 'footnoteDefinition': {
+      const label = `${attrs.label}`
+      const shown = element('sup', { 'data-markdown': 'footnoteLabel' }, escaped(`[${label}]`))
+      return `${footnoteStart(label, footnoteId(label))}${shown}${inner}</div>`
+    }
+    case 'details':
+      return `<details${attrs.open ? ' open' : ''}>${inner}</details>`
+    case 'detailsSummary':
+      return inner && element('summary')
+    case 'detailsContent':
+      return element('div', { 'data-type': type })
     case 'taskList':
       return element('ul', { 'data-type': type })
     case 'taskItem': {

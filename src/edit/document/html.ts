@@ -10,6 +10,7 @@ import { type DocumentOptions, documentOf } from './access'
 import type { Dropped, MarkupOptions } from './dropped'
 import { blockHtml } from './html-write'
 import { isMarkupMark, markupTrees } from './markup'
+import { readElement } from './markup-elements'
 import { visible } from './match'
 import { setMarkup } from './set-markup'
 
@@ -55,5 +56,5 @@ export function getHtml(handle: TextHandle, options?: DocumentOptions): string {
  * @see docs/editors/server.md
  */
 export function setHtml(handle: TextHandle, html: string, options?: MarkupOptions): Receipt {
-  return setMarkup('setHtml', handle, html, options)
+  return setMarkup('setHtml', handle, html, options, { readElement })
 }

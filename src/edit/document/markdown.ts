@@ -1,20 +1,25 @@
 /**
- * Reads and sets a document as Markdown. See docs/editors/server.md.
+ * Reads and sets a document as Markdown. See docs/editors/markdown.md.
  *
  * @packageDocumentation
  */
 
-import markdownIt, { type MarkdownIt, type StateCore } from 'markdown-it'
+import markdownIt, { type MarkdownIt, type StateCore, type Token } from 'markdown-it'
 import type { Receipt } from '../../store/receipt'
 import type { TextHandle } from '../adapter'
+import { compact, type Values } from '../blocks'
 import { type DocumentOptions, documentOf } from './access'
 import type { MarkupOptions } from './dropped'
-import { escaped } from './html-write'
+import { codeHtml, escaped } from './html-write'
+import { addExtensions } from './markdown-extensions'
+import { convertWithPositions } from './markdown-positions'
 import { markdownOf } from './markdown-write'
 import { isMarkupMark, markupTrees } from './markup'
+import { readElement } from './markup-elements'
+import { fenceLanguages } from './markup-syntax'
 import { setMarkup } from './set-markup'
 
-/** Returns a parser for CommonMark with the tables, task lists and strikethrough of GitHub. */
+/** Returns a parser for CommonMark with the extensions of GitHub. */
 function markdownParser(): MarkdownIt {
   // The parser drops content below `maxNesting`, so that must be deeper than what is refused later.
   const parser = markdownIt({ html: true, maxNesting: 500 } as object)
@@ -22,28 +27,40 @@ function markdownParser(): MarkdownIt {
   const asWritten = (url: string): string => url
   Object.assign(parser, { validateLink: () => true, normalizeLink: asWritten, normalizeLinkText: asWritten })
   parser.core.ruler.before('inline', 'tasks', readTasks)
+  addExtensions(parser)
   parser.core.ruler.push('tags', readTags)
   parser.core.ruler.push('images', showParagraphs)
   const code: MarkdownIt['renderer']['rules'][string] = (tokens, i) => {
-    const { info = '', content = '' } = tokens[i] ?? {}
-    const language = /^[\w#+.-]*/.exec(info.trim())?.[0] as string
-    return `<pre><code class="language-${escaped(language)}">${escaped(content.replace(/\n$/, ''))}</code></pre>`
+    const { info = '', content = '', markup } = tokens[i] ?? {}
+    const attrs = { fence: fenceLanguages.has(markup) && markup, info: parser.utils.unescapeAll(info).trim() }
+    return codeHtml(compact<Values>(attrs), escaped(content.replace(/\n$/, '')))
   }
   Object.assign(parser.renderer.rules, { fence: code, code_block: code, hardbreak: () => '<br>' })
   return parser
 }
+
+const pairedTags = [
+  'a|abbr|acronym|b|bd[io]|big|cite|code|del|dfn|em|font|i|ins|kbd|mark|nobr|q|r[pt]|ruby|s|samp|small|span|strike',
+  'strong|su[bp]|time|tt|u|var|audio|iframe|object|picture|svg|video|script|style|template',
+  'blockquote|center|d[ldt]|details|div|figcaption|figure|h[1-6]|li|[ou]l|p|pre|summary|table|tbody|t[rdh]|thead',
+].join('|')
+
+/** Elements without an end tag. Prose mentions some of them, but then without these attributes. */
+const singleTag = /^<(!--|(br|img|wbr)[\s/>]|(source|track|embed)\s[^>]*src|a\s+(name|id)=[^\s>]*\s*\/?>)/i
 
 /**
  * Turns inline HTML into text, unless it is a known element that ends in its block. Otherwise `List<T>` vanishes, and
  * `List<U>` underlines the rest.
  */
 function readTags({ tokens }: StateCore): void {
-  const known = /^<(\/?)(a|b|code|del|em|i|ins|kbd|mark|s|small|span|strike|strong|sub|sup|u)[\s/>]/
+  const known = new RegExp(`^<(/?)(${pairedTags})[\\s/>]`)
   for (const { children } of tokens) {
-    const open: Record<string, { type: string }[]> = {}
+    const open: Record<string, Token[]> = {}
     for (const token of children ?? []) {
-      if (token.type !== 'html_inline' || /^<(!--|(br|img)[\s/>])/i.test(token.content)) continue
-      token.type = 'text'
+      // The description of an image is plain text.
+      for (const part of token.children ?? []) if (/^(syntax|code_inline)$/.test(part.type)) part.type = 'text'
+      if (token.type !== 'html_inline') continue
+      if (!singleTag.test(token.content)) token.type = 'text'
       const [, isEnd, tag] = known.exec(token.content.toLowerCase()) ?? []
       if (!tag) continue
       open[tag] ??= []
@@ -51,6 +68,8 @@ function readTags({ tokens }: StateCore): void {
       const start = isEnd && open[tag].pop()
       if (start) start.type = token.type = 'html_inline'
     }
+    // An anchor that stayed open would wrap the rest of the document.
+    for (const token of open.a ?? []) if (token.type !== 'text') token.content += '</a>'
   }
 }
 
@@ -75,7 +94,7 @@ function showParagraphs({ tokens }: StateCore): void {
 }
 
 /**
- * Returns a document as Markdown, with the tables, task lists and strikethrough of GitHub.
+ * Returns a document as Markdown, with front matter and the extensions of GitHub.
  *
  * @example
  * ```ts
@@ -115,6 +134,8 @@ export function getMarkdown(handle: TextHandle, options?: DocumentOptions): stri
  */
 export function setMarkdown(handle: TextHandle, markdown: string, options?: MarkupOptions): Receipt {
   return setMarkup('setMarkdown', handle, markdown, options, {
-    toHtml: source => ({ html: markdownParser().render(source) }),
+    toHtml: source =>
+      options?.onDropped ? convertWithPositions(markdownParser(), source) : { html: markdownParser().render(source) },
+    readElement,
   })
 }

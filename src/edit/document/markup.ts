@@ -6,8 +6,9 @@
 import { compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
 import { filler, type Line, lineOf, type Span } from '../blocks-lines'
 import { isCell, squared } from '../blocks-tables'
-import { type Tree, treesOf } from '../blocks-tree'
-import { type FormatLine, isHidden } from './match'
+import { linesIn, type Tree, treesOf } from '../blocks-tree'
+import { fenceLanguages, footnoteKey, languageOf, markdownFence, syntaxes, withSyntax } from './markup-syntax'
+import { type FormatLine, isHidden, visible } from './match'
 
 /** The marks with their HTML tags. On the same text, they nest in this order, as Markdown reads `***a***`. */
 export const markTags = [
@@ -27,7 +28,7 @@ export const markTags = [
 
 /** Returns true for the marks that HTML and Markdown express. */
 export function isMarkupMark(name: string): boolean {
-  return name === 'block' || name === 'embed' || markTags.some(([mark]) => mark === name)
+  return /^(block|embed|markdown|script)$/.test(name) || markTags.some(([mark]) => mark === name)
 }
 
 /** Returns the type of a list's items, or undefined for another container. */
@@ -43,22 +44,45 @@ const isWithin = (value: unknown, min: number, max: number): value is number =>
   Number.isInteger(value) && (value as number) >= min && (value as number) <= max
 
 function shapeOf({ type, attrs = {} }: Shape): Shape {
-  const { level, language, start, checked, colspan, rowspan, align, src, alt, title } = attrs
+  const { level, language, start, checked, colspan, rowspan, align, src, alt, title, open, label } = attrs
   if (type === 'orderedList' && start !== 1 && isWithin(start, 0, 1e8)) return { type, attrs: { start } }
   const known = compact<Values>({
     level: type === 'heading' && isWithin(level, 2, 6) && level,
     language: type === 'codeBlock' && /^[\w#+.-]+$/.test(textOf(language)) && language,
     checked: type === 'taskItem' && !!checked,
+    open: type === 'details' && !!open,
+    label: type === 'footnoteDefinition' && /^[^ \]]+$/.test(textOf(label)) && textOf(label),
     ...(isCell(type) && { colspan, rowspan, align: /^(left|center|right)$/.test(textOf(align)) && align }),
     ...(type === 'image' && { src: urlOf(src), alt: textOf(alt), title: textOf(title) }),
   })
   return compact<Shape>({ type, attrs: known })
 }
 
-function marksOf({ link, embed: _, block: __, ...flags }: Values): Values {
+/** Returns the attributes of a code block. A line that an editor added lacks those that the editor does not know. */
+function codeAttrs(tree: Tree): Values {
+  const { language = '' } = shapeOf(tree).attrs ?? {}
+  const stored = (name: string): string =>
+    textOf(tree.lines?.find(line => line.block.attrs?.[name])?.block.attrs?.[name])
+  const fence = stored('fence')
+  const info = stored('info').trim()
+  return compact<Values>({
+    language: language || fenceLanguages.get(fence),
+    fence: fenceLanguages.has(fence) && (!language || fenceLanguages.get(fence) === language) && fence,
+    info: !fence && info !== language && languageOf(info) === language && info,
+  })
+}
+
+function marksOf({ link, markdown, script, ...flags }: Values): Values {
   const [href, title] = [urlOf(Object(link).href ?? link), textOf(Object(link).title)]
   const set = markTags.filter(([name]) => flags[name]).map(([name]) => [name, true])
-  return compact<Values>({ ...Object.fromEntries(set), link: href && (title ? { href, title } : href) })
+  // Quill has one mark for both.
+  if ((script === 'super' || script === 'sub') && !flags.superscript && !flags.subscript)
+    set.push([`${script}script`, true])
+  return compact<Values>({
+    ...Object.fromEntries(set),
+    link: href && (title ? { href, title } : href),
+    markdown: !flags.code && Object.hasOwn(syntaxes, textOf(markdown)) && markdown,
+  })
 }
 
 function shownLine(line: Line, isCode = false): FormatLine {
@@ -90,11 +114,24 @@ function alignedByColumn(rows: Tree[]): Tree[] {
   return rows.map(row => (row.children ? { ...row, children: row.children.map(aligned) } : row))
 }
 
+/** Deleting the text between two footnotes joins their containers, but each line still has its label. */
+function splitFootnotes(tree: Tree): Tree[] {
+  if (tree.type !== 'footnoteDefinition' || !tree.children) return [tree]
+  const parts: Tree[] = []
+  for (const child of tree.children) {
+    const { attrs = {} } = linesIn(child)[0]?.block.parents?.[0] ?? {}
+    if (parts.length === 0 || parts.at(-1)?.attrs?.label !== attrs.label) parts.push({ ...tree, attrs, children: [] })
+    parts.at(-1)?.children?.push(child)
+  }
+  return parts
+}
+
 /**
  * Returns the blocks of stored lines. Unknown containers are left out, and unknown blocks become paragraphs or are
  * hidden.
  */
 export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[] {
+  const footnotes = new Set<string>()
   const isParagraph = (tree: Tree): boolean => tree.type === 'paragraph'
   const hide = (tree: Tree): Tree => ({ ...tree, lines: (tree.lines ?? []).map(line => ({ ...line, isHidden: true })) })
 
@@ -131,8 +168,18 @@ export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[
       const rows = squared(children).map(rowOf)
       return [{ type, children: isMarkdown ? alignedByColumn(rows) : rows }]
     }
-    if (children) return type === 'blockquote' ? [holding(tree, children)] : children.flatMap(blockOf)
-    if (type === 'codeBlock') return [{ ...shape, lines: lines.map(line => shownLine(line, true)) }]
+    if (children && type === 'details') {
+      const [first, ...others] = children as [Tree, ...Tree[]]
+      const title = first.type === 'detailsSummary' && first.lines?.[0]
+      if (title && others.length > 0) {
+        const summary = { type: first.type, lines: [shownLine(title)] }
+        return [{ ...shape, children: [summary, holding({ type: 'detailsContent' }, others)] }]
+      }
+    }
+    if (children && shape.attrs?.label) footnotes.add(footnoteKey(shape.attrs.label))
+    if (children)
+      return type === 'blockquote' || shape.attrs?.label ? [holding(tree, children)] : children.flatMap(blockOf)
+    if (type === 'codeBlock') return [{ type, attrs: codeAttrs(tree), lines: lines.map(line => shownLine(line, true)) }]
     if (type === 'horizontalRule' || shape.attrs?.src) {
       // Text typed into a block that was deleted meanwhile ends up before the next line feed.
       const before = line.text ? [{ type: 'paragraph', lines: [shownLine(filler(line.spans))] }] : []
@@ -142,5 +189,23 @@ export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[
     return [line.text ? { type: 'paragraph', lines: [shownLine(line)] } : hide({ ...tree, lines: [shownLine(line)] })]
   }
 
-  return blocksOf(treesOf(stored))
+  /** Checks the syntax that depends on the position of its block, or on other blocks. It changes the trees. */
+  function checkSyntax(trees: readonly Tree[], parent?: string): void {
+    visible(trees).forEach((tree, i) => {
+      const { type, attrs = {}, children, lines = [] } = tree
+      if (children) checkSyntax(children, type)
+      else if (type === 'codeBlock') {
+        const { info: _, ...others } = attrs
+        const texts = lines.map(line => line.text)
+        Object.assign(tree, { attrs: isMarkdown ? markdownFence(attrs, texts, !parent && i === 0) : others })
+      } else {
+        const startsQuote = parent === 'blockquote' && i === 0 && isParagraph(tree)
+        for (const line of lines) Object.assign(line, { spans: withSyntax(line.spans, footnotes, startsQuote) })
+      }
+    })
+  }
+
+  const trees = blocksOf(treesOf(stored).flatMap(splitFootnotes))
+  checkSyntax(trees)
+  return trees
 }
