@@ -1,17 +1,17 @@
 /**
- * Reads HTML into a stored document. Unknown elements are left out, and their content is kept.
+ * Reads the visible content of HTML as blocks. Unknown elements are left out, and their content is kept.
  */
 
-import { type DefaultTreeAdapterMap, defaultTreeAdapter, parse } from 'parse5'
 import { compact, objectUnit, paragraph, readShape, type Shape, type Values } from '../blocks'
 import { lineOf, type Span } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
-import { checkDepth } from './access'
-import { blockTags } from './html-write'
-import { markTags } from './markup'
-
-type Node = DefaultTreeAdapterMap['childNode']
-type Element = DefaultTreeAdapterMap['element']
+import { type Item, integerOf, listingOf, nestedLists, type OpenList, orEmpty } from './html-lists'
+import { type Formats, formatsIn, type LostFormats, lostFormats } from './html-lost-formats'
+import { marksIn } from './html-marks'
+import { mathText } from './html-math'
+import { collapsed, delimitersOf, headingLevel, isBlock, rawText, softSpace, trimmed } from './html-text'
+import { type Content, type Drop, gapTag, hasClass, solidChildren, type Visible, visibleContent } from './html-visible'
+import { wordLists } from './html-word-lists'
 
 /** A visible element, with lazy access to its content. */
 export interface SourceElement {
@@ -33,208 +33,244 @@ export type ElementReader = (
 
 interface Reader {
   readonly readElement: ElementReader | undefined
-  readonly drop: (kind: string, node: Node) => void
+  readonly drop: Drop | undefined
+  readonly lost: LostFormats | undefined
+  readonly wordListing: ReturnType<typeof wordLists>
 }
 
-/** Leaves room for wrappers around the 100 containers that a block may have. */
-const depthMax = 400
+/** The surroundings of some content. */
+interface Context {
+  readonly reader: Reader
+  readonly marks: Values
+  readonly formats: Formats
+  /** Collects the blocks of the nearest container. Wrappers and lists share it with their parent. */
+  readonly entries: (Tree | Item)[]
+  /** The block of the text, inside a paragraph or heading. */
+  readonly shape?: Shape | undefined
+  /** The list directly around the content, with the number of entries before it. */
+  readonly list?: OpenList & { readonly from: number }
+  readonly isInItem?: boolean
+}
 
-const synonyms = [
-  ['bold', 'b'],
-  ['italic', 'i'],
-  ['strike', 'del'],
-  ['strike', 'strike'],
-] as const
-
-/** Stands for the whitespace around a line break of the source. It shows as a space, and only between words. */
-const softSpace = '\n'
-
-const ignoredTags = /^(head|title|script|style|template|noscript|noembed|noframes|iframe|object|svg|select|textarea)$/
-const wrapperTags = /^(div|figure|(fig)?caption|details|summary|d[ldt]|center|dialog|fieldset|form|legend|menu)$/
-const sectionTags = /^(section|article|aside|header|footer|main|nav|address|hgroup)$/
-
-const isElement = (node: Node): node is Element => 'tagName' in node
-const attrsOf = (element: Element): Record<string, string> =>
-  Object.fromEntries(element.attrs.map(({ name, value }) => [name, value.replaceAll('\n', ' ')]))
 const leaf = (shape: Shape, spans: readonly Span[] = []): Tree => ({ ...shape, lines: [lineOf(spans, paragraph)] })
-const orEmpty = (trees: Tree[]): Tree[] => (trees.length > 0 ? trees : [leaf(paragraph)])
+const isElement = (node: Content): node is Visible => typeof node !== 'string'
+const isList = (node: Content): boolean => isElement(node) && /^([ou]l|menu|dir)$/.test(node.tag)
 
-function rawText(node: Node): string {
-  if (!isElement(node)) return 'value' in node ? node.value : ''
-  if (ignoredTags.test(node.tagName)) return ''
-  const isLine = (child: Node | undefined): boolean => child?.nodeName === 'div'
-  const parts = node.childNodes.map((child, i, all) => {
-    // Code editors copy each line as an element.
-    const text = rawText(child)
-    return isLine(child)
-      ? text.replace(/\n$/, '') + (all[i + 1] && !`${Object(all[i + 1]).value}`.startsWith('\n') ? '\n' : '')
-      : text
-  })
-  return node.tagName === 'br' ? '\n' : parts.join('')
+function inside(element: Visible, context: Context): Context {
+  const formats = context.reader.lost ? formatsIn(element, context.formats) : context.formats
+  return { ...context, marks: marksIn(element, context.marks), formats }
 }
 
-/** Returns the first checkbox of an item, outside of its nested lists. */
-function checkboxIn({ childNodes }: Element): Element | undefined {
-  for (const child of childNodes.filter(isElement)) {
-    const found =
-      attrsOf(child).type === 'checkbox' ? child : /^[ou]l$/.test(child.tagName) ? undefined : checkboxIn(child)
-    if (found) return found
-  }
-  return undefined
+/** Returns the latest item of the list directly around some content. */
+function lastItem({ entries, list }: Context): Item | undefined {
+  return list && entries.length > list.from ? (entries.at(-1) as Item) : undefined
 }
 
-/** Turns soft spaces into spaces, or drops them at the ends of a line and next to other whitespace. */
-function collapsed(spans: readonly Span[]): Span[] {
-  const isBreak = (span: Span | undefined): boolean => !span || readShape(span.marks.embed)?.type === 'hardBreak'
-  const kept: Span[] = []
-  let soft: Span | undefined
-  for (const span of spans) {
-    const last = kept.at(-1)
-    if (span.text === softSpace) soft ??= span
-    else {
-      if (soft && !isBreak(last) && !isBreak(span) && !last?.text.endsWith(' ') && !span.text.startsWith(' '))
-        kept.push({ ...soft, text: ' ' })
-      soft = undefined
-      kept.push(span)
-    }
-  }
-  return kept
+/** Adds a block. Directly inside a list, it belongs to the item before it. */
+function add(tree: Tree, context: Context): void {
+  const { entries, list } = context
+  const item = lastItem(context)
+  if (item) item.content.push(tree)
+  else entries.push(list ? { level: list.level, number: undefined, owner: list.element, content: [tree] } : tree)
 }
 
-/** Reads the content of an element. `shape` is that of its text, if it is a paragraph or heading. */
-function blocksIn(reader: Reader, nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] {
-  const trees: Tree[] = []
+/** Reads the content of a container. */
+function entriesIn(
+  nodes: readonly Content[],
+  { reader, marks, formats }: Context,
+  own?: Partial<Context>,
+): Context['entries'] {
+  const context = { reader, marks, formats, entries: [], ...own }
+  readLines(nodes, context)
+  return context.entries
+}
+
+function blocksIn(nodes: readonly Content[], context: Context, shape?: Shape): Tree[] {
+  return orEmpty(nestedLists(entriesIn(nodes, context, { shape })))
+}
+
+/** Adds the blocks of some nodes. Each run of inline content becomes a line. */
+function readLines(nodes: readonly Content[], context: Context): void {
+  const { reader, shape } = context
   let spans: Span[] = []
-  const endLine = (): void => {
-    const solid = spans.filter(span => /[^ \t\n]/.test(span.text))
-    const images = solid.flatMap(({ marks }) => readShape(!marks.link && marks.embed) ?? [])
-    if (shape) {
-      if (collapsed(spans).length > 0) trees.push(leaf(shape, collapsed(spans)))
-    } else if (solid.every((_, i) => images[i]?.type === 'image')) for (const image of images) trees.push(leaf(image))
-    else trees.push(leaf(paragraph, collapsed(trimmed(spans))))
+  let isEmpty = true
+
+  function endLine(): void {
+    const line = collapsed(spans)
     spans = []
+    if (line.length === 0) return
+    isEmpty = false
+    const solid = line.filter(span => /[^ \t]/.test(span.text))
+    const images = solid.flatMap(({ marks }) => readShape(!marks.link && marks.embed) ?? [])
+    if (shape) add(leaf(shape, line), context)
+    else if (solid.every((_, i) => images[i]?.type === 'image')) for (const image of images) add(leaf(image), context)
+    else add(leaf(paragraph, trimmed(line)), context)
   }
-  const visit = (node: Node, marks: Values): void => {
-    if (!isElement(node)) {
-      if (node.nodeName === '#comment') reader.drop('comment', node)
-      // Runs without a line break are kept, since editors keep repeated spaces.
-      const text = rawText(node).replace(/[ \t\n]+/g, run => (run.includes('\n') ? softSpace : run))
-      for (const part of text.match(/\n|[^\n]+/g) ?? []) spans.push({ text: part, marks })
-      return
-    }
-    const { tagName: tag } = node
-    const { href, title, src, alt, style = '' } = attrsOf(node)
-    if (/^(video|audio|iframe|svg|script)$/.test(tag)) reader.drop(tag, node)
-    const own = reader.readElement?.({
-      tag,
-      attrs: attrsOf(node),
-      marks,
-      text: () => rawText(node),
-      blocks: inner => orEmpty(blocksIn(reader, node.childNodes, marks, inner)),
-    })
-    const blocks = own ? own.blocks : blocksOf(reader, node, marks, shape)
-    if (blocks) {
-      endLine()
-      for (const block of blocks) trees.push(block)
-    } else if (own?.spans) for (const span of own.spans) spans.push(span)
-    else if (tag === 'br' || tag === 'img') {
+
+  function addText(written: string, { marks, formats }: Context): void {
+    reader.lost?.add(written, formats, marks, shape?.type === 'heading')
+    // Runs without a line break are kept, since editors keep repeated spaces.
+    const text = written.replace(/[ \t\n]+/g, run => (run.includes('\n') ? softSpace : run))
+    for (const part of text.match(/\n|[^\n]+/g) ?? []) spans.push({ text: part, marks })
+  }
+
+  function addInline(element: Visible, around: Context): void {
+    const { tag, attrs, style, offset } = element
+    const { marks } = around
+    if (tag === 'br' || tag === 'img') {
+      const { src, alt, title } = attrs
       const embed =
         tag === 'br' ? { type: 'hardBreak' } : { type: 'image', attrs: compact<Values>({ src, alt, title }) }
+      if (tag === 'img' && !src) reader.drop?.('image', offset)
       spans.push({ text: objectUnit, marks: { ...marks, embed } })
-    } else if (!ignoredTags.test(tag)) {
-      const [name] = [...markTags, ...synonyms].find(mark => mark[1] === tag) ?? []
-      // Google Docs wraps everything in a <b> that is not bold.
-      const isMark = name && !(name === 'bold' && /font-weight:\s*(normal|400)/.test(style))
-      const inner = isMark ? { ...marks, [name]: name !== 'link' || compact<Values>({ href, title }) } : marks
-      for (const child of node.childNodes) visit(child, inner)
+      return
     }
+    const script = tag === 'sup' ? 'superscript' : 'subscript'
+    const isRaised = !!marks[script] && !!spans.at(-1)?.marks[script]
+    const isApart = tag === gapTag || tag === 'button' || attrs.display === 'block' || style.display === 'table-cell'
+    const gap = isApart ? softSpace : ''
+    const [before, after] = delimitersOf(element, isRaised) ?? [gap, gap]
+    const inner = inside(element, around)
+    if (before) addText(before, inner)
+    for (const child of childrenOf(element)) visit(child, inner)
+    if (after) addText(after, inner)
   }
-  for (const node of nodes) visit(node, outer)
+
+  function visit(node: Content, around: Context): void {
+    if (!isElement(node)) return void addText(node, around)
+    const { tag, attrs } = node
+    const own = reader.readElement?.({
+      tag,
+      attrs,
+      marks: around.marks,
+      text: () => rawText(node, reader.drop),
+      blocks: inner => blocksIn(node.children, inside(node, around), inner),
+    })
+    // These elements keep only their text.
+    if (!own && (/^(math|button)$/.test(tag) || (tag === 'abbr' && attrs.title))) reader.drop?.(tag, node.offset)
+    if (own?.spans) for (const span of own.spans) spans.push(span)
+    else if (own?.blocks || isBlock(node)) {
+      endLine()
+      isEmpty = false
+      if (own?.blocks) for (const block of own.blocks) add(block, context)
+      else readBlock(node, inside(node, around))
+    } else addInline(node, around)
+  }
+
+  for (const node of nodes) visit(node, context)
   endLine()
-  return shape && trees.length === 0 ? [leaf(shape)] : trees
+  if (shape && isEmpty) add(leaf(shape), context)
 }
 
-/** Text outside of a paragraph has no spaces at its ends, as in `<li><input> milk</li>`. */
-function trimmed(spans: readonly Span[]): Span[] {
-  return spans.flatMap((span, i) => {
-    const start = i === 0 ? span.text.trimStart() : span.text
-    const text = i === spans.length - 1 ? start.trimEnd() : start
-    return text ? { ...span, text } : []
+/** Returns the content of an element. The boxes of a flex or grid layout stand apart even without whitespace. */
+function childrenOf(element: Visible): readonly Content[] {
+  const { tag, style, children } = element
+  if (tag === 'math') return [mathText(element)]
+  return /flex|grid/.test(style.display ?? '')
+    ? children.flatMap((child, i) => (i ? [softSpace, child] : child))
+    : children
+}
+
+function readBlock(element: Visible, context: Context): void {
+  const { tag } = element
+  const { reader, entries, list } = context
+  const level = headingLevel(element)
+  if (tag === 'hr') add(leaf({ type: 'horizontalRule' }), context)
+  else if (/^(pre|xmp|listing|plaintext)$/.test(tag) || hasClass(element, 'ql-code-block-container'))
+    add(codeOf(element, reader.drop), context)
+  else if (tag === 'blockquote') add({ type: tag, children: blocksIn(childrenOf(element), context) }, context)
+  else if (tag === 'table') readTable(element, context)
+  else if (tag === 'li') readItem(element, context)
+  else if (isList(element)) {
+    const inner = { element, level: list ? list.level + 1 : 0, numbers: [], from: entries.length }
+    readLines(element.children, { ...context, shape: undefined, list: inner })
+  } else {
+    const listing = reader.wordListing(element, !!context.isInItem)
+    const shape = level
+      ? { type: 'heading', attrs: { level } }
+      : (context.shape ?? (tag === 'p' ? paragraph : undefined))
+    if (listing) entries.push({ ...listing, content: entriesIn(element.children, context, { isInItem: true }) })
+    else readLines(childrenOf(element), { ...context, shape })
+  }
+}
+
+function readItem(element: Visible, context: Context): void {
+  const { attrs } = element
+  const solid = solidChildren(element)
+  const only = solid.length === 1 ? solid.find(isElement) : undefined
+  // Quill fills an empty item with a line break.
+  const nodes = attrs['data-list'] && only?.tag === 'br' ? [] : childrenOf(element)
+  const content = entriesIn(nodes, context, { isInItem: true })
+  // Lexical and TinyMCE wrap a nested list in an item without a marker.
+  const isWrapper = only && isList(only) && (attrs.value || element.style['list-style-type'] === 'none')
+  const before = isWrapper && lastItem(context)
+  if (before) for (const entry of content) before.content.push(entry)
+  else context.entries.push({ ...listingOf(element, context.list, context.reader.drop), content })
+}
+
+function codeOf(element: Visible, drop: Drop | undefined): Tree {
+  const { tag, attrs, children } = element
+  const inner = children.find(isElement)
+  const named = attrs['data-language'] ?? inner?.attrs['data-language']
+  const language =
+    /(?:^| )language-(\S+)/.exec(`${inner?.attrs.class} ${attrs.class}`)?.[1] ?? (named !== 'plain' && named)
+  const text = rawText(tag === 'div' ? { ...element, children: solidChildren(element) } : element, drop)
+  // Quill ends the last line of a <pre> too.
+  const isEnded = hasClass(element, 'ql-syntax') || (named && !inner)
+  const lines = (isEnded ? text.replace(/\n$/, '') : text).split('\n')
+  return {
+    type: 'codeBlock',
+    attrs: compact<Values>({ language }),
+    lines: lines.map(line => lineOf(line ? [{ text: line, marks: {} }] : [], paragraph)),
+  }
+}
+
+/** A cell spans at most the rows that are left in its section, and all of them if its `rowspan` is 0. */
+function cellOf(cell: Visible, rowsLeft: number, around: Context): Tree {
+  const { tag, attrs, style } = cell
+  return {
+    type: tag === 'th' ? 'tableHeader' : 'tableCell',
+    attrs: {
+      colspan: integerOf(attrs.colspan) || 1,
+      rowspan: Math.min((integerOf(attrs.rowspan) ?? 1) || rowsLeft, rowsLeft),
+      align: style['text-align'] ?? attrs.align?.toLowerCase() ?? '',
+    },
+    children: blocksIn(childrenOf(cell), inside(cell, around)),
+  }
+}
+
+function readTable(table: Visible, context: Context): void {
+  const partsOf = ({ children }: Visible, tags: RegExp): Visible[] =>
+    children.filter(isElement).filter(({ tag }) => tags.test(tag))
+  for (const caption of partsOf(table, /^caption$/))
+    readBlock(caption, { ...inside(caption, context), shape: undefined })
+  const sections = [/^thead$/, /^tbody$/, /^tfoot$/].flatMap(tag => partsOf(table, tag))
+  const rows = sections.flatMap(section => {
+    const inSection = inside(section, context)
+    return partsOf(section, /^tr$/).map((row, y, all) => {
+      const inRow = inside(row, inSection)
+      const children = partsOf(row, /^t[dh]$/).map(cell => cellOf(cell, all.length - y, inRow))
+      return children.length > 0 ? { type: 'tableRow', children } : leaf({ type: 'tableRow' })
+    })
   })
+  if (rows.length > 0) add({ type: 'table', children: rows }, context)
 }
 
-/** Returns the blocks of an element, or undefined if it is inline. */
-function blocksOf(reader: Reader, element: Element, marks: Values, outer?: Shape): Tree[] | undefined {
-  const { tagName: tag, childNodes } = element
-  const attrs = attrsOf(element)
-  const content = (shape?: Shape): Tree[] => blocksIn(reader, childNodes, marks, shape)
-  if (tag === 'p') return content(outer ?? paragraph)
-  if (/^h[1-6]$/.test(tag)) return content({ type: 'heading', attrs: { level: Number(tag[1]) } })
-  if (tag === 'hr') return [leaf({ type: 'horizontalRule' })]
-  if (tag === 'pre') {
-    const code = childNodes.find(isElement)
-    const language = /(?:^| )language-(\S+)/.exec((code && attrsOf(code).class) ?? '')?.[1]
-    const lines = rawText(element).split('\n')
-    const lineFor = (text: string) => lineOf(text ? [{ text, marks: {} }] : [], paragraph)
-    return [{ type: 'codeBlock', attrs: compact<Values>({ language }), lines: lines.map(lineFor) }]
+/** Reports each kind once for an offset. */
+function withoutRepeats(drop: Drop): Drop {
+  const seen = new Set<string>()
+  return (kind, offset) => {
+    const key = `${kind} ${offset}`
+    if (!seen.has(key)) drop(kind, offset)
+    seen.add(key)
   }
-  if (tag === 'li') {
-    const box = checkboxIn(element)
-    const checked = attrs['data-checked'] ?? (box && `${'checked' in attrsOf(box)}`)
-    const shape =
-      checked === undefined ? { type: 'listItem' } : { type: 'taskItem', attrs: { checked: checked !== 'false' } }
-    return [{ ...shape, children: orEmpty(content()) }]
-  }
-  const [type] = blockTags.find(block => block[1] === tag) ?? []
-  if (!type) return wrapperTags.test(tag) || sectionTags.test(tag) ? content(outer) : undefined
-  if (tag === 'table') {
-    const part = (isCaption: boolean): Tree[] =>
-      blocksIn(
-        reader,
-        childNodes.filter(node => (node.nodeName === 'caption') === isCaption),
-        marks,
-      )
-    const rows = part(false)
-    return [...part(true), ...(rows.length > 0 ? [{ type, children: rows }] : [])]
-  }
-  const numbers = Object.fromEntries(['start', 'colspan', 'rowspan'].map(name => [name, Number(attrs[name] || 1)]))
-  const children = content()
-  if (tag === 'ul' || tag === 'ol') return listsOf({ type, attrs: numbers }, children)
-  if (tag === 'tr' && children.length === 0) return [leaf({ type })]
-  const align = /text-align:\s*(\w+)/.exec(attrs.style ?? '')?.[1] ?? attrs.align ?? ''
-  return [{ type, attrs: { ...numbers, align: align.toLowerCase() }, children: orEmpty(children) }]
-}
-
-/** Tasks and other items cannot share a list. A list directly inside a list belongs to the item before it. */
-function listsOf(shape: Shape, items: readonly Tree[]): Tree[] {
-  const lists: Tree[] = []
-  let start = Number(shape.attrs?.start)
-  for (const item of items) {
-    const type = item.type === 'taskItem' ? 'taskList' : shape.type
-    const siblings = lists.at(-1)?.children
-    if (item.type.endsWith('List') && siblings?.at(-1)?.children) siblings.at(-1)?.children?.push(item)
-    else if (lists.at(-1)?.type === type) siblings?.push(item)
-    else lists.push({ type, attrs: { start }, children: [item] })
-    if (!item.type.endsWith('List')) start++
-  }
-  return lists
 }
 
 /** Returns the blocks of HTML. `name` names the field in errors. */
-export function readHtml(
-  name: string,
-  html: string,
-  readElement?: ElementReader,
-  onDropped?: (kind: string, offset: number) => void,
-): Tree[] {
-  let depth = 0
-  // The parser takes quadratic time for deep nesting, so it is stopped early.
-  const treeAdapter = {
-    ...defaultTreeAdapter,
-    onItemPush: () => checkDepth(name, ++depth, depthMax),
-    onItemPop: () => void depth--,
-  }
-  const { childNodes } = parse(html, { treeAdapter, sourceCodeLocationInfo: !!onDropped })
-  const drop = (kind: string, node: Node): void => onDropped?.(kind, node.sourceCodeLocation?.startOffset ?? 0)
-  return orEmpty(blocksIn({ readElement, drop }, childNodes, {}))
+export function readHtml(name: string, html: string, readElement?: ElementReader, onDropped?: Drop): Tree[] {
+  const drop = onDropped && withoutRepeats(onDropped)
+  const reader = { readElement, drop, lost: drop && lostFormats(drop), wordListing: wordLists(drop) }
+  const trees = blocksIn(visibleContent(name, html, drop), { reader, marks: {}, formats: {}, entries: [] })
+  reader.lost?.report()
+  return trees
 }

@@ -1,0 +1,87 @@
+/**
+ * Reads the CSS declarations that matter to an import. Their number and length are bounded for each element.
+ */
+
+import { unescaped } from './css-syntax'
+
+/** Values in lower case, by property. */
+export type Style = Readonly<Record<string, string>>
+
+/** The declarations of one rule or `style` attribute. */
+export interface Declarations {
+  readonly normal: Style
+  readonly important: Style
+}
+
+const valueLengthMax = 200
+
+const properties = [
+  /^(font(-(weight|style|size|family))?|text-(decoration(-line)?|underline|line-through|align|indent))$/,
+  /^(color|background(-color)?|vertical-align|list-style(-type)?|margin(-left)?|direction)$/,
+  /^(display|(content-)?visibility|opacity|overflow(-[xy])?|(max-)?(height|width)|clip(-path)?|position|left|top)$/,
+  /^mso-(list|hide|element|special-character|text-raise|level-(number-format|start-at))$/,
+]
+
+/** An invalid value must not override one that hides an element. */
+function isValid(name: string, value: string): boolean {
+  // Word marks the old value of a tracked change with !msorm.
+  if (!value || value.includes('!')) return false
+  if (name === 'visibility') return /^(visible|hidden|collapse|inherit|initial|unset|revert)$/.test(value)
+  const displays =
+    /^(none|block|inline|flex|grid|flow|table|list-item|contents|ruby|-webkit|initial|inherit|unset|revert)\b/
+  return name !== 'display' || displays.test(value)
+}
+
+/** The shorthand resets the weight and the style, unless they come before its size. */
+function fontOf(value: string): Style {
+  const size =
+    /(?:^| )([\d.]+(?!deg)[a-z%]+|0|(?:x+-)?(?:small|large)(?:e?r)?|medium|\w+\(.*\))(?: ?\/ ?\S+)? (.+)/.exec(value)
+  if (!size) return {}
+  const words = value.slice(0, size.index).split(' ')
+  return {
+    'font-weight': words.find(word => /^(bold|bolder|lighter|\d+)$/.test(word)) ?? 'normal',
+    'font-style': words.find(word => word === 'italic' || word === 'oblique') ?? 'normal',
+    'font-size': size[1] as string,
+    'font-family': size[2] as string,
+  }
+}
+
+function longhands(name: string, value: string): Style {
+  switch (name) {
+    case 'font':
+      return fontOf(value)
+    case 'text-decoration':
+      return { 'text-decoration-line': value }
+    case 'background':
+      return { 'background-color': value }
+    case 'list-style':
+      return { 'list-style-type': value }
+    case 'overflow':
+      return { 'overflow-x': value, 'overflow-y': value }
+    case 'margin': {
+      const [top = '', right = top, , left = right] = value.split(' ')
+      return { 'margin-left': left }
+    }
+    default:
+      return { [name]: value }
+  }
+}
+
+/** Returns the known declarations among statements, or undefined if there are none. */
+export function declarationsOf(statements: readonly string[]): Declarations | undefined {
+  let all: Declarations | undefined
+  for (const statement of statements) {
+    const colon = statement.indexOf(':')
+    const name = unescaped(statement.slice(0, colon)).trim().toLowerCase()
+    if (colon < 0 || !properties.some(pattern => pattern.test(name))) continue
+    const written = unescaped(statement.slice(colon + 1))
+      .replace(/\s+/g, ' ')
+      .toLowerCase()
+    const plain = written.replace(/! ?important$/, '')
+    const value = plain.trim().slice(0, valueLengthMax)
+    if (!isValid(name, value)) continue
+    all ??= { normal: {}, important: {} }
+    Object.assign(plain === written ? all.normal : all.important, longhands(name, value))
+  }
+  return all
+}

@@ -1,0 +1,179 @@
+/**
+ * Reduces HTML to the elements that a reader sees, each with its style. Later steps never get hidden content.
+ */
+
+import type { DefaultTreeAdapterMap } from 'parse5'
+import { cascadeOf } from './css-cascade'
+import type { Style } from './css-properties'
+import type { Subject } from './css-selectors'
+import {
+  type Invisibility,
+  invisibilityOf,
+  isBoilerplate,
+  isBoilerplateComment,
+  isRemoved,
+  mediaTags,
+} from './html-hidden'
+import { parseHtml } from './html-parse'
+import { checkDepth } from './limits'
+
+type Node = DefaultTreeAdapterMap['childNode']
+type Element = DefaultTreeAdapterMap['element']
+
+/** Reports content that is left out, with its offset in the HTML. */
+export type Drop = (kind: string, offset: number) => void
+
+/** A visible element. */
+export interface Visible {
+  readonly tag: string
+  readonly attrs: Readonly<Record<string, string>>
+  readonly style: Style
+  readonly offset: number
+  readonly children: Content[]
+  /** For a list item, the state of its first checkbox. */
+  checked?: boolean
+}
+
+/** An element or a text. */
+export type Content = Visible | string
+
+/** The tag for room that dropped content took up. It keeps the words on both sides apart. */
+export const gapTag = '#gap'
+
+/** The tag for the end of a bullet or number that Word writes as text. */
+export const markerEndTag = '#marker-end'
+
+interface Surroundings extends Invisibility {
+  readonly subject?: Subject
+  readonly item?: Visible | undefined
+  /** The offset of the outermost element that makes this content invisible. */
+  readonly hiddenAt?: number | undefined
+}
+
+/** Misplaced end tags can nest elements more deeply than the parser notices, so the depth is checked again. */
+const depthMax = 400
+
+const isElement = (node: Node): node is Element => 'tagName' in node
+const textOf = (node: Node): string => ('value' in node ? node.value : '')
+const empty = (tag: string): Visible => ({ tag, attrs: {}, style: {}, offset: 0, children: [] })
+const isCell = ({ tag }: Visible): boolean => tag === 'td' || tag === 'th'
+const isBlank = (node: Content): boolean =>
+  typeof node !== 'string' && (node.tag === gapTag || (isCell(node) && node.children.length === 0))
+const attrsOf = (element: Element): Record<string, string> =>
+  Object.fromEntries(element.attrs.map(({ name, value }) => [name, value.replaceAll('\n', ' ')]))
+
+/** Returns true if an element has a class, which must be in its exact case. */
+export function hasClass({ attrs }: Visible, name: string): boolean {
+  return !!attrs.class && ` ${attrs.class} `.includes(` ${name} `)
+}
+
+/** Returns the children other than whitespace. */
+export function solidChildren({ children }: Visible): Content[] {
+  return children.filter(child => typeof child !== 'string' || /\S/.test(child))
+}
+
+function hasContent(node: Node): boolean {
+  if (!isElement(node)) return /\S/.test(textOf(node))
+  return /^(img|template)$/.test(node.tagName) || mediaTags.test(node.tagName) || node.childNodes.some(hasContent)
+}
+
+/** Returns the visible content of HTML. `name` names the field in errors. */
+export function visibleContent(name: string, html: string, drop?: Drop): Content[] {
+  const page = parseHtml(name, html, { sourceCodeLocationInfo: !!drop })
+  const nameOf = (written: string): string => (page.mode === 'quirks' ? written.toLowerCase() : written)
+  const cascade = cascadeOf(name, html.length, nameOf)
+  const classSets = new Map<string, Set<string>>()
+
+  function addSheets(nodes: readonly Node[], depth: number): void {
+    checkDepth(name, depth, depthMax)
+    for (const node of nodes.filter(isElement)) {
+      addSheets(node.childNodes, depth + 1)
+      if (node.tagName !== 'style' && node.tagName !== 'link') continue
+      const { media, rel = '' } = attrsOf(node)
+      if (/stylesheet/i.test(rel) || !cascade.add(node.childNodes.map(textOf).join(''), media))
+        drop?.('stylesheet', node.sourceCodeLocation?.startOffset ?? 0)
+    }
+  }
+
+  function subjectsOf(nodes: readonly Node[], parent: Subject | undefined): Subject[] {
+    const siblings: Subject[] = []
+    nodes.filter(isElement).forEach((node, index) => {
+      const attrs = attrsOf(node)
+      const classes = classSets.get(attrs.class ?? '') ?? new Set(nameOf(attrs.class ?? '').match(/\S+/g))
+      classSets.set(attrs.class ?? '', classes)
+      siblings.push({ tag: node.tagName, attrs, classes, parent, siblings, index, isEmpty: !node.childNodes[0] })
+    })
+    return siblings
+  }
+
+  function fill(parent: Visible, nodes: readonly Node[], around: Surroundings): void {
+    const subjects = subjectsOf(nodes, around.subject)
+    let index = 0
+    let isInMarker = false
+    for (const node of nodes) {
+      const offset = node.sourceCodeLocation?.startOffset ?? parent.offset
+      if (isElement(node)) {
+        const element = visibleOf(node, subjects[index++] as Subject, offset, around)
+        if (element) parent.children.push(element)
+      } else if ('data' in node) {
+        if (!isBoilerplateComment(node.data)) drop?.('comment', offset)
+        if (isInMarker) parent.children.push(empty(markerEndTag))
+        isInMarker = /^\[if\s+!supportLists\]$/i.test(node.data)
+      } else if (around.hiddenAt === undefined) parent.children.push(textOf(node))
+      else {
+        if (hasContent(node)) drop?.('hidden', around.hiddenAt)
+        parent.children.push(empty(gapTag))
+      }
+    }
+  }
+
+  function visibleOf(node: Element, subject: Subject, offset: number, around: Surroundings): Visible | undefined {
+    const { tag, attrs } = subject
+    const style = cascade.styleOf(subject)
+    // Pages hide their body until a script has run, and KaTeX hides the MathML of a visible formula.
+    const hiding = tag === 'html' || tag === 'body' || subject.classes.has('katex-mathml') ? {} : style
+    if (isBoilerplate(subject, style)) return undefined
+    if (tag === 'script') return void drop?.(tag, offset)
+    if (style['mso-element'] === 'comment' || subject.classes.has('msocomtxt')) return void drop?.('comment', offset)
+    if (isRemoved(subject, hiding)) return void (hasContent(node) && drop?.('hidden', offset))
+
+    const invisibility = invisibilityOf(subject, hiding, around)
+    const isInvisible = invisibility.isClipped || invisibility.isHidden
+    const hiddenAt = around.hiddenAt ?? offset
+    const isMedia = mediaTags.test(tag)
+    if (isInvisible && (isMedia || tag === 'img')) {
+      drop?.('hidden', hiddenAt)
+      return empty(gapTag)
+    }
+    const { item } = around
+    if (item && item.checked === undefined && tag === 'input' && attrs.type?.toLowerCase() === 'checkbox') {
+      item.checked = 'checked' in attrs
+      return undefined
+    }
+    // Google Docs draws the checkbox of an item as an image.
+    if (item?.attrs['aria-checked'] && tag === 'img' && attrs['aria-roledescription']) return undefined
+    if (isMedia) {
+      drop?.(tag, offset)
+      return empty(gapTag)
+    }
+
+    const element: Visible = { tag, attrs, style, offset, children: [] }
+    // Word ends a paragraph with a no-break space.
+    if ((tag === 'o:p' || hasClass(element, 'EOP')) && node.childNodes.every(child => textOf(child) === '\u00a0'))
+      return undefined
+    fill(element, node.childNodes, {
+      ...invisibility,
+      subject,
+      item: tag === 'li' ? element : /^(ol|ul|table)$/.test(tag) ? undefined : item,
+      hiddenAt: isInvisible || invisibility.hasNoSize ? hiddenAt : undefined,
+    })
+    if (!isInvisible || !element.children.every(isBlank)) return element
+    // An invisible cell keeps the others in their columns.
+    return isCell(element) ? { ...element, children: [] } : empty(gapTag)
+  }
+
+  addSheets(page.childNodes, 0)
+  const root = empty('')
+  fill(root, page.childNodes, {})
+  return root.children
+}
