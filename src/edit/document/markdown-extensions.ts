@@ -27,6 +27,7 @@ export function addExtensions(parser: MarkdownIt): void {
   parser.use(footnotePlugin).disable(['footnote_inline', 'footnote_ref', 'footnote_tail'])
   parser.block.ruler.before('table', 'front_matter', readFrontMatter)
   parser.block.ruler.after('fence', 'math', readMath, { alt: ['paragraph', 'reference', 'blockquote', 'list'] })
+  parser.block.ruler.before('lheading', 'directive', readDirective, { alt: ['paragraph', 'blockquote'] })
   parser.core.ruler.before('inline', 'context', readContext)
   parser.inline.ruler.after('text', 'urls', urlRule())
   parser.inline.ruler.after('image', 'syntax', syntaxRule())
@@ -35,6 +36,9 @@ export function addExtensions(parser: MarkdownIt): void {
   rules.footnote_reference_open = (tokens, i) => footnoteStart(Object(tokens[i]?.meta).label)
   rules.footnote_reference_close = () => '</div>'
 }
+
+const startOf = ({ bMarks, tShift }: StateBlock, line: number): number =>
+  (bMarks[line] as number) + (tShift[line] as number)
 
 function pushCode(state: StateBlock, markup: string, lines: readonly string[], from: number, to: number): true {
   Object.assign(state.push('fence', 'code', 0), { markup, content: `${lines.join('\n')}\n`, map: [from, to] })
@@ -49,7 +53,7 @@ function readFrontMatter(state: StateBlock, from: number): boolean {
 
 /** Reads `$$` math of several lines. Without an end, the dollar signs are text. */
 function readMath(state: StateBlock, from: number, to: number, isSilent: boolean): boolean {
-  const start = (state.bMarks[from] as number) + (state.tShift[from] as number)
+  const start = startOf(state, from)
   const indent = state.sCount[from] as number
   if (!state.src.startsWith('$$', start) || indent - state.blkIndent >= 4) return false
   const first = state.src.slice(start + 2, state.eMarks[from]).trim()
@@ -67,6 +71,18 @@ function readMath(state: StateBlock, from: number, to: number, isSilent: boolean
     lines.push(line)
   }
   return false
+}
+
+/** A line such as `:::tip` becomes a paragraph, since site generators need it on a line of its own. */
+function readDirective(state: StateBlock, from: number, _: number, isSilent: boolean): boolean {
+  if (!state.src.startsWith(':::', startOf(state, from))) return false
+  if (isSilent) return true
+  const content = state.src.slice(startOf(state, from), state.eMarks[from]).trimEnd()
+  state.line = from + 1
+  state.push('paragraph_open', 'p', 1)
+  Object.assign(state.push('inline', '', 0), { content, children: [], map: [from, state.line] })
+  state.push('paragraph_close', 'p', -1)
+  return true
 }
 
 /** Finds the footnotes and alerts of a document. The first line of an alert becomes a paragraph of its own. */
@@ -95,8 +111,11 @@ function readContext(state: StateCore): void {
 function isFormula(before: string, source: string, after: string): boolean {
   if (before === '$' || after === '$' || /<\/\w|\]\((http|[/#.])/.test(source)) return false
   if (/^\$[$`]/.test(source)) return true
-  const isPrice = /\d/.test(after) || (/\d/.test(before) && !/^\$[\\^_]/.test(source))
-  const isVariable = /[a-z{]/i.test(after) && /[-/:.,;_*"'=@]\$$/.test(source) && source.length > 3
+  const isPrice =
+    /\d/.test(after) ||
+    /^\$[\d.,]+ +\p{L}{2}[^\\^_=]*$/u.test(source) ||
+    (/\d/.test(before) && !/^\$[\\^_]/.test(source))
+  const isVariable = /[a-z{]/i.test(after) && /[-/:.,;_*"'=@[]\$$/.test(source) && source.length > 3
   return !isPrice && !isVariable && !/^\$([),;"]|\*\*)|(\(|\*\*)\$$/.test(source)
 }
 
@@ -139,7 +158,7 @@ function urlRule(): InlineRule {
   }
   return (state, isSilent) => {
     const character = state.src.charAt(state.pos)
-    if (!'_*~$'.includes(character)) return false
+    if (!'_*~$'.includes(character) || state.linkLevel > 0) return false
     if (!found.has(state)) found.set(state, urlsIn(state.src))
     if (!found.get(state)?.[state.pos]) return false
     if (!isSilent) state.pending += character

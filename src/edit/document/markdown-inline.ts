@@ -67,7 +67,7 @@ function printed(spans: readonly Span[], style: Style, canBreak: boolean): strin
     const objects = group.filter(({ marks }) => marks.embed || marks.markdown).values()
     // Escaping depends on the neighbours, so spans that differ only in hidden marks are joined first.
     const joined = group.map(span => (span.marks.markdown ? objectUnit : span.text)).join('')
-    const parts = style.escapesUrls ? [joined] : joined.split(addresses)
+    const parts = style.escapesUrls || group[0]?.marks.link ? [joined] : joined.split(addresses)
     const withObjects = (_: string, next: string, at: number, text: string): string => {
       const { text: source, marks } = objects.next().value as Span
       const { type, attrs } = readShape(marks.embed) ?? {}
@@ -104,9 +104,10 @@ export function imageMarkdown(parser: MarkdownIt, attrs: Values | undefined): st
 export function inlineMarkdown(parser: MarkdownIt, spans: readonly Span[], canBreak = false): string {
   const isPlain = spans.every(span => Object.keys(span.marks).length === 0 && !/[$_*~[\]&]/.test(span.text))
   const html = isPlain ? '' : inlineHtml(spans)
+  const isTitle = spans[0]?.marks.markdown === 'alert' || spans[0]?.text.startsWith(':')
   let text = ''
   for (const style of styles) {
-    text = printed(spans, style, canBreak && spans[0]?.marks.markdown !== 'alert')
+    text = printed(spans, style, canBreak && !isTitle)
     if (isPlain || readsAs(parser, text, html)) break
   }
   return text

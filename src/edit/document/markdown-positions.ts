@@ -35,7 +35,7 @@ export function convertWithPositions(parser: MarkdownIt, markdown: string): Conv
     cursor = Math.max(cursor, lineStarts[map?.[0] ?? 0] as number)
     const start = cursor
     const origins = type === 'inline' || type === 'html_block' ? originsOf(content) : []
-    if (type === 'tr_close') {
+    if (type === 'tr_close' && tokens[i - 1]?.type === 'td_close') {
       // The parser ignores the cells of a row beyond those of the header.
       const extra = source.slice(cursor, lineStarts[positionAt(cursor).line]).search(/[^\s|>]/)
       if (extra >= 0) drop('cell', cursor + extra)

@@ -9,7 +9,7 @@ import type { Line } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
 import { blockHtml } from './html-write'
 import { entity, fenceFor, imageMarkdown, inlineMarkdown } from './markdown-inline'
-import { itemTypeOf } from './markup'
+import { itemNumberMax, itemTypeOf } from './markup'
 import { frontMatterOf } from './markup-syntax'
 import { visible } from './match'
 
@@ -51,7 +51,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
 
   function list({ type, attrs, children = [] }: Tree, isAlternate: boolean): string {
     const items = children.map((item, i) => {
-      const number = Number(attrs?.start ?? 1) + i
+      const number = Math.min(Number(attrs?.start ?? 1) + i, itemNumberMax)
       const marker = type === 'orderedList' ? `${number}${isAlternate ? ')' : '.'}` : isAlternate ? '+' : '-'
       const [first] = visible(item.children)
       const text = blocks(item.children, true)

@@ -54,7 +54,12 @@ const singleTag = /^<(!--|(br|img|wbr)[\s/>]|(source|track|embed)\s[^>]*src|a\s+
  */
 function readTags({ tokens }: StateCore): void {
   const known = new RegExp(`^<(/?)(${pairedTags})[\\s/>]`)
-  for (const { children } of tokens) {
+  // Counts the elements that HTML blocks have left open, as in `<details>`, a blank line, and `text</details>`.
+  const outer = new Map<string, number>()
+  const count = (tag: string, step: number): unknown => outer.set(tag, Math.max((outer.get(tag) ?? 0) + step, 0))
+  for (const { type, content, children } of tokens) {
+    if (type === 'html_block')
+      for (const [, isEnd, tag = ''] of content.matchAll(/<(\/?)(\w+)/g)) count(tag.toLowerCase(), isEnd ? -1 : 1)
     const open: Record<string, Token[]> = {}
     for (const token of children ?? []) {
       // The description of an image is plain text.
@@ -67,6 +72,10 @@ function readTags({ tokens }: StateCore): void {
       if (!isEnd) open[tag].push(token)
       const start = isEnd && open[tag].pop()
       if (start) start.type = token.type = 'html_inline'
+      else if (isEnd && outer.get(tag)) {
+        count(tag, -1)
+        token.type = 'html_inline'
+      }
     }
     // An anchor that stayed open would wrap the rest of the document.
     for (const token of open.a ?? []) if (token.type !== 'text') token.content += '</a>'

@@ -36,6 +36,9 @@ export function itemTypeOf(list: string | undefined): string | undefined {
   return list === 'taskList' ? 'taskItem' : list === 'bulletList' || list === 'orderedList' ? 'listItem' : undefined
 }
 
+/** Markdown allows nine digits in the number of an item. */
+export const itemNumberMax = 999_999_999
+
 /** Parsers change or drop control characters. The replacement has the same length, so positions stay. */
 const printable = (text: string): string => text.replace(/(?![\t\x80-\x9f])\p{Cc}/gu, '\ufffd')
 const textOf = (value: unknown): string => (typeof value === 'string' ? printable(value) : '')
@@ -45,7 +48,7 @@ const isWithin = (value: unknown, min: number, max: number): value is number =>
 
 function shapeOf({ type, attrs = {} }: Shape): Shape {
   const { level, language, start, checked, colspan, rowspan, align, src, alt, title, open, label } = attrs
-  if (type === 'orderedList' && start !== 1 && isWithin(start, 0, 1e8)) return { type, attrs: { start } }
+  if (type === 'orderedList' && start !== 1 && isWithin(start, 0, itemNumberMax)) return { type, attrs: { start } }
   const known = compact<Values>({
     level: type === 'heading' && isWithin(level, 2, 6) && level,
     language: type === 'codeBlock' && /^[\w#+.-]+$/.test(textOf(language)) && language,

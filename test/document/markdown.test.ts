@@ -1,0 +1,124 @@
+// Markdown as people write it: the extensions, text that only looks like them, and the report of what is dropped.
+
+import { getHtml, setHtml } from 'meldkit/document/html'
+import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
+import { expect, test } from 'vitest'
+import { pageOf, pageWith } from './support'
+
+const kept = [
+  '10<sup>6</sup> H<sub>2</sub>O <kbd>a</kbd> <mark>b</mark> <ins>c</ins> <small>d</small>',
+  '---\n# Note\ntitle: "*a*: <b>"\n\ntags:\n  - a_b\n---\n\n```yaml\nc: d\n```',
+  '---\ntitle: Trip\n---',
+  '+++\n[page]\ntitle = "a"\n+++\n\nText',
+  'a[^1] b[^Long_name][^1] **c[^1]** [d[^1]](/e)\n\n[^1]: One\n\n[^long_name]: Two[^1]\n\n[^unused]: Three',
+  'a[^1]\n\n[^1]: b\n\n    ```\n    c\n    ```\n\n    - d\n\nEnd',
+  '[^1]\\: a[^1]\\(b)![^1]\n\n[^1]:',
+  '# a[^__proto__]\n\n| b[^__proto__] |\n| --- |\n\n[^__proto__]: https://a.b',
+  ...['NOTE', 'TIP', 'IMPORTANT', 'WARNING', 'CAUTION', 'note'].map(kind => `> [!${kind}]\n> **a**\n>\n> b`),
+  '> [!TIP]\n> - a\n\n> [!NOTE]\n> ```\n> b\n> ```\n\n> [!NOTE]',
+  '> [!faq]- A *title*\n> b',
+  'See https://a.b/~c/_d_/*e*/__init__.py?f=1&g[]=2, (www.a.b/C_(d)_e) or https://a.b/c_',
+  '**https://a.b/~c**, *www.a.b/_c_/d* and ~~https://a.b~~',
+  'https://a.b/c<br>d',
+  '[https://a.b/\\_c\\_/d](/e)',
+  'Write to _a@b.c or d~e_f@g.h.',
+  '$$\n\\begin{a}\n  b_1 * c_2 \\\\\n- d\n\n=\n\\end{a}\n$$\n\n```math\ne\n```',
+  '- a\n\n  $$\n  b\n  $$\n\n> $$\n> c\n> $$',
+  '$a_1 * b_2 * \\{c\\} < d$, $$ \\sum_i $$, $`\\$`$, the $n$th, 10$^6$, **$e^*$** and [$f$](/g)',
+  '$$a_1$$',
+  '| $\\|a\\|$ |\n| --- |',
+  '<details open>\n<summary>a <strong>b</strong></summary>\n\n- c\n\n<details>\n\nd\n\n</details>\n\n</details>',
+  '999999999. a\n999999999. b',
+]
+
+test.each(kept)('%j comes back, also from a Windows file and through HTML', async text => {
+  const source = `${text}\n`
+  const page = await pageOf(`\ufeff${source.replaceAll('\n', '\r\n')}`)
+  expect(getMarkdown(page)).toBe(source)
+  expect(setMarkdown(page, source, { onDropped: ({ kind }) => expect.fail(kind) }).operation).toBeUndefined()
+  expect(setHtml(page, getHtml(page)).operation).toBeUndefined()
+  const copy = await pageWith()
+  setHtml(copy, getHtml(page))
+  expect(getMarkdown(copy)).toBe(source)
+})
+
+const literal = [
+  'It costs $5, *not* $10, $5-$10, US$5 or 5$/6$.',
+  '$HOME/$USER, **$a** or **$b**, [$c](/c) [$d](/d), $5 and `$e`',
+  'Rated $, $$ or $$$',
+  '\\$a\\$ and \\$\\$b\\$\\$',
+  '\\$\\$\n\na\n\n\\$\\$',
+  '\\[^1\\] and `[^1] $a$`\n\n\\[^1\\]: a',
+  '> \\[!NOTE\\] a\n\n\\[!NOTE\\]',
+  '---\n\nNote: a\n\n---',
+  '***\n\ntitle: a\n\n---',
+  '\\+++\n\na = 1\n\n\\+++',
+  '![$a$](/b)',
+  '```js title="a.js" {1}\na\n```',
+]
+
+test.each(literal)('%j stays literal', async source => {
+  const page = await pageOf(source)
+  expect(getMarkdown(page)).toBe(`${source}\n`)
+  expect(getHtml(page)).not.toContain('data-')
+})
+
+test('a document changes from each example to the next, and between syntax and literal text', async () => {
+  const page = await pageWith()
+  const twins = ['$a$', '\\$a\\$', '$a$ b', '---\na: b\n---', '```yaml\na: b\n```', '[^1]: a', '[^2]: a', 'a']
+  for (const source of [...kept, ...literal, ...twins]) {
+    setMarkdown(page, source)
+    expect(getMarkdown(page)).toBe(`${source}\n`)
+  }
+})
+
+test.each([
+  ['--- \na: b\n...\nc', '---\na: b\n---\n\nc'],
+  ['[a][^1]\n\n[a]: /b\n[^1]: c\nd\n[^2]: e\n\n[a]', '\\[a\\][^1]\n\n[^1]: c d\n\n[^2]: e\n\n[a](/b)'],
+  ['[^a-z] has no definition', '\\[^a-z\\] has no definition'],
+  ['>[!NOTE]  \na\n\n> [!TIP]\\\n> b\n\n> [!TIP]\n>\n> c', '> [!NOTE]\n> a\n\n> [!TIP]\n> b\n\n> [!TIP]\n> c'],
+  ['a\n$$b \\\\\nc$$\nd', 'a\n\n$$\nb \\\\\nc\n$$\n\nd'],
+  ['a $b\nc$', 'a $b c$'],
+  ['$$\na\n\n# b', '\\$\\$ a\n\n# b'],
+  ['https://a.b/\\~c', 'https://a.b/~c'],
+  [':::tip\na\n:::', ':::tip\n\na\n\n:::'],
+  [
+    '<details><summary> <h3>a</h3> </summary>\n\nb</details>\n\nc',
+    '<details>\n<summary>a</summary>\n\nb\n\n</details>\n\nc',
+  ],
+  ['# <a name="a"/>b\n\nc <picture><source srcset="/d"><img src="/e"></picture>', '# b\n\nc ![](/e)'],
+])('%j comes back as %j', async (source, expected) => {
+  expect(getMarkdown(await pageOf(source))).toBe(`${expected}\n`)
+})
+
+test('HTML names an alert, and links a footnote', async () => {
+  expect(getHtml(await pageOf('> [!TIP]\n> $a$[^B]\n\n[^b]: c'))).toBe(
+    '<blockquote><p><strong data-markdown="alert" data-label="TIP">Tip</strong></p>' +
+      '<p><span data-markdown="math">$a$</span>' +
+      '<sup data-markdown="footnoteReference" data-label="B"><a href="#footnote-b">[B]</a></sup></p></blockquote>' +
+      '<div data-markdown="footnoteDefinition" data-label="b" id="footnote-b">' +
+      '<sup data-markdown="footnoteLabel">[b]</sup><p>c</p></div>',
+  )
+})
+
+test("Quill's superscript is read, and stays as it is stored", async () => {
+  const page = await pageWith([['10'], ['6', { script: 'super' }], ['\n']])
+  expect(getMarkdown(page)).toBe('10<sup>6</sup>\n')
+  expect(setMarkdown(page, getMarkdown(page)).operation).toBeUndefined()
+})
+
+test.each([
+  ['---\na: b\n---\n\n<!-- c -->', ['comment 5:1']],
+  ['> - [x] `<!-- a -->`\r\n>   b <!-- a -->', ['comment 2:7']],
+  ['> [!TIP]\n> a <video src="/b"></video>\n\n[^1]: <!-- c -->', ['video 2:5', 'comment 4:7']],
+  ['- <div>\n  a\n\t<iframe src="/b"></iframe></div>', ['iframe 3:2']],
+  ['| a | b |\n|-|-|\n| \\| | <!-- c --> | d |\n| e |', ['comment 3:8', 'cell 3:21']],
+  ['[a]\n\n[a]: /a\n[A]: /b\n\n> [//]: # (c)', ['definition 4:1', 'definition 6:3']],
+  ['1. | | |\n   |-|-|\n   | a | b |', []],
+])('%j reports %j', async (source, expected) => {
+  const found: string[] = []
+  setMarkdown(await pageWith(), source, {
+    onDropped: ({ kind, line, column }) => found.push(`${kind} ${line}:${column}`),
+  })
+  expect(found).toEqual(expected)
+})
