@@ -287,6 +287,7 @@ function blocksToStore(
   pieces: readonly (readonly Piece[])[],
 ): (Block | undefined)[] {
   let next = 0
+  let isBetween = false
   // A new line inherits its block from the old line of its first kept character, or else from the line that it was
   // inserted into.
   const heirs = newer.map((line, j) => {
@@ -295,11 +296,14 @@ function blocksToStore(
     const i = first?.[0] ?? next
     const isEnded = !!last && last[2] + last[3] > line.text.length
     const follows = i === next
-    if (last) next = last[0] + Number(isEnded)
+    if (last) {
+      next = last[0] + Number(isEnded)
+      isBetween = isEnded
+    }
     const { block, isFiller } = stored[i] ?? filler()
     const was = older[i]?.block ?? paragraph
     const isSame = isEnded && next === i + 1 && valuesEqual(was, line.block) && !(isFiller && line.text)
-    return { line, i, block: isFiller ? was : block, was, isFiller, isSame, follows, isNew: !first }
+    return { line, i, block: isFiller ? was : block, was, isFiller, isSame, follows, isBetween, isNew: !first }
   })
   // The previous line decides if a line starts a container.
   const isTouched = heirs.map(({ isSame, follows }, j) => !isSame || !follows || heirs[j - 1]?.isSame === false)
@@ -313,7 +317,7 @@ function blocksToStore(
     return block.parents[sameParents(line.block, block).get(depth) ?? -1]?.id
   })
   let isAfterFiller = false
-  return heirs.map(({ line, i, block, was, isFiller, isSame, isNew }, j) => {
+  return heirs.map(({ line, i, block, was, isFiller, isSame, isBetween, isNew }, j) => {
     const isSplit = heirs[j - 1]?.i === i
     const isWritten = isTouched[j] || ids.has(line) || isAfterFiller
     isAfterFiller = false
@@ -326,7 +330,9 @@ function blocksToStore(
       isAfterFiller = true
     } else if (!isWritten) return block
     if ([line.block, was, block].every(each => valuesEqual(paragraph, each))) return paragraph
-    const base = isNew ? { ...block, type: was.type, attrs: {} } : block
+    // A new line before a hidden container, such as a footnote, stays outside of it.
+    const isOutside = isBetween && !was.parents && !sharedDepth(stored[i - 1]?.block.parents ?? [], block)
+    const base = isNew ? { ...(isOutside ? was : block), type: was.type, attrs: {} } : block
     return mergedBlock(isSplit ? { ...base, opens: 0, separate: false } : base, was, line.block, ids.get(line))
   })
 }
