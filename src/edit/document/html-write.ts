@@ -11,7 +11,7 @@ import { footnoteKey, labelOf } from './markup-syntax'
 import { visible } from './match'
 
 /** The tag of each block that has just one. */
-export const blockTags = [
+const blockTags = [
   ['paragraph', 'p'],
   ['blockquote', 'blockquote'],
   ['bulletList', 'ul'],

@@ -12,6 +12,7 @@ import { type DocumentOptions, documentOf } from './access'
 import type { MarkupOptions } from './dropped'
 import { codeHtml, escaped } from './html-write'
 import { addExtensions } from './markdown-extensions'
+import { limitMarkdown } from './markdown-limits'
 import { convertWithPositions } from './markdown-positions'
 import { markdownOf } from './markdown-write'
 import { isMarkupMark, markupTrees } from './markup'
@@ -116,7 +117,7 @@ function showParagraphs({ tokens }: StateCore): void {
  * getMarkdown(store.page) // => '**Boots**\n'
  * ```
  *
- * @see docs/editors/server.md
+ * @see docs/editors/markdown.md
  */
 export function getMarkdown(handle: TextHandle, options?: DocumentOptions): string {
   const { lines } = documentOf('getMarkdown', handle, options, isMarkupMark)
@@ -139,12 +140,14 @@ export function getMarkdown(handle: TextHandle, options?: DocumentOptions): stri
  * store.page.value.spans[0] // => { text: 'Boots', marks: { bold: true } }
  * ```
  *
- * @see docs/editors/server.md
+ * @see docs/editors/markdown.md
  */
 export function setMarkdown(handle: TextHandle, markdown: string, options?: MarkupOptions): Receipt {
   return setMarkup('setMarkdown', handle, markdown, options, {
-    toHtml: source =>
-      options?.onDropped ? convertWithPositions(markdownParser(), source) : { html: markdownParser().render(source) },
+    toHtml(source, name) {
+      const parser = limitMarkdown(markdownParser(), name)
+      return options?.onDropped ? convertWithPositions(parser, source) : { html: parser.render(source) }
+    },
     readElement,
   })
 }
