@@ -35,7 +35,7 @@ export function replacements(
   if (n === 0 && m === 0) return []
   const whole: Replacement = { at: start, removed: n, from: start, to: start + m }
   if (n === 0 || m === 0 || Math.abs(n - m) > editsMax) return [whole]
-  return middle(n, m, (i, j) => isSame(start + i, start + j), start, editsMax) ?? [whole]
+  return middle(n, m, isSame, start, editsMax) ?? [whole]
 }
 
 /** Runs the greedy search. Returns undefined if it exceeds `editsMax`. */
@@ -46,42 +46,40 @@ function middle(
   shift: number,
   editsMax: number,
 ): Replacement[] | undefined {
-  const most = Math.min(n + m, editsMax)
-  const size = 2 * most + 2
-  const reach = new Int32Array(size)
-  const trace: Int32Array[] = []
-  for (let d = 0; d <= most; d++) {
-    trace.push(reach.slice())
-    for (let k = -d; k <= d; k += 2) {
-      let x = isInsertion(reach, k, d) ? at(reach, k + 1) : at(reach, k - 1) + 1
-      while (x < n && x - k < m && isSame(x, x - k)) x++
-      reach[(k + size) % size] = x
+  // After `d` edits, of which `i` are deletions, a path is on the diagonal `2i - d` and reaches `trace[d][i]`.
+  const trace: number[][] = []
+  for (let d = 0, reach = [0]; d <= editsMax; d++) {
+    const next: number[] = new Array(d + 1)
+    for (let i = 0; i <= d; i++) {
+      const k = 2 * i - d
+      let x = isInsertion(reach, i, d) ? (reach[i] as number) : (reach[i - 1] as number) + 1
+      while (x < n && x - k < m && isSame(shift + x, shift + x - k)) x++
+      next[i] = x
       if (x >= n && x - k >= m) return script(trace, n, m, d, shift)
     }
+    reach = next
+    trace.push(reach)
   }
   return undefined
 }
 
-/** Returns true if the best path to diagonal `k` with `d` edits ends with an insertion. */
-function isInsertion(reach: Int32Array, k: number, d: number): boolean {
-  return k === -d || (k !== d && at(reach, k - 1) < at(reach, k + 1))
-}
-
-function at(reach: Int32Array, k: number): number {
-  return reach[(k + reach.length) % reach.length] as number
+/** Returns true if the best path with `d` edits and `i` deletions ends with an insertion. */
+function isInsertion(reach: readonly number[], i: number, d: number): boolean {
+  return i === 0 || (i < d && (reach[i - 1] as number) < (reach[i] as number))
 }
 
 /** Backtracks from the end, and merges adjacent edits. */
-function script(trace: readonly Int32Array[], n: number, m: number, edits: number, shift: number): Replacement[] {
+function script(trace: readonly number[][], n: number, m: number, edits: number, shift: number): Replacement[] {
   const out: Replacement[] = []
   let x = n
   let y = m
   for (let d = edits; d > 0; d--) {
-    const reach = trace[d] as Int32Array
+    const reach = trace[d - 1] as number[]
     const k = x - y
-    const removed = isInsertion(reach, k, d) ? 0 : 1
+    const i = (k + d) / 2
+    const removed = isInsertion(reach, i, d) ? 0 : 1
     const previous = removed ? k - 1 : k + 1
-    x = at(reach, previous)
+    x = reach[i - removed] as number
     y = x - previous
     const step = { at: shift + x, removed, from: shift + y, to: shift + y + 1 - removed }
     const next = out[0]
