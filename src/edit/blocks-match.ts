@@ -8,18 +8,20 @@ import { replacements } from '../types/sequences/myers'
 export type Run = readonly [from: number, to: number, length: number]
 
 /** Bounds the time of a comparison. With more differences, only the common start and end are found. */
-const differencesMax = 1500
+export const differencesMax = 1500
 
 /** Returns the indices of a longest common subsequence. Of equal items, it keeps the later ones. */
 export function commonItems<T>(
   older: readonly T[],
   newer: readonly T[],
   isSame: (a: T, b: T) => boolean = Object.is,
+  editsMax = differencesMax,
 ): [from: number, to: number][] {
   const pairs: [number, number][] = []
   let i = older.length
   let j = newer.length
-  const fromEnd = replacements(i, j, (x, y) => isSame(older.at(~x) as T, newer.at(~y) as T), differencesMax)
+  const isSameAt = (x: number, y: number): boolean => isSame(older[i - 1 - x] as T, newer[j - 1 - y] as T)
+  const fromEnd = replacements(i, j, isSameAt, editsMax)
   for (const { at, removed, from, to } of [...fromEnd, { at: i, removed: 0, from: 0, to: 0 }]) {
     while (i > older.length - at) pairs.push([--i, --j])
     i -= removed

@@ -60,7 +60,8 @@ export function asSet(items: readonly Json[]): Json {
 export function readShape(value: unknown): Parent | undefined {
   const { type, attrs, id } = Object(value)
   if (!type || typeof type !== 'string') return undefined
-  return compact<Parent>({ type, attrs: isPlainObject(attrs) && attrs, id: typeof id === 'string' ? id : '' })
+  const shape = isPlainObject(attrs) && Object.keys(attrs).length > 0 ? { type, attrs } : { type }
+  return id && typeof id === 'string' ? Object.assign(shape, { id }) : shape
 }
 
 /** Reads a block from any value, leaving out what is malformed. */

@@ -6,8 +6,9 @@
  */
 
 import { findLastIndex } from '../../core/collections/arrays'
+import { longestIncreasing } from '../../types/sequences/arrays'
 import type { Line, Span } from '../blocks-lines'
-import { commonItems } from '../blocks-match'
+import { commonItems, differencesMax } from '../blocks-match'
 import { isCell } from '../blocks-tables'
 import { linesIn, type Tree } from '../blocks-tree'
 
@@ -51,23 +52,67 @@ interface Summary {
   readonly type: string
   readonly text: string
   readonly isLeaf: boolean
+  readonly lines: readonly Line[]
   words?: Set<string>
 }
 
 function summaryOf(tree: Tree): Summary {
   const lines = (linesIn(tree) as FormatLine[]).filter(line => !line.isHidden)
   const text = lines.map(line => line.text).join('\n') || `\0${tree.attrs?.src ?? tree.type}`
-  return { type: tree.type, text, isLeaf: !tree.children }
+  return { type: tree.type, text, isLeaf: !tree.children, lines }
+}
+
+/** Only this many levels of a container decide if it is similar, or a deep line would be read once for each level. */
+const comparedLevels = 8
+
+function wordsOf(summary: Summary): Set<string> {
+  if (summary.words) return summary.words
+  const depthOf = (line: Line): number => line.block.parents?.length ?? 0
+  const top = summary.lines.reduce((least, line) => Math.min(least, depthOf(line)), Infinity)
+  const upper = summary.lines.filter(line => depthOf(line) < top + comparedLevels)
+  const text = upper.map(line => line.text).join('\n') || summary.text
+  // Chinese and Japanese have no spaces, so each character counts as a word.
+  summary.words = new Set(
+    text.startsWith('\0data:') ? [text] : text.match(/[\u3040-\u9fff]|[^\s\p{P}\u3040-\u9fff]+/gu),
+  )
+  return summary.words
 }
 
 function isSimilar(a: Summary, b: Summary): boolean {
-  // Chinese and Japanese have no spaces, so each character counts as a word.
-  const wordsOf = (text: string): Set<string> => new Set(text.match(/[\u3040-\u9fff]|[^\s\p{P}\u3040-\u9fff]+/gu))
-  a.words ??= wordsOf(a.text)
-  b.words ??= wordsOf(b.text)
+  if (a.isLeaf !== b.isLeaf) return false
+  const older = wordsOf(a)
+  const newer = wordsOf(b)
+  const needed = Math.max((older.size + newer.size) / 4, 1)
   let count = 0
-  for (const word of a.words) if (b.words.has(word)) count++
-  return a.isLeaf === b.isLeaf && count > 0 && 4 * count >= a.words.size + b.words.size
+  if (Math.min(older.size, newer.size) >= needed) for (const word of older) if (newer.has(word)) count++
+  return count >= needed
+}
+
+/** Pairs similar blocks that share a word which no other block has. */
+function byRareWords(older: Summary[], newer: Summary[]): Pair[] {
+  const ownersIn = (list: Summary[]): Map<string, number> => {
+    const owners = new Map<string, number>()
+    list.forEach((block, i) => {
+      for (const word of wordsOf(block)) owners.set(word, owners.has(word) ? -1 : i)
+    })
+    return owners
+  }
+  const oldOwners = ownersIn(older)
+  const newOwners = ownersIn(newer)
+  const pairs = older.flatMap<Pair>((block, i) => {
+    const rare = [...wordsOf(block)].filter(word => oldOwners.get(word) === i)
+    const j = [...new Set(rare.map(word => newOwners.get(word) ?? -1))].find(
+      j => j >= 0 && isSimilar(block, newer[j] as Summary),
+    )
+    return j === undefined ? [] : [[i, j]]
+  })
+  const inOrder = longestIncreasing(pairs.map(([, j]) => j))
+  return pairs.filter((_, k) => inOrder.has(k))
+}
+
+/** The search compares the square of its differences, so this bound allows 32 comparisons for each block. */
+function bySearch(older: Summary[], newer: Summary[]): Pair[] {
+  return commonItems(older, newer, isSimilar, Math.min(8 * Math.sqrt(older.length + newer.length), differencesMax))
 }
 
 /**
@@ -75,7 +120,9 @@ function isSimilar(a: Summary, b: Summary): boolean {
  * text.
  */
 function similarPairs(older: Summary[], newer: Summary[]): Pair[] {
-  const pairs = commonItems(older, newer, isSimilar)
+  // If the search gives up, rare words cut the lists into parts that are short enough.
+  const passes = [bySearch, byRareWords, bySearch]
+  const pairs = passes.reduce<Pair[]>((known, match) => refined(known, older, newer, match), [])
   const hasNeighbour = (whole: Summary, list: Summary[], at: number, side: 0 | 1, k: number): boolean =>
     [-1, 1].some(step => {
       const text = pairs[k + step]?.[side] !== at + step && list[at + step]?.text.trim()
@@ -124,10 +171,10 @@ export function visible(trees: readonly Tree[] = []): Tree[] {
 function matchSiblings(older: readonly Tree[], all: readonly Tree[]): Tree[] {
   const shown = older.flatMap((tree, i) => (isHidden(tree) ? [] : i))
   const newer = visible(all)
-  const pairs = pairsOf(
-    shown.map(i => summaryOf(older[i] as Tree)),
-    newer.map(summaryOf),
-  )
+  const before = visible(older)
+  // Two only children of one type always match, so their text is not read again at each level.
+  const isOnly = before.length === 1 && newer.length === 1 && before[0]?.type === newer[0]?.type
+  const pairs: Pair[] = isOnly ? [[0, 0]] : pairsOf(before.map(summaryOf), newer.map(summaryOf))
   const result: Tree[] = []
   let [from, to] = [0, 0]
   for (const [k, j] of [...pairs, [shown.length, newer.length] as const]) {
@@ -161,7 +208,7 @@ export function matched(older: readonly Tree[], newer: readonly Tree[]): Tree[] 
   const kept = new Set(trees.flatMap(linesIn).map(line => line.key))
   const followers = new Map<unknown, Tree[]>()
   let after: Tree[] = []
-  for (const tree of older.flatMap(leavesIn)) {
+  for (const tree of leavesIn(older)) {
     if (!isHidden(tree)) {
       after = []
       followers.set(tree.lines?.at(-1)?.key, after)
@@ -174,8 +221,11 @@ export function matched(older: readonly Tree[], newer: readonly Tree[]): Tree[] 
   return trees.flatMap(withFollowers)
 }
 
-function leavesIn(tree: Tree): Tree[] {
-  return tree.children?.flatMap(leavesIn) ?? [tree]
+function leavesIn(trees: readonly Tree[], leaves: Tree[] = []): Tree[] {
+  for (const tree of trees)
+    if (tree.children) leavesIn(tree.children, leaves)
+    else leaves.push(tree)
+  return leaves
 }
 
 /** Pairs the lines that have the same key. */
