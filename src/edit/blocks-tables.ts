@@ -54,6 +54,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   const ids = (isRagged ? rows : []).map(row =>
     row.children.reduce((counts, { id }) => counts.set(id, (counts.get(id) ?? 0) + 1), new Map<unknown, number>()),
   )
+  const hasIds = rows.some(row => row.children.some(cell => cell.id))
   const widths = rows.map((row, y) => {
     let x = 0
     const isCovered = (column: number): boolean => (free[column] ?? 0) > y
@@ -65,7 +66,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
           id => id && (ids[y + down]?.get(id) ?? 0) > Number(down === 0 && id === cell.id),
         )
       let colspan = 1
-      let rowspan = 1
+      let rowspan = isRagged && hasIds ? 1 : span(height, rows.length - y)
       while (isCovered(x)) x++
       while (colspan < span(wanted) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
       while (
@@ -82,7 +83,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
       }
       return { ...cell, attrs: { ...others, ...compact<Values>(sizes) } }
     })
-    return free.filter(end => end > y).length
+    return free.reduce((width, end) => width + Number(end > y), 0)
   })
   // A merged cell reappears if a user typed in it concurrently. The cell that covered it then shrinks.
   if (!isRagged && widths.some(width => width !== widths[0])) return squared(children, true)

@@ -8,6 +8,7 @@
 import { dotText } from '../../../clocks/dot'
 import { forReaders } from '../../../codec/read-only'
 import { frozenArray, isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
+import { pushTo } from '../arrays'
 import { indexBeside } from '../cursor'
 import type { Span } from '../span'
 import { indexAtPath, type Node, type Path, pathAt, spanAt } from '../span-tree'
@@ -31,6 +32,9 @@ export type Fields = Json | undefined
 /** The value that patches apply to. `line` is the id of the line for a block, and empty for other marks. */
 export type Origin = readonly [line: string | undefined, base: Fields, hasNote?: boolean]
 
+/** The new value of one field. */
+type Patch = readonly [path: readonly string[], value: Fields]
+
 const paragraph = { type: 'paragraph' }
 
 /** Editors ignore deeper parents. */
@@ -52,13 +56,14 @@ export function originOf(ops: readonly MarkEntry[], name: string): Origin {
 
 /** Applies the patches that are meant for a line, or for any line. */
 export function patched(ops: readonly MarkEntry[], name: string, [line, base]: Origin): Fields {
-  return ops.reduce((fields, entry) => {
+  const patches = ops.flatMap<Patch>(entry => {
     const { name: key, value } = entry.value as MarkOp
     const [mark, target, ...path] = key.split(separator, 7)
     return mark === name && value && path.length > 0 && (!target || target === line)
-      ? withField(fields, path, (value as Json[])[0])
-      : fields
-  }, base)
+      ? [[path, (value as Json[])[0]]]
+      : []
+  })
+  return withFields(base, patches)
 }
 
 /** Returns the merged value of a mark, or `whole` if no patches apply. `ops` ascend by rank. */
@@ -72,7 +77,7 @@ function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json
     if (items) return list.length > 1 ? frozenArray(list) : (list[0] ?? null)
     if (name === 'link' && valuesEqual({ href }, fields)) return href
     if (name !== 'block') return fields ?? null
-    fields = withField(fields, ['parents'], list && frozenArray(list))
+    fields = withFields(fields, [[['parents'], list && frozenArray(list)]])
     return valuesEqual(paragraph, fields) ? null : (fields ?? null)
   } catch {
     // Malformed patches are ignored, because any client can store any operation.
@@ -92,17 +97,27 @@ export function fieldsOf(name: string, value: Fields): Fields {
       ? `${textOf(parents[i - 1]?.id)}#${textOf(parent.id)}`
       : textOf(parent?.type).replace(/^.+List$/, 'List'),
   )
-  const keys = kinds.map(
-    (kind, i) =>
-      kind + (kind.endsWith('Item') ? kinds.slice(i + 1) : kinds.slice(0, i)).filter(other => other === kind).length,
-  )
+  const depths = new Map<string, number[]>()
+  const keys: string[] = []
+  for (const [i, kind] of kinds.entries()) pushTo(depths, kind, i)
+  for (const [kind, all] of depths)
+    for (const [count, i] of (kind.endsWith('Item') ? all.reverse() : all).entries()) keys[i] = kind + count
   return { ...(value as object), parents: Object.fromEntries([['', keys], ...keys.map((key, i) => [key, parents[i]])]) }
 }
 
-function withField(fields: Fields, [key, ...rest]: readonly string[], value: Fields): Fields {
-  if (key === undefined) return value
+/** Applies patches in order. It copies each record once, however many of its fields change. */
+function withFields(base: Fields, patches: readonly Patch[]): Fields {
+  const inner = new Map<string, Patch[]>()
+  let fields = base
+  for (const [[key, ...rest], value] of patches)
+    if (key !== undefined) pushTo(inner, key, [rest, value])
+    else {
+      fields = value
+      inner.clear()
+    }
+  if (inner.size === 0) return fields
   const parts = new Map<string, Fields>(isPlainObject(fields) ? Object.entries(fields as object) : [])
-  parts.set(key, withField(parts.get(key), rest, value))
+  for (const [key, own] of inner) parts.set(key, withFields(parts.get(key), own))
   return sortedRecord(parts, undefined)
 }
 
