@@ -1,10 +1,11 @@
 /** Turns two versions of a document in an external format, such as HTML, into changes of the stored text. */
 
 import { valuesEqual } from '../../codec/value'
-import { findLast } from '../../core/collections/arrays'
+import { countLeading } from '../../core/collections/arrays'
+import { pushTo } from '../../types/sequences/arrays'
 import { sharedDepth } from '../blocks'
 import { editOf } from '../blocks-edit'
-import { type Line, lineOf, lineStart, sliced } from '../blocks-lines'
+import { type Line, lineOf, lineStart, type Span, sliced } from '../blocks-lines'
 import { commonText } from '../blocks-match'
 import { linesOf, type Tree } from '../blocks-tree'
 import { type Changes, oldLength, total } from '../changes'
@@ -146,25 +147,29 @@ function restoreHidden(
   if (!was.some(line => line.hidden?.length)) return
   const joined = (lines: Line[]): string => lines.map(line => `${line.text}\n`).join('')
   const runs = now.length > 0 ? commonText(joined(was), joined(now)) : []
-  const insert = (line: Line, offset: number, span: Line['spans'][number]): void => {
-    const { text, spans } = lineOf(
-      [...sliced(line.spans, 0, offset), span, ...sliced(line.spans, offset, line.text.length)],
-      line.block,
-    )
-    Object.assign(line, { text, spans })
-  }
-  // Backwards, so that an insertion moves no later one.
-  let [oldStart, newStart, j] = [joined(was).length, joined(now).length, now.length]
-  for (const line of [...was].reverse()) {
-    oldStart -= line.text.length + 1
-    for (const [offset, span] of [...(line.hidden ?? [])].reverse()) {
-      insert(line, offset, span)
-      const run = findLast(runs, ([at]) => at <= oldStart + offset)
+  const restored = new Map<Line, Hidden[]>()
+  let [oldStart, newStart, j] = [0, 0, 0]
+  for (const line of was) {
+    for (const [offset, span] of line.hidden ?? []) {
+      pushTo(restored, line, [offset, span])
+      const run = runs[countLeading(runs, ([at]) => at <= oldStart + offset) - 1]
       const into = run ? oldStart + offset - run[0] : 0
       if (!run || (!keepsAll && (into > run[2] || run[2] === 0))) continue
       const position = run[1] + Math.min(into, run[2])
-      while (j === now.length || position < newStart) newStart -= (now[--j] as Line).text.length + 1
-      if (keepsAll || now[j]?.text) insert(now[j] as Line, position - newStart, span)
+      while (j < now.length - 1 && position > newStart + (now[j] as Line).text.length)
+        newStart += (now[j++] as Line).text.length + 1
+      if (keepsAll || now[j]?.text) pushTo(restored, now[j] as Line, [position - newStart, span])
     }
+    oldStart += line.text.length + 1
   }
+  for (const [line, objects] of restored) insertObjects(line, objects)
+}
+
+type Hidden = readonly [offset: number, span: Span]
+
+/** Inserts inline objects, which ascend by offset. */
+function insertObjects(line: Line, objects: readonly Hidden[]): void {
+  const parts = objects.flatMap(([offset, span], i) => [...sliced(line.spans, objects[i - 1]?.[0] ?? 0, offset), span])
+  const { text, spans } = lineOf(parts.concat(sliced(line.spans, objects.at(-1)?.[0] ?? 0, Infinity)), line.block)
+  Object.assign(line, { text, spans })
 }
