@@ -57,13 +57,17 @@ export function commonText(older: string, newer: string, caret = newer.length): 
     left > 0 ? [...text.slice(start, text.length - end).matchAll(/[\p{L}\p{N}]+|./gsu)] : []
   const a = words(older)
   const b = words(newer)
-  const middle = commonItems(a, b, (x, y) => x[0] === y[0]).map(([i, j]): Run => {
+  // Unrelated texts share little but spaces. Keeping those would interleave concurrent replacements.
+  const isRelated = (shared: number): boolean => 3 * shared > left
+  // Counting the shared words often spares a search that is quadratic up to its bound.
+  const known = new Set(a.map(word => word[0]))
+  const most = b.reduce((sum, word) => sum + (known.has(word[0]) ? word[0].length : 0), 0)
+  const middle = commonItems(a, isRelated(most) ? b : [], (x, y) => x[0] === y[0]).map(([i, j]): Run => {
     const [x, y] = [a[i], b[j]] as [RegExpExecArray, RegExpExecArray]
     return [start + x.index, start + y.index, x[0].length]
   })
-  // Unrelated texts share little but spaces. Keeping those would interleave concurrent replacements.
-  const isRelated = 3 * middle.reduce((sum, run) => sum + run[2], 0) > left
-  return [[0, 0, start], ...(isRelated ? middle : []), [older.length - end, newer.length - end, end]]
+  const kept = isRelated(middle.reduce((sum, run) => sum + run[2], 0)) ? middle : []
+  return [[0, 0, start], ...kept, [older.length - end, newer.length - end, end]]
 }
 
 /**
