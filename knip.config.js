@@ -10,7 +10,7 @@ export default {
     'test/editors/support/{tab,mixed-driver,nested-page}.ts',
     'test/processes/*.test.ts',
     'test/processes/writer.ts',
-    'test/processes/support/{built-in-websocket,feed-server,presence-page,race-server}.ts',
+    'test/processes/support/{built-in-websocket,feed-server,photos,presence-page,race-server}.ts',
     'test/processes/support/{measure-shapes,room-server,small-server,soak,typing-after-gc,worker}.ts',
     'examples/*.{ts,tsx}',
     'examples/*/main.ts',
