@@ -76,9 +76,9 @@ function mergedBlock(stored: Block, was: Block, now: Block, ids: readonly string
   const parents: Parent[] = []
   const opening: boolean[] = []
   let depth = 0
-  const add = (shape: Shape): void => {
+  const add = ({ type, attrs }: Shape): void => {
     opening.push(!ids[depth] && depth >= wanted.length - opens)
-    parents.push(compact<Parent>({ ...shape, id: ids[depth++] }))
+    parents.push(readShape({ type, attrs, id: ids[depth++] }) as Parent)
   }
   stored.parents?.forEach((parent, i, all) => {
     const shown = shownAt.get(i) ?? -1
