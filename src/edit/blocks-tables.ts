@@ -130,6 +130,18 @@ function withoutStrays(rows: Row[]): Row[] {
   return rows.filter(row => !taken.has(row))
 }
 
+/** The ids in each column of a table: those given to the rows above, and the stored ones of all rows. */
+type Columns = Record<'above' | 'stored', Set<string>[]>
+
+function addId(columns: Set<string>[] | undefined, x: number, id: string): void {
+  if (columns) columns[x] = (columns[x] ?? new Set()).add(id)
+}
+
+function firstUnused(ids: Set<string> | undefined, used: Set<string>): string | undefined {
+  for (const id of ids ?? []) if (!used.has(id)) return id
+  return undefined
+}
+
 /**
  * Gives an id to the tables, rows and cells of an editor. Returns the ids around each line in a table, by depth.
  *
@@ -157,31 +169,26 @@ export function tableIds(
     }
     return own
   }
-  const visit = (siblings: readonly Tree[], path: string[], own: Map<number, string>, columns: Set<string>[]): void => {
+  const visit = (siblings: readonly Tree[], path: string[], own: Map<number, string>, columns?: Columns): void => {
     const inner = siblings.map(tree => kept(tree.children ?? [], path.length + 1))
     // With rowspans, a cell's index does not determine its column. New cells then get ids of their own.
-    const isShared = !hasRowspans(siblings)
-    const lent: Set<string>[] = []
-    if (isShared) for (const row of inner) for (const [x, id] of row) lent[x] = (lent[x] ?? new Set()).add(id)
+    const lent: Columns | undefined = hasRowspans(siblings) ? undefined : { above: [], stored: [] }
+    for (const row of inner) for (const [x, id] of row) addId(lent?.stored, x, id)
     const used = new Set(own.values())
     let x = 0
     siblings.forEach(({ type, attrs, children, lines = [] }, i) => {
       let id = own.get(x)
-      if (isCell(type))
-        for (const other of columns[x] ?? []) {
-          if (!used.has(other)) id ??= other
-          if (id) break
-        }
+      if (isCell(type)) id ??= firstUnused(columns?.above[x], used) ?? firstUnused(columns?.stored[x], used)
       if (hasId(type)) {
         id ??= Math.random().toString(36).slice(2, 8)
         used.add(id)
-        columns[x] = (columns[x] ?? new Set()).add(id)
+        addId(columns?.above, x, id)
       }
-      if (children) visit(children, [...path, id ?? ''], inner[i] as typeof own, isShared ? lent : [])
+      if (children) visit(children, [...path, id ?? ''], inner[i] as typeof own, lent)
       x += span(attrs?.colspan)
       if (path.some(Boolean)) for (const line of lines) ids.set(line, path)
     })
   }
-  visit(trees, [], kept(trees, 0), [])
+  visit(trees, [], kept(trees, 0))
   return ids
 }
