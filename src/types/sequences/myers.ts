@@ -50,7 +50,7 @@ function middle(
   const trace: number[][] = []
   for (let d = 0, reach = [0]; d <= editsMax; d++) {
     const next: number[] = new Array(d + 1)
-    for (let i = 0; i <= d; i++) {
+    for (let i = Math.max(d - m, 0); i <= d && i <= n; i++) {
       const k = 2 * i - d
       let x = isInsertion(reach, i, d) ? (reach[i] as number) : (reach[i - 1] as number) + 1
       while (x < n && x - k < m && isSame(shift + x, shift + x - k)) x++
