@@ -36,9 +36,12 @@ function cyclic(): object {
 test.each([
   ['a long source', '64,000,000 characters', html(() => 'a'.repeat(64_000_001))],
   ['long JSON', '64,000,000 characters', json(() => codeOf('a'.repeat(64_000_001)))],
-  ['many lines of Markdown', '500,000 lines', markdown(() => 'a\n\n'.repeat(500_001))],
+  ['many lines of Markdown', '1,000,000 lines of input', markdown(() => 'a\n\n'.repeat(500_001))],
   ['many lines of JSON', '500,000 lines', json(() => codeOf('\n'.repeat(500_001)))],
-  ['many lines of HTML code', '500,000 lines', html(() => `<pre>a${'\n'.repeat(500_002)}`)],
+  ['many paragraphs', '500,000 lines', html(() => '<p>a'.repeat(500_001))],
+  ['many items', '500,000 lines', markdown(() => '- a\n'.repeat(500_001))],
+  ['many cells', '500,000 lines', markdown(() => `a|b\n-|-\n${'|a|b|\n'.repeat(250_001)}`)],
+  ['many tags', '1,000,000 elements', html(() => '<br>'.repeat(1_000_001))],
   ['a huge image', '16,000,000 characters', json(() => ({ type: 'image', attrs: { src: 'a'.repeat(16_001_000) } }))],
   ['a long link around many lines', 'repeated links', html(() => `<a href="${url}">${'<p>a'.repeat(200)}`)],
   ['a long link that is not closed', 'repeated links', html(() => `<p><a href="${url}">${'<p> '.repeat(200)}`)],
@@ -53,13 +56,19 @@ test.each([
 ])('%s: the error names the limit, and nothing changes', async (_, limit, set) => {
   const page = await pageOf('Kept')
   const { version } = editing(page)
-  expect(() => set(page)).toThrow(expect.objectContaining({ code: 'argument', message: expect.stringContaining(limit) }))
+  expect(() => set(page)).toThrow(
+    expect.objectContaining({ code: 'argument', message: expect.stringContaining(limit) }),
+  )
   expect(editing(page).version).toBe(version)
 })
 
 test('every use of a long reference is an image', async () => {
   const page = await pageOf(`${'![a]\n\n'.repeat(5)}[a]: ${url}`)
   expect(getBlocks(page).map(block => block.attrs.src === url)).toEqual(Array(5).fill(true))
+})
+
+test('pipes in fenced code do not count as cells', async () => {
+  expect(linesAt(await pageOf(`~~~\n${'|'.repeat(600_000)}\n~~~`))).toHaveLength(1)
 })
 
 test('a few unclosed tags format all later paragraphs', async () => {

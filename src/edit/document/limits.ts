@@ -11,6 +11,7 @@ const split = 'Split the document.'
 /** Each limit, with what it counts and what to do beyond it. */
 const limits = {
   length: [64_000_000, 'characters', 'Split the document, or store its images elsewhere.'],
+  inputLines: [1_000_000, 'lines of input', split],
   lines: [500_000, 'lines and table cells', split],
   elements: [1_000_000, 'elements', split],
   reopened: [10_000, 'copies of unclosed formatting elements', 'Close tags such as <b> and <a>.'],
@@ -33,7 +34,8 @@ export type Counter = (amount: number) => void
 export function checkLimit(name: string, limit: keyof typeof limits, count: number, extra = 0): void {
   const [max, what, remedy] = limits[limit]
   invariant(count <= max + extra, 'argument', () => {
-    return `${name}: the content exceeds the limit of ${(max + extra).toLocaleString('en-US')} ${what}. ${remedy}`
+    const figure = `${max + extra}`.replace(/\B(?=(\d{3})+$)/g, ',')
+    return `${name}: the content exceeds the limit of ${figure} ${what}. ${remedy}`
   })
 }
 
@@ -43,6 +45,24 @@ export function counterOf(name: string, limit: keyof typeof limits, extra = 0): 
     count += amount
     checkLimit(name, limit, count, extra)
   }
+}
+
+/** Refuses most oversized sources before they are parsed, which would take seconds and a gigabyte. */
+export function checkSource(name: string, source: string, isMarkdown: boolean): void {
+  const checkMatches = (limit: keyof typeof limits, text: string, pattern: RegExp): void => {
+    const [max] = limits[limit]
+    let count = 0
+    while (text.length > max && count <= max && pattern.test(text)) count++
+    checkLimit(name, limit, count)
+  }
+  checkLimit(name, 'length', source.length)
+  checkMatches('inputLines', source, /\r\n?|\n/g)
+  const markup = isMarkdown ? source.replace(/^(```|~~~).*?(^\1|(?!.))/gms, '') : source
+  checkMatches('elements', markup, /<[a-z]/gi)
+  // A paragraph in an item in a cell is one line, so each kind is counted apart.
+  for (const tags of [/<(p|h[1-6r])[\s>]/gi, /<li[\s>]/gi, /<t[dh][\s>]/gi]) checkMatches('lines', markup, tags)
+  if (isMarkdown)
+    for (const starts of [/^[ >]*([-*+]|#+|\d+[.)]) /gm, /\|(?! *$)/gm]) checkMatches('lines', markup, starts)
 }
 
 /** Counts each use of attributes that the input may have only once. */

@@ -6,7 +6,7 @@
 
 import type { MarkdownIt, StateBlock, StateCore } from 'markdown-it'
 import { findLastIndex } from '../../core/collections/arrays'
-import { checkLimit, counterOf, repeatCounter, sizeOf } from './limits'
+import { counterOf, repeatCounter, sizeOf } from './limits'
 
 /** Adds the checks to a parser for one import, after all plugins. `name` is that of the document, for errors. */
 export function limitMarkdown(parser: MarkdownIt, name: string): MarkdownIt {
@@ -32,10 +32,6 @@ function limitElements(parser: MarkdownIt, name: string): void {
     counted.set(tokens, tokens.length)
     return false
   }
-  parser.core.ruler.before('block', 'limit_lines', ({ src }) => {
-    // Blocks have a blank line between them.
-    for (let at = 0, lines = 0; at >= 0; at = src.indexOf('\n', at + 1)) checkLimit(name, 'lines', lines++ / 2)
-  })
   parser.block.ruler.before('table', 'limit_blocks', count, { alt: ['blockquote'] })
   parser.inline.ruler.before('text', 'limit_inline', count)
 }

@@ -10,7 +10,7 @@ import { checkUrls, documentOf } from './access'
 import { difference } from './difference'
 import { type Dropped, type MarkupOptions, type Position, positionsIn, reporterOf } from './dropped'
 import { type ElementReader, readHtml } from './html-read'
-import { checkContent, checkLimit } from './limits'
+import { checkContent, checkSource } from './limits'
 import { isMarkupMark, markupTrees } from './markup'
 import { type FormatLine, matched } from './match'
 import { fittedTables } from './table-layout'
@@ -41,7 +41,7 @@ export function setMarkup(
 ): Receipt {
   const { name, lines, write } = documentOf(call, handle, options, isMarkupMark)
   invariant(typeof source === 'string', 'argument', () => `${call}: expected a string, got ${show(source)}.`)
-  checkLimit(name, 'length', source.length)
+  checkSource(name, source, !!toHtml)
   const report = reporterOf(call, options?.onDropped)
   // Files from Windows often start with a byte order mark.
   const text = source.replace(/^\ufeff/, '')
