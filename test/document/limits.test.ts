@@ -148,10 +148,10 @@ describe('tables', () => {
   const table = fc
     .array(fc.array(cell, { minLength: 1 }), { minLength: 1 })
     .map((rows): Tree => ({ type: 'table', children: rows.map(children => ({ type: 'tableRow', children })) }))
-  const staysSmall = (fit: typeof fittedTables) =>
+  const staysSmall = (layOut: typeof fittedTables) =>
     fc.property(table, given => {
       const texts = linesIn(given).map(line => line.text)
-      const shown = squared(fit('page', [given])[0]?.children ?? []).flatMap(linesIn)
+      const shown = squared(layOut('page', [given])[0]?.children ?? []).flatMap(linesIn)
       expect(shown.flatMap(line => line.text || [])).toEqual(texts)
       expect(shown.length).toBeLessThanOrEqual(17 * texts.length)
     })
