@@ -6,6 +6,7 @@ import { paragraph } from '../blocks'
 import { lineOf } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
 import type { Drop, Visible } from './html-visible'
+import { itemNumberMax } from './markup'
 
 /** The place of an item among lists. */
 export interface Listing {
@@ -30,9 +31,6 @@ export interface OpenList {
   /** The last number at each level. */
   readonly numbers: number[]
 }
-
-/** The largest number at which a stored list can start. */
-const startMax = 1e8
 
 /** Reads an integer as browsers do, so `2px` is 2. */
 export function integerOf(text: string | undefined): number | undefined {
@@ -83,7 +81,7 @@ export function listingOf(item: Visible, list: OpenList | undefined, drop?: Drop
   const last = numbers[level]
   const number = integerOf(item.attrs.value) ?? start ?? (last === undefined ? 1 : last + step)
   numbers[level] = number
-  if (marker === 'letters' || number < 0 || number > startMax) drop?.('numbering', (element ?? item).offset)
+  if (marker === 'letters' || number < 0 || number > itemNumberMax) drop?.('numbering', (element ?? item).offset)
   return { level, owner, checked, number }
 }
 
