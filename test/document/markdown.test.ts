@@ -28,10 +28,10 @@ const kept = [
   '$$a_1$$',
   '| $\\|a\\|$ |\n| --- |',
   '<details open>\n<summary>a <strong>b</strong></summary>\n\n- c\n\n<details>\n\nd\n\n</details>\n\n</details>',
-  '999999999. a\n999999999. b',
+  '999999998. a\n999999999. b',
 ]
 
-test.each(kept)('%j comes back, also from a Windows file and through HTML', async text => {
+test.each(kept)('%j is kept, also from a Windows file and through HTML', async text => {
   const source = `${text}\n`
   const page = await pageOf(`\ufeff${source.replaceAll('\n', '\r\n')}`)
   expect(getMarkdown(page)).toBe(source)
@@ -78,6 +78,7 @@ test.each([
   ['[^a-z] has no definition', '\\[^a-z\\] has no definition'],
   ['>[!NOTE]  \na\n\n> [!TIP]\\\n> b\n\n> [!TIP]\n>\n> c', '> [!NOTE]\n> a\n\n> [!TIP]\n> b\n\n> [!TIP]\n> c'],
   ['a\n$$b \\\\\nc$$\nd', 'a\n\n$$\nb \\\\\nc\n$$\n\nd'],
+  ['999999999. a\n1. b', '999999999. a\n999999999. b'],
   ['a $b\nc$', 'a $b c$'],
   ['$$\na\n\n# b', '\\$\\$ a\n\n# b'],
   ['https://a.b/\\~c', 'https://a.b/~c'],
@@ -87,7 +88,7 @@ test.each([
     '<details>\n<summary>a</summary>\n\nb\n\n</details>\n\nc',
   ],
   ['# <a name="a"/>b\n\nc <picture><source srcset="/d"><img src="/e"></picture>', '# b\n\nc ![](/e)'],
-])('%j comes back as %j', async (source, expected) => {
+])('%j is written as %j', async (source, expected) => {
   expect(getMarkdown(await pageOf(source))).toBe(`${expected}\n`)
 })
 

@@ -107,7 +107,7 @@ function readContext(state: StateCore): void {
   Object.assign(state.env, context)
 }
 
-/** Tells a formula from prices and variables, as in `$5-$10`, `5$/6$` and `$HOME/$USER`. */
+/** Distinguishes a formula from prices and variables, as in `$5-$10`, `5$/6$` and `$HOME/$USER`. */
 function isFormula(before: string, source: string, after: string): boolean {
   if (before === '$' || after === '$' || /<\/\w|\]\((http|[/#.])/.test(source)) return false
   if (/^\$[$`]/.test(source)) return true

@@ -40,7 +40,6 @@ function delimited(mark: Parameters<typeof markHtml>[0], inner: string, spans: r
   return delimiter && inner === inner.trim() ? delimiter + inner + delimiter : markHtml(mark, inner, spans)
 }
 
-/** The ways to print a line, from the most readable to the safest. */
 interface Style {
   readonly escapesDollars?: boolean
   readonly escapesUrls?: boolean
@@ -48,6 +47,7 @@ interface Style {
   readonly hasHtmlSyntax?: boolean
 }
 
+/** From the most readable to the safest. */
 const styles: readonly Style[] = [
   {},
   { escapesDollars: true },

@@ -56,14 +56,17 @@ export function convertWithPositions(parser: MarkdownIt, markdown: string): Conv
 /** Returns a map that will hold the offset of each inline token in the content of its block. */
 function trackStarts(parser: MarkdownIt): Map<Token, number> {
   const starts = new Map<Token, number>()
-  parser.inline.State = class extends parser.inline.State {
-    override push(type: string, tag: string, nesting: Token['nesting']): Token {
-      const token = super.push(type, tag, nesting)
+  parser.inline.ruler.before('text', 'token_starts', state => {
+    if (Object.hasOwn(state, 'push')) return false
+    const push = state.push.bind(state)
+    state.push = (type, tag, nesting) => {
+      const token = push(type, tag, nesting)
       // A link is added once its bracket is passed.
-      starts.set(token, this.pos - Number(type === 'link_open' && this.src[this.pos - 1] === '['))
+      starts.set(token, state.pos - Number(type === 'link_open' && state.src[state.pos - 1] === '['))
       return token
     }
-  }
+    return false
+  })
   return starts
 }
 
