@@ -133,7 +133,8 @@ export function checkUrls(name: string, content: unknown): void {
         return `${name}: cannot store the script URL ${show(value)}. Remove it.`
       },
     )
-    return value
+    // The result is not used, so large images are not copied into it.
+    return typeof value === 'string' ? 0 : value
   })
 }
 

@@ -21,8 +21,8 @@ interface Rule extends Selector, Declarations {
 }
 
 const screenWidth = 1280
-const stepsMin = 1e6
-const stepsPerCharacter = 50
+const stepsMin = 5e6
+const stepsPerCharacter = 10
 
 /** Evaluates media queries for a desktop screen. */
 function isForScreen(queries: string): boolean {
@@ -45,7 +45,7 @@ function canHide(declarations: Declarations | undefined): boolean {
 }
 
 /** Returns an empty cascade for a page of `length` characters. `name` names the field in errors. */
-export function cascadeOf(name: string, length: number, nameOf: Scope['nameOf']): Cascade {
+export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<Scope, 'nameOf' | 'names'>): Cascade {
   const rules = new Map<string, Map<string | number, Rule>>()
   const wordLevels = new Map<string, Style | undefined>()
   const attributes = new Map<string, Declarations | undefined>()
@@ -100,7 +100,7 @@ export function cascadeOf(name: string, length: number, nameOf: Scope['nameOf'])
     add(css, media = '') {
       const { statements, blocks } = parseCss(isForScreen(media) ? css : '')
       isUnderstood = !statements.some(statement => /^@import/i.test(statement) && !statement.includes('font'))
-      for (const block of blocks) addRule(block, { spend, nameOf, depth: 0 }, false)
+      for (const block of blocks) addRule(block, { spend, nameOf, names, depth: 0 }, false)
       return isUnderstood
     },
     styleOf(subject) {

@@ -18,6 +18,7 @@ const valueLengthMax = 200
 const properties = [
   /^(font(-(weight|style|size|family))?|text-(decoration(-line)?|underline|line-through|align|indent))$/,
   /^(color|background(-color)?|vertical-align|list-style(-type)?|margin(-left)?|direction)$/,
+  /^(transform|(-webkit-)?background-clip)$/,
   /^(display|(content-)?visibility|opacity|overflow(-[xy])?|(max-)?(height|width)|clip(-path)?|position|left|top)$/,
   /^mso-(list|hide|element|special-character|text-raise|level-(number-format|start-at))$/,
 ]

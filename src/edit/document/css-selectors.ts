@@ -13,6 +13,7 @@ export interface Subject {
   /** The elements of its parent, including itself at `index`. */
   readonly siblings: readonly Subject[]
   readonly index: number
+  readonly children: readonly Subject[]
   readonly isEmpty: boolean
 }
 
@@ -32,6 +33,8 @@ export interface Scope {
   readonly spend: (steps: number) => void
   /** Normalizes a class or an id. Without a doctype, browsers ignore their case. */
   readonly nameOf: (name: string) => string
+  /** Each `.class` and `#id` of the page. */
+  readonly names: ReadonlySet<string>
   /** The selector of the enclosing rule, for which `&` stands. */
   readonly outer?: Selector
   readonly depth: number
@@ -41,6 +44,9 @@ export interface Scope {
 export const nestingMax = 12
 const partsMax = 64
 
+/** No element has this key, so its rules are never tried. */
+const noKey = ':'
+
 const classWeight = 1e3
 const idWeight = 1e6
 
@@ -48,10 +54,11 @@ const likeClass = (matches: Test, key = ''): Selector => ({ key, specificity: cl
 
 /** Returns the selector `:is(…)` of a list. */
 export function anyOf(selectors: readonly Selector[]): Selector {
+  const used = selectors.filter(({ key }) => key !== noKey)
   return {
-    key: '',
+    key: used.length > 1 ? '' : (used[0]?.key ?? noKey),
     specificity: selectors.reduce((max, { specificity }) => Math.max(max, specificity), 0),
-    matches: subject => selectors.some(({ matches }) => matches(subject)),
+    matches: subject => used.some(({ matches }) => matches(subject)),
   }
 }
 
@@ -105,6 +112,24 @@ function nthOf(formula: string, isFromEnd: boolean, isOfType: boolean, { spend }
   }
 }
 
+/** Compiles `:has(…)` for compound selectors, each with an optional combinator before it. */
+function hasOf(argument: string, scope: Scope): Selector | undefined {
+  const list = listOf(argument).map(part => {
+    const compound = part.replace(/^[>+~] ?/, '')
+    const inner =
+      splitBefore(' >+~', compound).length === 1 && complexOf(compound, { ...scope, depth: scope.depth + 1 })
+    if (!inner) return undefined
+    const matches: Test = ({ children, siblings, index }) => {
+      scope.spend(part[0] === '~' ? siblings.length : 1)
+      if (/^[+~]/.test(part))
+        return siblings.slice(index + 1, part[0] === '+' ? index + 2 : undefined).some(inner.matches)
+      return children.some(child => inner.matches(child) || (part[0] !== '>' && matches(child)))
+    }
+    return { key: inner.key === noKey ? noKey : '', specificity: inner.specificity, matches }
+  })
+  return list.includes(undefined) ? undefined : anyOf(list as Selector[])
+}
+
 function pseudoClassOf(text: string, scope: Scope): Selector | undefined {
   const [, written = '', argument] = /^:([\w-]+)(?:\((.*)\))?$/.exec(text) ?? []
   const name = written.toLowerCase()
@@ -112,9 +137,10 @@ function pseudoClassOf(text: string, scope: Scope): Selector | undefined {
     const list = listOf(argument).map(part => complexOf(part, { ...scope, depth: scope.depth + 1 }))
     if (list.includes(undefined)) return undefined
     const any = anyOf(list as Selector[])
-    if (name === 'not') return { ...any, matches: subject => !any.matches(subject) }
+    if (name === 'not') return { ...any, key: '', matches: subject => !any.matches(subject) }
     return name === 'is' ? any : { ...any, specificity: 0 }
   }
+  if (argument && name === 'has') return hasOf(argument, scope)
   if (/^(first|last|only|nth|nth-last)-(child|of-type)$/.test(name)) {
     const ends = name.startsWith('only') ? [false, true] : [name.includes('last')]
     const tests = ends.map(isFromEnd => nthOf(argument ?? '1', isFromEnd, name.endsWith('type'), scope))
@@ -165,7 +191,7 @@ function complexOf(text: string, scope: Scope): Selector | undefined {
   const parts = splitBefore(' >+~.#[:&', text)
   if (!text || parts.length > partsMax || scope.depth > nestingMax) return undefined
   // Pseudo-elements are not part of the source.
-  if (parts.some(part => /^:(before|after|first-line|first-letter)?$/i.test(part))) return likeClass(() => false, ':')
+  if (parts.some(part => /^:(before|after|first-line|first-letter)?$/i.test(part))) return likeClass(() => false, noKey)
   const allOf = (all: readonly Test[]): Test => {
     return subject => {
       scope.spend(1 + all.length + (text.length >> 8))
@@ -176,6 +202,7 @@ function complexOf(text: string, scope: Scope): Selector | undefined {
   let key = ''
   let specificity = 0
   let combinator = ''
+  let isUnused = false
   for (const part of parts) {
     const sign = /^[ >+~]?/.exec(part)?.[0] as string
     combinator = combinator.trim() || sign || combinator
@@ -189,9 +216,11 @@ function complexOf(text: string, scope: Scope): Selector | undefined {
     if (!simple) return undefined
     tests.unshift(simple.matches)
     if (!/^[.#]/.test(key)) key = simple.key || key
+    isUnused ||= simple.key === noKey || (/^[.#]/.test(simple.key) && !scope.names.has(simple.key))
     specificity += simple.specificity
   }
-  return combinator ? undefined : { key, specificity, matches: allOf(tests) }
+  // Most rules of a site's style sheet are for other pages.
+  return combinator ? undefined : { key: isUnused ? noKey : key, specificity, matches: allOf(tests) }
 }
 
 function listOf(text: string): string[] {

@@ -88,7 +88,8 @@ export function unescaped(text: string): string {
 }
 
 /** Returns a length in pixels, for a font of 16 pixels. Returns NaN for any other value. */
-export function pixels(length = ''): number {
+export function pixels(length: string | undefined): number {
+  if (!length) return Number.NaN
   const [, number, unit = 'px'] = /^([+-]?[\d.]+)(px|pt|r?em|ex|in|cm|mm|%)?$/.exec(length) ?? []
   const sizes = { px: 1, pt: 4 / 3, em: 16, rem: 16, ex: 8, in: 96, cm: 37.8, mm: 3.78, '%': 0.16 }
   return Number(number) * sizes[unit as keyof typeof sizes]

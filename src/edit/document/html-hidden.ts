@@ -11,8 +11,9 @@ export interface Invisibility {
   /** Its content cannot make itself visible again. */
   readonly isClipped?: boolean | undefined
   readonly isHidden?: boolean | undefined
-  /** Hides only text. */
+  /** Like `hasNoColor`, this hides only text. */
   readonly hasNoSize?: boolean | undefined
+  readonly hasNoColor?: boolean | undefined
 }
 
 /** Matches the elements that a document cannot hold. Their children are options or fallback content. */
@@ -56,11 +57,12 @@ export function isRemoved({ tag, attrs }: Subject, style: Style): boolean {
 function isClipped(style: Style): boolean {
   const isFlat = (side: string, overflow = ''): boolean =>
     /hidden|clip/.test(overflow) && [style[side], style[`max-${side}`]].some(size => /^(0[a-z]*|1px)$/.test(size ?? ''))
-  const isFar = (length: string | undefined): boolean => !!length && pixels(length) <= -999
+  const isFar = (length: string | undefined): boolean => pixels(length) <= -999
   const isPlaced = style.position === 'absolute' || style.position === 'fixed'
   return (
     Number.parseFloat(style.opacity ?? '') === 0 ||
     style['content-visibility'] === 'hidden' ||
+    /scale[xy]?\(0[,)]/.test(style.transform ?? '') ||
     isFlat('height', style['overflow-y']) ||
     isFlat('width', style['overflow-x']) ||
     isFar(style['text-indent']) ||
@@ -71,12 +73,16 @@ function isClipped(style: Style): boolean {
 
 /** Returns the invisibility of an element, given that of its parent. */
 export function invisibilityOf({ tag }: Subject, style: Style, outer: Invisibility): Invisibility {
-  const { visibility = '', 'font-size': size = 'inherit' } = style
+  if (tag !== 'mphantom' && Object.keys(style).length === 0) return outer
+  const { visibility = '', color = 'inherit', 'font-size': size = 'inherit' } = style
+  const showsBackground = (style['background-clip'] ?? style['-webkit-background-clip']) === 'text'
+  const isTransparent = /^(transparent|rgba\((\d+, ?){3}0\))$/.test(color) && !showsBackground
   // Spreadsheets give their cells sizes that tables ignore.
   const box = /^t[rdh]$/.test(tag) ? { opacity: style.opacity ?? '' } : style
   return {
     isClipped: outer.isClipped || tag === 'mphantom' || isClipped(box),
     isHidden: /hidden|collapse/.test(visibility) || (outer.isHidden && !/visible|initial/.test(visibility)),
+    hasNoColor: isTransparent || (outer.hasNoColor && /inherit|unset|currentcolor/.test(color)),
     hasNoSize: Number.parseFloat(size) === 0 || (outer.hasNoSize && /(\de[mx]|%|er|inherit|unset)$/.test(size)),
   }
 }

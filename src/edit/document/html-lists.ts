@@ -5,7 +5,7 @@
 import { paragraph } from '../blocks'
 import { lineOf } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
-import type { Drop, Visible } from './html-visible'
+import { type Drop, solidChildren, type Visible } from './html-visible'
 import { itemNumberMax } from './markup'
 
 /** The place of an item among lists. */
@@ -62,6 +62,15 @@ function markerOf({ attrs, style }: Visible): 'bullet' | 'digits' | 'letters' | 
   return /^[ai]$|\b(lower|upper|cjk)-/i.test(type) ? 'letters' : undefined
 }
 
+/** Returns the number of a list's first item. */
+function startOf(list: Visible, first: Visible): number {
+  const tags = solidChildren(list).map(child => Object(child).tag)
+  const usual = 'reversed' in list.attrs ? tags.filter(tag => tag === 'li').length : 1
+  // If Word resumes a list with nested items, `start` is the number of their parent.
+  const isResumed = first.style['mso-list'] && (tags[0] === 'ol' || tags[0] === 'ul')
+  return (integerOf(list.attrs.start ?? first.attrs['data-aria-posinset']) ?? usual) + (isResumed ? 1 : 0)
+}
+
 /** Returns the place of an `<li>`, and counts it in its list. */
 export function listingOf(item: Visible, list: OpenList | undefined, drop?: Drop): Listing {
   const { element, numbers = [] } = list ?? {}
@@ -76,8 +85,7 @@ export function listingOf(item: Visible, list: OpenList | undefined, drop?: Drop
   if (marker === 'bullet') return { level, owner, checked, number: undefined }
 
   const step = 'reversed' in attrs ? -1 : 1
-  const count = isFirst && step < 0 ? element?.children.filter(child => Object(child).tag === 'li').length : undefined
-  const start = isFirst ? (integerOf(attrs.start ?? item.attrs['data-aria-posinset']) ?? count) : undefined
+  const start = isFirst && element ? startOf(element, item) : undefined
   const last = numbers[level]
   const number = integerOf(item.attrs.value) ?? start ?? (last === undefined ? 1 : last + step)
   numbers[level] = number

@@ -13,6 +13,8 @@ const tagOf = (node: Content | undefined): string => (typeof node === 'object' ?
 function rowText(children: readonly Content[], parts: readonly string[]): string {
   return parts.reduce((row, part, i) => {
     const tags = `${tagOf(children[i - 1])} ${tagOf(children[i])}`
+    const isDivisor = tagOf(children[i]) === 'mfrac' && /^[/÷:]$/.test(parts[i - 1] ?? '')
+    if (isDivisor) return row + grouped(part)
     return row + (!row || !part || /\bmo\b|^m[in] (mi|mfenced)$/.test(tags) ? '' : ' ') + part
   }, '')
 }

@@ -153,7 +153,7 @@ function readLines(nodes: readonly Content[], context: Context): void {
       endLine()
       isEmpty = false
       if (own?.blocks) for (const block of own.blocks) add(block, context)
-      else readBlock(node, inside(node, around))
+      else readBlock(node, inWordItem(node, inside(node, around)))
     } else addInline(node, around)
   }
 
@@ -171,6 +171,16 @@ function childrenOf(element: Visible): readonly Content[] {
     : children
 }
 
+/** Adds an item if a block is one of Word's. Returns the context for that block. */
+function inWordItem(element: Visible, context: Context): Context {
+  const { reader, marks, formats } = context
+  const listing = /^(p|h\d|div|pre)$/.test(element.tag) && reader.wordListing(element, !!context.isInItem)
+  if (!listing) return context
+  const item = { ...listing, content: [] }
+  context.entries.push(item)
+  return { reader, marks, formats, entries: item.content, isInItem: true }
+}
+
 function readBlock(element: Visible, context: Context): void {
   const { tag } = element
   const { reader, entries, list } = context
@@ -185,12 +195,10 @@ function readBlock(element: Visible, context: Context): void {
     const inner = { element, level: list ? list.level + 1 : 0, numbers: [], from: entries.length }
     readLines(element.children, { ...context, shape: undefined, list: inner })
   } else {
-    const listing = reader.wordListing(element, !!context.isInItem)
     const shape = level
       ? { type: 'heading', attrs: { level } }
       : (context.shape ?? (tag === 'p' ? paragraph : undefined))
-    if (listing) entries.push({ ...listing, content: entriesIn(element.children, context, { isInItem: true }) })
-    else readLines(childrenOf(element), { ...context, shape })
+    readLines(childrenOf(element), { ...context, shape })
   }
 }
 

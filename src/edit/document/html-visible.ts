@@ -43,8 +43,14 @@ export const gapTag = '#gap'
 /** The tag for the end of a bullet or number that Word writes as text. */
 export const markerEndTag = '#marker-end'
 
-interface Surroundings extends Invisibility {
-  readonly subject?: Subject
+/** An element of the page, visible or not. */
+interface Source extends Subject {
+  readonly node: Element
+  children: readonly Source[]
+}
+
+interface Surroundings {
+  readonly invisibility: Invisibility
   readonly item?: Visible | undefined
   /** The offset of the outermost element that makes this content invisible. */
   readonly hiddenAt?: number | undefined
@@ -77,43 +83,61 @@ function hasContent(node: Node): boolean {
   return /^(img|template)$/.test(node.tagName) || mediaTags.test(node.tagName) || node.childNodes.some(hasContent)
 }
 
+/** Spreadsheets copy rows without their table. The parser would ignore their tags, and join the cells. */
+function isTablePart(html: string): boolean {
+  const bare = (text: string): string => text.replace(/<(meta|!--)[^>]*>/gi, '').trim()
+  const starts = /^<(t[rdh]|thead|tbody|col|colgroup)[\s>]/i.test(bare(html.slice(0, 200)))
+  return starts && /<\/t([rdh]|head|body|foot)>$/i.test(bare(html.slice(-200)))
+}
+
 /** Returns the visible content of HTML. `name` names the field in errors. */
 export function visibleContent(name: string, html: string, drop?: Drop): Content[] {
-  const page = parseHtml(name, html, { sourceCodeLocationInfo: !!drop })
+  const prefix = isTablePart(html) ? '<table>' : ''
+  const offsetOf = ({ sourceCodeLocation: location }: Node, otherwise = 0): number =>
+    location ? location.startOffset - prefix.length : otherwise
+  const page = parseHtml(name, prefix + html, { sourceCodeLocationInfo: !!drop })
   const nameOf = (written: string): string => (page.mode === 'quirks' ? written.toLowerCase() : written)
-  const cascade = cascadeOf(name, html.length, nameOf)
+  const names = new Set<string>()
+  const cascade = cascadeOf(name, html.length, { nameOf, names })
   const classSets = new Map<string, Set<string>>()
+  const sheets: Source[] = []
 
-  function addSheets(nodes: readonly Node[], depth: number): void {
+  function sourcesOf(nodes: readonly Node[], parent: Source | undefined, depth: number): Source[] {
     checkDepth(name, depth, depthMax)
-    for (const node of nodes.filter(isElement)) {
-      addSheets(node.childNodes, depth + 1)
-      if (node.tagName !== 'style' && node.tagName !== 'link') continue
-      const { media, rel = '' } = attrsOf(node)
-      if (/stylesheet/i.test(rel) || !cascade.add(node.childNodes.map(textOf).join(''), media))
-        drop?.('stylesheet', node.sourceCodeLocation?.startOffset ?? 0)
-    }
-  }
-
-  function subjectsOf(nodes: readonly Node[], parent: Subject | undefined): Subject[] {
-    const siblings: Subject[] = []
-    nodes.filter(isElement).forEach((node, index) => {
+    const siblings: Source[] = []
+    for (const node of nodes) {
+      if (!isElement(node)) continue
+      const { tagName: tag, childNodes } = node
       const attrs = attrsOf(node)
       const classes = classSets.get(attrs.class ?? '') ?? new Set(nameOf(attrs.class ?? '').match(/\S+/g))
       classSets.set(attrs.class ?? '', classes)
-      siblings.push({ tag: node.tagName, attrs, classes, parent, siblings, index, isEmpty: !node.childNodes[0] })
-    })
+      if (attrs.id) names.add(`#${nameOf(attrs.id)}`)
+      const index = siblings.length
+      const source: Source = {
+        node,
+        tag,
+        attrs,
+        classes,
+        parent,
+        siblings,
+        index,
+        isEmpty: !childNodes[0],
+        children: [],
+      }
+      source.children = sourcesOf(childNodes, source, depth + 1)
+      siblings.push(source)
+      if (tag === 'style' || tag === 'link') sheets.push(source)
+    }
     return siblings
   }
 
-  function fill(parent: Visible, nodes: readonly Node[], around: Surroundings): void {
-    const subjects = subjectsOf(nodes, around.subject)
+  function fill(parent: Visible, nodes: readonly Node[], sources: readonly Source[], around: Surroundings): void {
     let index = 0
     let isInMarker = false
     for (const node of nodes) {
-      const offset = node.sourceCodeLocation?.startOffset ?? parent.offset
+      const offset = offsetOf(node, parent.offset)
       if (isElement(node)) {
-        const element = visibleOf(node, subjects[index++] as Subject, offset, around)
+        const element = visibleOf(sources[index++] as Source, offset, around)
         if (element) parent.children.push(element)
       } else if ('data' in node) {
         if (!isBoilerplateComment(node.data)) drop?.('comment', offset)
@@ -127,8 +151,8 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
     }
   }
 
-  function visibleOf(node: Element, subject: Subject, offset: number, around: Surroundings): Visible | undefined {
-    const { tag, attrs } = subject
+  function visibleOf(subject: Source, offset: number, around: Surroundings): Visible | undefined {
+    const { node, tag, attrs } = subject
     const style = cascade.styleOf(subject)
     // Pages hide their body until a script has run, and KaTeX hides the MathML of a visible formula.
     const hiding = tag === 'html' || tag === 'body' || subject.classes.has('katex-mathml') ? {} : style
@@ -137,7 +161,7 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
     if (style['mso-element'] === 'comment' || subject.classes.has('msocomtxt')) return void drop?.('comment', offset)
     if (isRemoved(subject, hiding)) return void (hasContent(node) && drop?.('hidden', offset))
 
-    const invisibility = invisibilityOf(subject, hiding, around)
+    const invisibility = invisibilityOf(subject, hiding, around.invisibility)
     const isInvisible = invisibility.isClipped || invisibility.isHidden
     const hiddenAt = around.hiddenAt ?? offset
     const isMedia = mediaTags.test(tag)
@@ -161,19 +185,24 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
     // Word ends a paragraph with a no-break space.
     if ((tag === 'o:p' || hasClass(element, 'EOP')) && node.childNodes.every(child => textOf(child) === '\u00a0'))
       return undefined
-    fill(element, node.childNodes, {
-      ...invisibility,
-      subject,
+    fill(element, node.childNodes, subject.children, {
+      invisibility,
       item: tag === 'li' ? element : /^(ol|ul|table)$/.test(tag) ? undefined : item,
-      hiddenAt: isInvisible || invisibility.hasNoSize ? hiddenAt : undefined,
+      hiddenAt: isInvisible || invisibility.hasNoSize || invisibility.hasNoColor ? hiddenAt : undefined,
     })
     if (!isInvisible || !element.children.every(isBlank)) return element
     // An invisible cell keeps the others in their columns.
     return isCell(element) ? { ...element, children: [] } : empty(gapTag)
   }
 
-  addSheets(page.childNodes, 0)
+  const sources = sourcesOf(page.childNodes, undefined, 0)
+  for (const classes of classSets.values()) for (const each of classes) names.add(`.${each}`)
+  for (const { node, attrs } of sheets) {
+    const isLinked = /stylesheet/i.test(attrs.rel ?? '')
+    if (isLinked || !cascade.add(node.childNodes.map(textOf).join(''), attrs.media))
+      drop?.('stylesheet', offsetOf(node))
+  }
   const root = empty('')
-  fill(root, page.childNodes, {})
+  fill(root, page.childNodes, sources, { invisibility: {} })
   return root.children
 }

@@ -10,12 +10,13 @@ import { type Content, type Drop, markerEndTag, type Visible } from './html-visi
 /** The bullet or number of a paragraph. */
 interface Marker {
   readonly text: string
+  readonly hasSymbolFont: boolean
   /** Replaces it in the paragraph, together with its padding. */
   readonly replace: (text: string) => void
 }
 
 /** Only the start of a paragraph is searched for a marker. */
-const nodesMax = 60
+const nodesMax = 200
 const markerLengthMax = 40
 
 /** Word indents each level by half an inch. */
@@ -32,7 +33,9 @@ function markerIn(paragraph: Visible): Marker | undefined {
   const leaves: (readonly [siblings: Content[], index: number])[] = []
   let text = ''
   let nodes = 0
-  const findsEnd = ({ children }: Visible): boolean => {
+  let hasSymbolFont = false
+  const findsEnd = ({ style, children }: Visible): boolean => {
+    hasSymbolFont ||= /symbol|dings/.test(style['font-family'] ?? '')
     for (const [i, child] of children.entries()) {
       if (++nodes > nodesMax) return false
       if (typeof child === 'string' || child.tag === 'img') {
@@ -46,6 +49,7 @@ function markerIn(paragraph: Visible): Marker | undefined {
   if (!findsEnd(paragraph) || text.trim().length > markerLengthMax) return undefined
   return {
     text: text.trim().replace(/\s+/g, ' '),
+    hasSymbolFont,
     replace(replacement) {
       for (const [n, [siblings, i]] of leaves.entries()) siblings[i] = n === 0 ? replacement : ''
     },
@@ -70,13 +74,21 @@ function numberOf(marker: string, format: string, next: number): number {
   return roman === next || label === 'i' || label.length > 1 ? roman || alpha : alpha
 }
 
+/** In a symbol font, any letter can be a bullet. The usual ones are recognized without their font too. */
+function isBulletMarker({ text, hasSymbolFont }: Marker, format: string, next: number): boolean {
+  if (!/[\p{L}\p{N}]/u.test(text)) return true
+  if (text.length > 1 || /^(alpha|roman)/.test(format)) return false
+  if (format === 'bullet' || (hasSymbolFont && /\D/.test(text))) return true
+  return /[À-ÿ]/.test(text) || (/[lnopquvw]/.test(text) && numberOf(text, format, next) !== next)
+}
+
 /** Returns a function that removes the marker of each item in turn, and returns the item's place. */
 export function wordLists(drop?: Drop): (paragraph: Visible, isInItem: boolean) => Listing | undefined {
   const counters = new Map<string, number[]>()
   return (paragraph, isInItem) => {
-    const { attrs, style, offset } = paragraph
+    const { tag, attrs, style, offset } = paragraph
     const [, id = '', stated] = /\b(l\d+) level([1-9])/.exec(style['mso-list'] ?? '') ?? []
-    const isLikely = /MsoList/i.test(attrs.class ?? '') || style['text-indent']?.startsWith('-')
+    const isLikely = tag === 'p' && (/MsoList/i.test(attrs.class ?? '') || style['text-indent']?.startsWith('-'))
     const marker = id || isLikely ? markerIn(paragraph) : undefined
     if (!marker && (!id || isInItem)) return undefined
 
@@ -89,12 +101,10 @@ export function wordLists(drop?: Drop): (paragraph: Visible, isInItem: boolean) 
     const last = numbers[level]
     const next = last === undefined ? (integerOf(start) ?? 1) : last + 1
     const text = marker?.text ?? ''
-    // In a symbol font, any letter can be a bullet.
-    const isSymbol = /^[^\p{L}\p{N}]+$/u.test(text) || (/^(decimal)?$/.test(format) && /^[a-zÀ-ÿ]$/i.test(text))
-    const isBullet = isSymbol || (/^(bullet|image)$/.test(format) ? text.length < 2 : !format && !text)
+    const isBullet = marker && text ? isBulletMarker(marker, format, next) : /^(bullet|image)?$/.test(format)
     const number = isBullet ? undefined : text ? numberOf(text, format, next) : next
-    if (headingLevel(paragraph) || Number.isNaN(number) || format === 'none') {
-      marker?.replace(text && `${isBullet ? '•' : text} `)
+    if ((headingLevel(paragraph) && !isBullet) || Number.isNaN(number) || format === 'none') {
+      marker?.replace(text && `${text} `)
       return undefined
     }
     marker?.replace('')

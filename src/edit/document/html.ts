@@ -40,7 +40,7 @@ export function getHtml(handle: TextHandle, options?: DocumentOptions): string {
 /**
  * Sets a document from HTML by writing only the difference.
  *
- * @throws InvariantError `argument` for a script URL, or `permission` if the field is read-only.
+ * @throws InvariantError `argument` for a script URL or too much content, or `permission` if the field is read-only.
  *
  * @example
  * ```ts
@@ -53,7 +53,7 @@ export function getHtml(handle: TextHandle, options?: DocumentOptions): string {
  * store.page.value.spans[0] // => { text: 'Boots', marks: { bold: true } }
  * ```
  *
- * @see docs/editors/server.md
+ * @see docs/editors/importing.md
  */
 export function setHtml(handle: TextHandle, html: string, options?: MarkupOptions): Receipt {
   return setMarkup('setHtml', handle, html, options, { readElement })

@@ -1,0 +1,110 @@
+// @vitest-environment happy-dom
+
+import { generateJSON } from '@tiptap/core'
+import { getProseMirror } from 'meldkit/document/prosemirror'
+import { expect, test } from 'vitest'
+import { imported } from './html-support'
+import { extensions, schema } from './support'
+
+async function marksOfX(source: string): Promise<string> {
+  const { page } = await imported(source)
+  const span = page.value.spans.find(({ text }) => text.includes('x'))
+  return span ? Object.keys(span.marks).sort().join(' ') : 'missing'
+}
+
+test.each([
+  ['FONT-WEIGHT : Bold !IMPORTANT; font-weight: 400', 'bold'],
+  ['font-weight: bold; font-weight: normal', ''],
+  ['mso-bidi-font-weight: bold; mso-bidi-font-style: italic', ''],
+  ['font-weight: bold !msorm', ''],
+  ['font: italic small-caps 700 12px/1.5 Arial', 'bold italic'],
+  ['font-weight: bold; font: 12px Arial Bold', ''],
+  ["font-family: 'a;font-weight:bold;'; /* font-style: italic; */", ''],
+  ['background: url(data:a;b); font-style: oblique 10deg', 'italic'],
+  ['text-decoration-line: underline line-through', 'strike underline'],
+  ['text-decoration: red wavy underline', 'underline'],
+  ['text-decoration: underline; text-decoration-line: none', ''],
+  ['font-size: 0.6em; vertical-align: super', 'superscript'],
+  ['vertical-align: sub', 'subscript'],
+  ['vertical-align: 5.0px', 'superscript'],
+  ['vertical-align: -1px', ''],
+  ['mso-text-raise: -3.0pt', 'subscript'],
+  ['position: relative; top: -.5em; font-size: 75%', 'superscript'],
+])('the style %j gives the marks %j, in an attribute and in a style sheet', async (style, marks) => {
+  expect(await marksOfX(`<span style="${style}">x</span>`)).toBe(marks)
+  expect(await marksOfX(`<style><!-- span.c1 {${style}} --></style><span class="c0 c1">x</span>`)).toBe(marks)
+})
+
+test.each([
+  ['<table style="font-weight:bold"><tr style="font-style:italic"><td style="vertical-align:sub">x', 'bold italic'],
+  ['<body style="font-style:italic"><ul style="font-weight:bold"><li>x', 'bold italic'],
+  ['<h1 style="font-weight:700">x', ''],
+  ['<table><th style="font-weight:700">x', ''],
+  ['<u style="text-decoration:none">x', ''],
+  ['<u><span style="text-decoration:none;text-underline:none">x', ''],
+  ['<a href="/a"><span style="text-decoration:underline">x', 'link'],
+  ['<span style="text-decoration:underline"><a href="/a" style="text-decoration:inherit">x', 'link'],
+  ['<a href="/a"><u>x', 'link underline'],
+  ['<a name="a" style="text-decoration:underline">x', 'underline'],
+  ['<ul><li aria-level="1" style="text-decoration:underline"><span style="text-decoration:none">x', ''],
+  ['<sup style="vertical-align:baseline">x', 'superscript'],
+  ['<span class="NormalTextRun Subscript">x', 'subscript'],
+  ['<var><samp>x', 'code italic'],
+  ['<style>#a{font-weight:bold} p.b{font-weight:normal}</style><p id=a class=b>x', 'bold'],
+  ['<style>.a{font-weight:bold} .b{font-weight:normal} .a{font-weight:bold}</style><p class="a b">x', 'bold'],
+  ['<style>#a{font-weight:bold}</style><p id=a style="font-weight:normal">x', ''],
+  ['<p style="font-weight:normal">x<style>p{font-weight:bold!important}</style>', 'bold'],
+  ['<style>p{font-weight:bold} @layer a{#a{font-weight:normal}}</style><p id=a>x', 'bold'],
+  ['<style>.A{font-weight:bold}</style><p class=a>x', 'bold'],
+  ['<!doctype html><style>.A{font-weight:bold}</style><p class=a>x', ''],
+  ['<style media=print>p{font-weight:bold}</style><p>x', ''],
+])('%s has the marks %j', async (source, marks) => expect(await marksOfX(source)).toBe(marks))
+
+test.each([
+  ...['normal', 'bold', 'bolder', '400', '500', '700'].map(weight => `font-weight:${weight}`),
+  ...['font-style:italic', 'font-style:normal'],
+  ...['underline', 'line-through', 'underline line-through', 'none'].map(line => `text-decoration:${line}`),
+])('%s is read as in Tiptap', async style => {
+  const span = `a<span style="${style}">b</span>`
+  // Tiptap ends bold for the weight 400, but not for its name.
+  const outer = style === 'font-weight:normal' ? '' : `<p><b><i><u><s>${span}</s></u></i></b></p>`
+  const source = `<b style="font-weight:normal"><p>${span}</p></b>${outer}<p style="${style}">c</p>`
+  expect(getProseMirror((await imported(source)).page, schema)).toEqual(generateJSON(source, extensions))
+})
+
+test.each(
+  Object.entries({
+    'div p': '134',
+    'body>p, h2': '25',
+    'h2 + p': '3',
+    'h2~*': '34',
+    '.a.b': '1',
+    '.md\\:c, #\\31 a': '34',
+    '[lang]': '13',
+    '[lang|=en]': '1',
+    '[lang="DE" i]': '3',
+    '[class~=b], [id^="1"], [lang$=e]': '134',
+    '[title*=", {"]': '5',
+    'p:not(.a, [id])': '35',
+    ':root :is(h2, .b):where(:not(:hover))': '12',
+    'p:first-child, div > :last-child': '14',
+    'div :nth-child(even)': '24',
+    'div p:nth-of-type(-n + 2)': '13',
+    'p:has(+ h2), h2:has(~ [id]), body:has(.b) > p, body:has(> .b)': '125',
+    'h2:not(.unused), .unused p': '2',
+    'p:only-of-type': '5',
+    'p:hover, p::before, p:after, [constructor]': '',
+    'div { > .a': '12',
+    'p { &.a': '1',
+    '@media only screen and (min-width: 600px) { h2': '2',
+    '@media print, (max-width: 40em) { h2': '',
+    '@media not print { @supports (color: red) { h2': '2',
+    '@keyframes a { h2': '',
+  }),
+)('the selector %j matches the lines %j', async (selector, lines) => {
+  const { page, kinds } = await imported(
+    `<style>${selector} { font-style: italic }</style><div><p class="a\tb" lang=en-GB>1</p><h2 class=a>2</h2>` +
+      '<p class="md:c" lang=de>3</p><p id=1a>4</p></div><p title="a, {b}">5</p>',
+  )
+  expect([page.value.spans.map(({ text, marks }) => (marks.italic ? text : '')).join(''), kinds]).toEqual([lines, ''])
+})
