@@ -3,7 +3,7 @@ import { imported } from './html-support'
 
 const padding = `<span style='font:7.0pt "Times New Roman"'>&nbsp;&nbsp;\n</span>`
 
-/** The ways in which Word's markers arrive, by the programs that they passed through. */
+/** The forms in which Word's markers arrive, by the programs that they passed through. */
 const wordForms: readonly ((marker: string, level: number) => string)[] = [
   (marker, level) =>
     `<p style='mso-list:\nl0 level${level} lfo1'><![if !supportLists]><span>` +

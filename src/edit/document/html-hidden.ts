@@ -6,7 +6,7 @@ import type { Style } from './css-properties'
 import type { Subject } from './css-selectors'
 import { pixels } from './css-syntax'
 
-/** The ways in which an element is invisible, although it takes up room. Its content inherits them. */
+/** The reasons why an element is invisible, although it takes up room. Its content inherits them. */
 export interface Invisibility {
   /** Its content cannot make itself visible again. */
   readonly isClipped?: boolean | undefined

@@ -8,7 +8,7 @@ import type { Tree } from '../blocks-tree'
 import { type Drop, solidChildren, type Visible } from './html-visible'
 import { itemNumberMax } from './markup'
 
-/** The place of an item among lists. */
+/** The position of an item among lists. */
 export interface Listing {
   /** From 0. */
   readonly level: number
@@ -71,7 +71,7 @@ function startOf(list: Visible, first: Visible): number {
   return (integerOf(list.attrs.start ?? first.attrs['data-aria-posinset']) ?? usual) + (isResumed ? 1 : 0)
 }
 
-/** Returns the place of an `<li>`, and counts it in its list. */
+/** Returns the position of an `<li>`, and counts it in its list. */
 export function listingOf(item: Visible, list: OpenList | undefined, drop?: Drop): Listing {
   const { element, numbers = [] } = list ?? {}
   const attrs = element?.attrs ?? {}

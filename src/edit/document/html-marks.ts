@@ -67,7 +67,7 @@ export function marksIn(element: Visible, outer: Values): Values {
   if (style['text-underline'] === 'none') own.underline = false
   if (style['text-line-through'] === 'none') own.strike = false
 
-  // Style sheets often reset <sup> to the baseline and raise it in another way, so the tag always counts.
+  // Style sheets often reset <sup> to the baseline and raise it with other properties, so the tag always counts.
   const script = tag !== 'sup' && tag !== 'sub' && !isBlock(element) && scriptOf(element)
   if (script) own[script] = true
   return Object.keys(own).length === 0 ? outer : filtered({ ...outer, ...own }, (_, value) => value)

@@ -191,7 +191,7 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
       hiddenAt: isInvisible || invisibility.hasNoSize || invisibility.hasNoColor ? hiddenAt : undefined,
     })
     if (!isInvisible || !element.children.every(isBlank)) return element
-    // An invisible cell keeps the others in their columns.
+    // An invisible cell keeps its neighbours in their columns.
     return isCell(element) ? { ...element, children: [] } : empty(gapTag)
   }
 

@@ -82,7 +82,7 @@ function isBulletMarker({ text, hasSymbolFont }: Marker, format: string, next: n
   return /[À-ÿ]/.test(text) || (/[lnopquvw]/.test(text) && numberOf(text, format, next) !== next)
 }
 
-/** Returns a function that removes the marker of each item in turn, and returns the item's place. */
+/** Returns a function that removes the marker of each item in turn, and returns the item's position. */
 export function wordLists(drop?: Drop): (paragraph: Visible, isInItem: boolean) => Listing | undefined {
   const counters = new Map<string, number[]>()
   return (paragraph, isInItem) => {
