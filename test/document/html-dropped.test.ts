@@ -72,6 +72,7 @@ test.each([
   ['<p align=center dir=rtl><font color=red>a<span style="color:red">b', '<p>ab</p>', 'align direction color'],
   ['abc<span style="background:#ff0;font:20pt Arial">d', '<p>abcd</p>', 'background font size'],
   ['<p class=ql-align-right><abbr title=a>b', '<p>b</p>', 'align abbr'],
+  ['<xml><w:View>Normal</w:View></xml><xml>a</xml> <annotation>b</annotation>', '<p>a b</p>', ''],
   ['<ol type=a><li>a<li>b', '<ol><li>a<li>b</ol>', 'numbering'],
   ['<pre><a href=a>10</a><sup>6</sup><img src=a><p>7</pre>', '<pre><code>10^(6)\n7</code></pre>', 'link image'],
   ['2<sup>3<sup>4</sup></sup>', '<p>2<sup>3^(4)</sup></p>', ''],

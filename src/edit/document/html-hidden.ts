@@ -26,13 +26,19 @@ const boilerplateClasses = [
 ]
 
 /** Returns true for an element that nobody misses. */
-export function isBoilerplate({ tag, attrs, siblings, index }: Subject, style: Style): boolean {
+export function isBoilerplate(
+  { tag, attrs, classes, parent, children, siblings, index }: Subject,
+  style: Style,
+): boolean {
   return (
-    /^(title|style|meta|link|base|xml|rp|source|track|param|col|colgroup|annotation(-xml)?|w:sdtpr)$/.test(tag) ||
+    /^(title|style|meta|link|base|rp|source|track|param|col|colgroup)$/.test(tag) ||
+    (tag.startsWith('annotation') && /^(math|semantics|mrow)$/.test(parent?.tag ?? '')) ||
+    // Word stores its settings in elements such as <w:WordDocument>.
+    (tag === 'xml' && /^[owx]:/.test(children[0]?.tag ?? '')) ||
     boilerplateClasses.some(pattern => pattern.test(attrs.class ?? '')) ||
     style['mso-special-character'] === 'comment' ||
     // KaTeX draws a formula after its MathML.
-    !!siblings[index - 1]?.classes.has('katex-mathml')
+    (classes.has('katex-html') && !!siblings[index - 1]?.classes.has('katex-mathml'))
   )
 }
 
