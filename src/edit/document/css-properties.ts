@@ -15,7 +15,7 @@ export interface Declarations {
 
 const valueLengthMax = 200
 
-const properties = [
+const properties: readonly RegExp[] = [
   /^(font(-(weight|style|size|family))?|text-(decoration(-line)?|underline|line-through|align|indent))$/,
   /^(color|background(-color)?|vertical-align|list-style(-type)?|margin(-left)?|direction)$/,
   /^(transform|(-webkit-)?background-clip)$/,

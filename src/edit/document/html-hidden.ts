@@ -20,7 +20,7 @@ export interface Invisibility {
 export const mediaTags =
   /^(video|audio|i?frame|object|embed|applet|canvas|svg|map|input|select|textarea|meter|progress)$/
 
-const boilerplateClasses = [
+const boilerplateClasses: readonly RegExp[] = [
   /(^| )(ql-ui|ql-cursor|ProseMirror-(trailingBreak|separator)|Apple-interchange-newline)( |$)/,
   /(^| )msocom(anchor|off)( |$)/,
 ]

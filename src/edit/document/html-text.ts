@@ -10,7 +10,7 @@ import { type Content, type Drop, gapTag, type Visible } from './html-visible'
 /** Stands for the whitespace around a line break of the source. It shows as a space, and only between words. */
 export const softSpace = '\n'
 
-const blockTags = [
+const blockTags: readonly RegExp[] = [
   /^(p|h[1-6]|hr|pre|xmp|listing|plaintext|blockquote|[ou]l|menu|dir|li|table|t[rdh]|t(head|body|foot))$/,
   /^(div|figure|(fig)?caption|details|summary|d[ldt]|center|dialog|fieldset|form|legend|option)$/,
   /^(body|section|article|aside|header|footer|main|nav|address|hgroup|search)$/,
