@@ -94,6 +94,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly cutting?: Cutting
   /** Containers: returns the same container around another child. @internal */
   readonly withChild?: (child: never) => AnyCrdt
+  /** The option of a `movableList`. @internal */
+  readonly onConflict?: string | undefined
   /** Set if a migration has changed the view and the mutators. @internal */
   readonly lens?: Lens
   /** For a migrated store field: computes its view from all fields with the same guarantee. @internal */

@@ -143,7 +143,7 @@ export interface MovableListEdit<V> extends MovableEdit {
   set(index: number, value: V): void
 }
 
-/** The methods that edit a `movableList(child)` inside a change. */
+/** The methods that edit a movable list of a replicated type inside a change. */
 export interface MovableListOfEdit<ChildEdit> extends MovableEdit {
   /** Inserts an empty element at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
@@ -167,7 +167,8 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
 /**
  * Creates a list whose elements can be reordered. A moved element keeps concurrent edits and is never duplicated.
  *
- * `movableList()` holds JSON values. `movableList(child)` holds elements of a replicated type whose `kind` is `causal`.
+ * `movableList()` holds JSON values. `movableList(child, { onConflict: 'delete' })` holds elements of a replicated
+ * type whose `kind` is `causal`. Without `onConflict`, concurrent undos of a deletion double an element's counters.
  *
  * @throws InvariantError `argument` if the child has another kind, or an edit has an index or count out of range.
  * @throws InvariantError `value` if a value is not JSON or bytes.
@@ -217,6 +218,7 @@ function descriptorOf(
     version: 1,
     kind: 'causal',
     children,
+    onConflict: rule,
     withChild: (other: AnyCausalCrdt): AnyCausalCrdt => movableList(other, { onConflict: rule }),
     view,
     edit(scope: Scope<MovableListState>): unknown {
