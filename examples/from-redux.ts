@@ -16,7 +16,7 @@ import { editing } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 
 const Todo = struct({ id: lwwRegister(''), done: lwwRegister(false) })
-const schema = { app: eventual(struct({ todos: movableList(Todo) })) }
+const schema = { app: eventual(struct({ todos: movableList(Todo, { onConflict: 'delete' }) })) }
 const store = await open(schema)
 const app = editing(store.app)
 

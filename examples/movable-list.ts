@@ -65,7 +65,7 @@ encode(Plan, long).length / 1000 < 24 // => true
 // A moved child keeps concurrent edits.
 import { lwwRegister, pnCounter, struct } from 'meldkit'
 
-const Cards = movableList(struct({ title: lwwRegister(''), votes: pnCounter() }))
+const Cards = movableList(struct({ title: lwwRegister(''), votes: pnCounter() }), { onConflict: 'delete' })
 const [board] = change(Cards, replica(Cards, 'alice'), cards => {
   cards.push().title.set('logo')
   cards.push().title.set('shop')
@@ -77,7 +77,7 @@ view(Cards, merge(Cards, first, voted)) // => [{ title: 'shop', votes: 1 }, { ti
 // Sorting moves as few elements as possible.
 import { draft, reconcile } from 'meldkit'
 
-const Rows = movableList(struct({ id: lwwRegister(''), rank: lwwRegister(0) }))
+const Rows = movableList(struct({ id: lwwRegister(''), rank: lwwRegister(0) }), { onConflict: 'delete' })
 const rows = [3, 1, 2].map(rank => ({ id: `r${rank}`, rank }))
 const [table] = reconcile(Rows, replica(Rows, 'alice'), rows)
 const sorted = view(Rows, table).toSorted((a, b) => a.rank - b.rank)
