@@ -13,6 +13,7 @@ import { receiptFor } from '../store/receipts'
 import type { Subscribe } from '../store/watchers'
 import { facetsOf, showsSame } from '../types/facets'
 import type { StableSelection } from './carets'
+import { warnOfCopiedRows } from './list-warnings'
 import { nextStep } from './undo-revert'
 import { addTrack, recorderOf } from './undo-stack'
 import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
@@ -230,6 +231,7 @@ export function undoOf<Values, const Name extends keyof Values & string>(
       () => facetsOf(place.type),
     ),
   )
+  warnOfCopiedRows(found)
   const tracks = found.map(({ place }) => recorder.tracks.get(place) ?? addTrack(recorder, place))
   const { stack } = tracks[0] as Track
   tracks.forEach((track, i) => {
