@@ -33,3 +33,15 @@ store.page.value.text // => 'Trip\n'
 store.note.value.spans[1]?.marks // => { embed: { type: 'image', attrs: { src: '/map.png' } } }
 importYjs(store, update, { fields: { default: 'page' } }).imported // => []
 await store.close()
+
+const board = await open({ shapes: eventual(lwwMap<Json>()) })
+// #region dropped
+const drawing = new Y.Doc()
+drawing.getMap('shapes').set('line', [1, undefined, 3])
+
+const report: string[] = []
+importYjs(board, drawing, { onDropped: ({ kind, path }) => report.push(`${kind} at ${path.join('.')}`) })
+report // => ['undefined at shapes.line.1']
+board.shapes.value.get('line') // => [1, null, 3]
+// #endregion
+await board.close()

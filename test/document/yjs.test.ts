@@ -139,7 +139,7 @@ test('a fragment with only inline content becomes a paragraph', async () => {
   const store = await opened({ page })
   importYjs(store, doc)
   expect(store.page.value.spans.slice(0, 2).map(span => span.marks)).toEqual([
-    { bold: true, link: '/a', size: 2 },
+    { bold: true, link: { href: '/a', title: null }, size: 2 },
     { embed: { type: 'hardBreak' } },
   ])
 })

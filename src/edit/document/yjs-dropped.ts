@@ -1,0 +1,52 @@
+/** Tracks positions in a Yjs document, and reports the content that an import cannot keep. */
+
+import { invariant, pathText } from '../../core/base/error'
+import type { Counter } from './limits'
+
+/** Content of a Yjs document that `importYjs` leaves out or replaces. */
+export interface YjsDropped {
+  /** The kind of content, such as `'undefined'` or `'subdocument'`. docs/migrating/yjs.md lists them. */
+  readonly kind: string
+  /** The name of the top-level Yjs type, followed by keys, indices, offsets in a text and names of attributes. */
+  readonly path: readonly (string | number)[]
+}
+
+/** A position in a Yjs document. It links to its parent, so that a step costs the same at any depth. */
+export interface YjsPosition {
+  readonly parent?: YjsPosition
+  readonly step: string | number
+  readonly depth: number
+  /** The name of the field that is imported into. */
+  readonly label: string
+  readonly report: ((dropped: YjsDropped) => void) | undefined
+  /** Refuses too many lines before they are made, since each takes only one byte of input. */
+  readonly countLineFeeds: Counter
+}
+
+export function inside(parent: YjsPosition, step: string | number): YjsPosition {
+  return { ...parent, parent, step, depth: parent.depth + 1 }
+}
+
+export function pathOf(position: YjsPosition): YjsDropped['path'] {
+  const path: (string | number)[] = []
+  for (let at: YjsPosition | undefined = position; at; at = at.parent) path.push(at.step)
+  return path.reverse()
+}
+
+/** Names the field and path in errors. */
+export function nameAt(at: YjsPosition): string {
+  return pathText([at.label, ...pathOf(at).slice(1)])
+}
+
+/** Reports content that the import can do without. */
+export function drop(at: YjsPosition, kind: string): undefined {
+  at.report?.({ kind, path: pathOf(at) })
+}
+
+/** Reports data that must not be lost unnoticed. Throws if the caller has no listener. */
+export function dropOrThrow(at: YjsPosition, kind: string, what: string): undefined {
+  invariant(at.report !== undefined, 'value', () => {
+    return `${nameAt(at)}: cannot import ${what}. Remove it, or pass the option onDropped to import the rest.`
+  })
+  drop(at, kind)
+}
