@@ -124,7 +124,7 @@ function plainLines(text: string): Line[] {
 }
 
 /** Returns attributes without those that are null or undefined. */
-export function withoutNulls(values: object): Values {
+function withoutNulls(values: object): Values {
   return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== null && value !== undefined))
 }
 
