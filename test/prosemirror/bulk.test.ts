@@ -23,6 +23,16 @@ const lines = (type: string, length = 110) =>
   Array.from({ length }, (_, i) => node(type, schema.text(`tea for line${i}.`)))
 const shapes = {
   headings: lines('heading'),
+  code: [
+    node(
+      'code_block',
+      schema.text(
+        lines('paragraph')
+          .map(line => line.textContent)
+          .join('\n'),
+      ),
+    ),
+  ],
   list: [
     node(
       'bullet_list',
@@ -44,7 +54,9 @@ const replaceWord: LineEdit = (tr, at) => tr.insertText('coffee', at, at + 3)
 
 function everyLine(tr: Transaction, edit: LineEdit): Transaction {
   const starts: number[] = []
-  tr.doc.descendants((line, at) => void (line.isTextblock && starts.unshift(at + 1)))
+  tr.doc.descendants((line, at) => {
+    for (const { index } of line.text?.matchAll(/^tea/gm) ?? []) starts.unshift(at + index)
+  })
   for (const start of starts) edit(tr, start)
   return tr
 }
@@ -55,6 +67,7 @@ test.each<[string, keyof typeof shapes, LineEdit]>([
   ['a format with a split', 'headings', (tr, at) => (at > 1 ? italic(tr, at) : tr.split(3))],
   ['a block type', 'headings', (tr, at) => tr.setNodeMarkup(at - 1, schema.nodes.paragraph)],
   ['an attribute', 'headings', (tr, at) => tr.setNodeAttribute(at - 1, 'level', 3)],
+  ['a replace-all', 'code', replaceWord],
   ['a replace-all', 'list', replaceWord],
 ])('%s in %s, and its undo, keep decorations, the selection and node views', async (_, shape, edit) => {
   const a = await client('a')

@@ -9,8 +9,9 @@ import { type Line, lineOf } from '../blocks-lines'
 import { linesOf, type Tree } from '../blocks-tree'
 import type { Translator } from './prosemirror-schema'
 
-/** A line of the editor. */
-export interface ShownLine extends Line {
+/** A line of the editor. Its text and marks are read only when the user edits it. */
+export interface ShownLine {
+  readonly block: Block
   /** The position of its content; for a node without text, one past the start of the node. */
   at: number
   readonly content: Fragment
@@ -20,10 +21,14 @@ export interface ShownLine extends Line {
 
 type LineLocation = Pick<ShownLine, 'at' | 'content' | 'node'>
 
-/** Reads one line. */
-export function shownLine(schema: Translator, { at, content, node }: LineLocation, block: Block): ShownLine {
+export function shownLine({ at, content, node }: LineLocation, block: Block): ShownLine {
+  return { block, at, content, node }
+}
+
+/** Reads the text and marks of a line. */
+export function readLine(schema: Translator, { content, block }: ShownLine, key?: unknown): Line {
   const { text, spans } = lineOf(schema.spansOf(content), block)
-  return { text, spans, block, at, content, node }
+  return { text, spans, block, key }
 }
 
 /** Reads blocks that start at a position. */
@@ -38,7 +43,7 @@ export function shownLines(schema: Translator, blocks: readonly Node[], start: n
       return Object.assign(schema.shapeOf(node), { lines: linesInside(node, at) })
     })
   }
-  return linesOf(trees(blocks, start), schema.isCode).map(([location, block]) => shownLine(schema, location, block))
+  return linesOf(trees(blocks, start), schema.isCode).map(([location, block]) => shownLine(location, block))
 }
 
 /** Splits the content of a block at its line feeds. */

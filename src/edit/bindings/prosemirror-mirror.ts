@@ -19,13 +19,14 @@ import {
   lineAround,
   lineIndex,
   positionIn,
+  readLine,
   type ShownLine,
   shownLine,
   shownLines,
   unitsOf,
 } from './prosemirror-lines'
 import type { Translator } from './prosemirror-schema'
-import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemirror-steps'
+import { type InlinePatch, patchBlocks, patchInline, type Range, replace, rewrap } from './prosemirror-steps'
 
 /** The stored and the displayed lines of one editor. */
 export interface Mirror {
@@ -97,7 +98,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     const stored = withoutFillers(lines.slice(from, first).concat(changed, lines.slice(last, isLast ? undefined : to)))
     let { tr } = state
     if (doc.inlineContent) {
-      patchInline(tr, 0, doc.content, schema.inlineOf(stored[0]?.spans ?? [], doc.type))
+      patchInline(tr, [{ at: 0, older: doc.content, newer: schema.inlineOf(stored[0]?.spans ?? [], doc.type) }])
       lines = stored
       shown = readBlocks(tr.doc, 0, 0)
       return tr
@@ -140,13 +141,13 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       let [from] = lineAround(shown, start)
       let to = from + 1
       const line = shown[from] as ShownLine
-      const isWithin = line.text && line.at <= start && end <= endOf(line)
+      const isWithin = line.content.size > 0 && line.at <= start && end <= endOf(line)
       const slice = isWithin ? tr.doc.slice(line.at, endOf(line) + growth) : undefined
       const isInline =
         slice?.content.firstChild?.isInline && !unitsOf(slice.content).includes('\n') && !lines[from]?.isFiller
-      let older: Line[] = [line]
+      let older: Line[] = [readLine(schema, line)]
       let newer: ShownLine[]
-      if (isInline) newer = [shownLine(schema, { ...line, content: slice.content }, line.block)]
+      if (isInline) newer = [shownLine({ ...line, content: slice.content }, line.block)]
       else {
         const range = widened(tr.before, from, lineAround(shown, end)[0] + 1)
         ;[from, to] = range
@@ -155,13 +156,13 @@ export function mirror(schema: Translator, content: Changes): Mirror {
         const mapping = new Mapping(tr.mapping.maps.filter(map => map !== StepMap.empty))
         older = shown.slice(from, to).map(old => {
           const { pos, deleted } = mapping.mapResult(endOf(old), old.node.isLeaf ? -1 : 1)
-          return withKey(old, deleted || pos)
+          return readLine(schema, old, deleted || pos)
         })
       }
       const [index, offset] = newer[0] ? lineAround(newer, end + growth) : [0, 0]
-      const keyed = isInline ? newer : newer.map(now => withKey(now, endOf(now)))
+      const keyed = newer.map(now => readLine(schema, now, isInline ? undefined : endOf(now)))
       const unsettled = withoutRange(settled, [from, to], lines.length)
-      const changes = editLines(lines, [from, to], older, keyed, lineStart(newer, index) + offset)
+      const changes = editLines(lines, [from, to], older, keyed, lineStart(keyed, index) + offset)
       if (!isInline || changes.some(step => 'retain' in step && step.marks)) settled = unsettled
       update(from, to, newer, growth)
       return changes
@@ -181,7 +182,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       const { tr } = state
       if (changes.length === 0) return tr
       const [from, to, changed] = changedLines(lines, changes)
-      const patches: [number, Line, Fragment][] = []
+      const patches = new Map<number, InlinePatch>()
       const isInline =
         changed.length === to - from &&
         changed.every((line, i) => {
@@ -189,19 +190,21 @@ export function mirror(schema: Translator, content: Changes): Mirror {
           const view = shown[from + i]
           if (line === old) return true
           // How a line shows may depend on whether it is empty.
-          if (!view?.text || !line.text || old.isFiller || old.block !== line.block) return false
+          if (!view?.content.size || !line.text || old.isFiller || old.block !== line.block) return false
           const content = schema.inlineOf(line.spans, view.node.type)
-          patches.push([from + i, line, content])
-          // Each patch moves all later lines, so many are cheaper in one go.
-          return patches.length <= 8 && view.node.type.validContent(content)
+          patches.set(from + i, { at: view.at, older: view.content, newer: content })
+          return view.node.type.validContent(content)
         })
       if (!isInline) return redraw(state, from, to, changed)
-      for (const [i, line, content] of patches) {
-        const old = shown[i] as ShownLine
-        patchInline(tr, old.at, old.content, content)
-        lines[i] = line
-        update(i, i + 1, [shownLine(schema, { ...old, content }, old.block)], content.size - old.content.size)
-      }
+      patchInline(tr, [...patches.values()])
+      let growth = 0
+      const now = shown.slice(from, to).map(({ at, content, node, block }, i) => {
+        const line = shownLine({ at: at + growth, content: patches.get(from + i)?.newer ?? content, node }, block)
+        growth += line.content.size - content.size
+        return line
+      })
+      splice(lines, [from, to], changed)
+      update(from, to, now, growth)
       return tr
     },
     settle(state, isForeign) {
@@ -233,10 +236,6 @@ export function mirror(schema: Translator, content: Changes): Mirror {
           : [[line.at - 1, endOf(line) + 1, type] as const]
       }),
   }
-}
-
-function withKey({ text, spans, block }: Line, key: unknown): Line {
-  return { text, spans, block, key }
 }
 
 /** Returns the old and new range of the lines whose depth changed, if the number of lines stayed. */

@@ -16,7 +16,7 @@ import {
   type Step,
   type Transform,
 } from 'prosemirror-transform'
-import { commonItems, commonText, type Run } from '../blocks-match'
+import { commonItems, commonText } from '../blocks-match'
 import { bulkStep } from './prosemirror-bulk'
 import { isContainer, unitsOf } from './prosemirror-lines'
 
@@ -29,6 +29,9 @@ export type Range = readonly [from: number, to: number]
 /** A block, its position, and the first stored line in it. */
 type Child = { readonly node: Node; readonly at: number; readonly line: unknown }
 
+/** The old and the new inline content at a position. */
+export type InlinePatch = { readonly at: number; readonly older: Fragment; readonly newer: Fragment }
+
 /** Takes steps, to apply them or to collect them. */
 type Target = { readonly doc: Node; step(step: Step): unknown }
 
@@ -40,22 +43,50 @@ export function replace(tr: Target, from: number, to: number, content: Fragment)
   if (from < to || content.size > 0) tr.step(new ReplaceStep(from, to, new Slice(content, 0, 0)))
 }
 
-/** Changes the inline content at a position. */
-export function patchInline(tr: Transform, at: number, older: Fragment, newer: Fragment): void {
-  applySteps(tr, at, older, target => inlineSteps(target, at, older, newer))
+/** Changes inline content. The patches ascend by position. */
+export function patchInline(tr: Transform, patches: readonly InlinePatch[]): void {
+  const { doc } = tr
+  const steps: Step[] = []
+  const target: Target = { doc, step: step => steps.push(step) }
+  const stack = [...patches].reverse()
+  for (const { at, older, newer } of stack) inlineSteps(target, at, older, newer)
+  applySteps(tr, steps, () => {
+    const from = doc.inlineContent ? 0 : doc.resolve((patches[0] as InlinePatch).at).before(1)
+    const to = doc.inlineContent ? doc.content.size : doc.resolve((stack[0] as InlinePatch).at).after(1)
+    return bulkStep(from, to, withPatches(doc.cut(from, to), from, stack).content, steps)
+  })
 }
 
 /** Changes blocks. May throw if the schema forbids an intermediate state. */
 export function patchBlocks(tr: Transform, older: Side, newer: Side): void {
-  applySteps(tr, older[1], older[0], target => blockSteps(target, older, newer))
+  const steps: Step[] = []
+  const content = blockSteps({ doc: tr.doc, step: step => steps.push(step) }, older, newer)
+  applySteps(tr, steps, () => bulkStep(older[1], older[1] + older[0].size, content, steps))
 }
 
-/** `collect` adds the steps that change `older`, and returns their result. */
-function applySteps(tr: Transform, at: number, older: Fragment, collect: (target: Target) => Fragment): void {
-  const steps: Step[] = []
-  const content = collect({ doc: tr.doc, step: step => steps.push(step) })
-  if (steps.length > stepsMax) tr.step(bulkStep(at, at + older.size, content, steps))
-  else for (const step of steps) tr.step(step)
+function applySteps(tr: Transform, steps: readonly Step[], asOne: () => Step): void {
+  for (const step of steps.length > stepsMax ? [asOne()] : steps) tr.step(step)
+}
+
+/** Applies the patches inside a node whose content is at `start`, and takes them from the end of `stack`. */
+function withPatches(node: Node, start: number, stack: InlinePatch[]): Node {
+  const { content } = node
+  const hasPatch = (): boolean => (stack.at(-1)?.at ?? Infinity) <= start + content.size
+  if (node.isLeaf || !hasPatch()) return node
+  const children: Node[] = []
+  const add = (child: Node): void => void children.push(child)
+  if (node.inlineContent) {
+    let done = 0
+    while (hasPatch()) {
+      const { at, older, newer } = stack.pop() as InlinePatch
+      if (older.size === content.size) return node.copy(newer)
+      content.cut(done, at - start).forEach(add)
+      newer.forEach(add)
+      done = at - start + older.size
+    }
+    content.cut(done).forEach(add)
+  } else content.forEach((child, offset) => void add(withPatches(child, start + offset + 1, stack)))
+  return node.copy(Fragment.from(children.slice()))
 }
 
 function inlineSteps(tr: Target, at: number, older: Fragment, newer: Fragment): Fragment {
@@ -65,10 +96,13 @@ function inlineSteps(tr: Target, at: number, older: Fragment, newer: Fragment): 
   }
   const was = unitsOf(older)
   const now = unitsOf(newer)
-  const kept: Run[] = was === now ? [[0, 0, was.length]] : commonText(was, now)
+  if (was === now) {
+    markupSteps(tr, at, older, newer)
+    return newer
+  }
   let oldEnd = older.size
   let newEnd = newer.size
-  for (const [from, to, length] of kept.reverse()) {
+  for (const [from, to, length] of commonText(was, now).reverse()) {
     replace(tr, at + from + length, at + oldEnd, newer.cut(to + length, newEnd))
     markupSteps(tr, at + from, older.cut(from, from + length), newer.cut(to, to + length))
     oldEnd = from

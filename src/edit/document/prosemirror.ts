@@ -105,7 +105,7 @@ export function setProseMirror(
   const { name, format, lines, doc, write } = shown('setProseMirror', handle, schema, options)
   const treesIn = (node: Node, keys: readonly Line[]): Tree[] => {
     const own = shownLines(format, node.inlineContent ? [node] : node.content.content, 0)
-    const all = own.map(({ spans, block }, i) => ({ ...lineOf(spans, block), key: keys[i] }))
+    const all = own.map(({ content, block }, i) => ({ ...lineOf(format.spansOf(content), block), key: keys[i] }))
     return treesOf(all, format.isCode)
   }
   const next = parsed(name, schema, json)

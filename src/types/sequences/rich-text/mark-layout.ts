@@ -240,6 +240,7 @@ function buildLayout([text, marks]: RichTextState): Layout {
   // For each group, the operations that have begun, ascending by rank. Finished ones are popped lazily.
   const groups = new Map<unknown, number[]>()
   const boundaries: Boundary[] = []
+  const none: readonly MarkEntry[] = []
   let anchored: Anchored = null
   events.forEach(({ at, op, anchor }, i) => {
     const key = conflictKey(entries[op] as MarkEntry)
@@ -255,7 +256,7 @@ function buildLayout([text, marks]: RichTextState): Layout {
     else groups.set(key, stack)
     anchored = withAnchored(anchored, entries[op] as MarkEntry, anchor)
     if (events[i + 1]?.at === at) return
-    const winners = [...groups.values()].map(ops => entries[ops.at(-1) as number] as MarkEntry)
+    const winners = groups.size > 0 ? [...groups.values()].map(ops => entries[ops.at(-1) as number] as MarkEntry) : none
     boundaries.push({ anchor, anchored, winners })
     anchored = null
   })

@@ -46,8 +46,9 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
   const compare = (end: number): void => {
     const [before, after] = [formatsIn(older, at + shift, end + shift), formatsIn(newer, at, end)]
     for (let i = 0, j = 0; at < end; ) {
-      const [was, is] = [before[i] as Format, after[j] as Format]
-      retain(Math.min(was.to - shift, is.to), difference(marksFrom(was.winners), marksFrom(is.winners)))
+      const was = before[i] as Format
+      const is = after[j] as Format
+      retain(Math.min(was.to - shift, is.to), changedMarks(was.winners, is.winners))
       if (was.to - shift === at) i++
       if (is.to === at) j++
     }
@@ -117,6 +118,11 @@ function append(out: RichChange[], step: { retain?: number; insert?: string; mar
     if (Object.keys(marks).length > 0) step.marks = marks
     out.push(step as RichChange)
   }
+}
+
+function changedMarks(was: readonly MarkEntry[], is: readonly MarkEntry[]): Marks {
+  if (was.length === is.length && was.every((entry, i) => entry === is[i])) return noMarks
+  return difference(marksFrom(was), marksFrom(is))
 }
 
 /** Returns the marks that differ, with null for removed ones. */
