@@ -178,7 +178,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'edit/bindings': {
     holds: 'one entry point for each editor',
-    classes: ['codemirror-carets', 'quill-placeholders'],
+    classes: ['codemirror-carets', 'prosemirror-bulk', 'quill-placeholders'],
     mayImport: [...toDeclarations, 'store', 'edit'],
     packages: {
       '@codemirror/commands': 'edit/bindings',

@@ -21,7 +21,7 @@ export function bulkStep(from: number, to: number, content: Fragment, steps: rea
 
 /**
  * Returns a map that moves positions exactly, but lists very many changed ranges as one. Plugins compare each listed
- * range with all others, as Tiptap's links do.
+ * range with every other one, as Tiptap's links do.
  */
 function summarized(map: StepMap, from: number, to: number, size: number): StepMap {
   let count = 0
