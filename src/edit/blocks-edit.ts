@@ -45,6 +45,9 @@ function changedMarks(stored: Values, was: Values, now: Values): Values {
     const values = [stored[name], was[name], now[name]]
     if (valuesEqual(was[name], now[name])) continue
     changed[name] = now[name] ?? null
+    // Quill's `script` also shows these two.
+    if (name === 'script')
+      for (const other of ['superscript', 'subscript']) if (stored[other]) changed[other] = now[other] ?? null
     if (!values.every(Boolean) || !isPlainObject(stored[name]) || Array.isArray(now[name])) continue
     const [a, b, c] = values.map(value =>
       name === 'link' && typeof value === 'string' ? { href: value } : isPlainObject(value) ? (value as Values) : {},

@@ -214,3 +214,13 @@ test.each<[Values, unknown]>([
 ])('a first line with the formats %j is read as a block', (attributes, block) => {
   expect(formats().read(line(attributes)).block).toEqual(block)
 })
+
+test('an imported exponent shows as one, and can be changed or removed', async () => {
+  const { store, spans } = await storeWith([['10'], ['678', { superscript: true }], ['\n']])
+  const { quill } = bound(store.page)
+  expect(quill.root.innerHTML).toBe('<p>10<sup>678</sup></p>')
+  quill.formatText(3, 1, 'script', 'sub', 'user')
+  quill.formatText(4, 1, 'script', false, 'user')
+  await tick()
+  expect(spans()).toEqual([['10'], ['6', { superscript: true }], ['7', { script: 'sub' }], ['8\n']])
+})

@@ -73,10 +73,15 @@ export function quillFormats(quill: Quill): QuillFormats {
     return { insert: { [type]: value }, attributes }
   }
 
+  /** Imports and other editors store the marks `superscript` and `subscript`, which Quill shows as its `script`. */
+  const isScript = (name: string): boolean => /^su(per|b)script$/.test(name) && isMark('script') && !isMark(name)
+  const scriptOf = (marks: Values): Json =>
+    ['super', 'sub'].find(value => marks[`${value}script`] && isScript(`${value}script`)) ?? false
+
   function spanOps({ text, marks }: Span): Op[] {
     const href = Object(marks.link).href ?? marks.link
     const attributes = filtered(
-      { ...marks, link: typeof href === 'string' && href },
+      { script: scriptOf(marks), ...marks, link: typeof href === 'string' && href },
       (name, value) => isMark(name) && accepts(name, value),
     )
     const shape = readShape(marks.embed)
@@ -171,7 +176,7 @@ export function quillFormats(quill: Quill): QuillFormats {
     return lineOf(spans, compact<Block>({ ...shape, parents, opens }))
   }
 
-  return { isMark, opsOf, read }
+  return { isMark: name => isMark(name) || isScript(name), opsOf, read }
 }
 
 /** An indented item is inside the items of the line before. */
