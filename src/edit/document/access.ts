@@ -137,8 +137,3 @@ export function checkUrls(name: string, content: unknown): void {
     return typeof value === 'string' ? 0 : value
   })
 }
-
-/** Throws if new content is nested more deeply than editors show it. */
-export function checkDepth(name: string, depth: number, max = 100): void {
-  invariant(depth <= max, 'argument', () => `${name}: the content is nested too deeply. Use at most 100 levels.`)
-}
