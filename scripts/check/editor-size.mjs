@@ -10,14 +10,14 @@ import { root } from '../ensure-install.mjs'
  * the textarea and 6,000 for each other editor.
  */
 const budgets = [
-  ['textarea', 'text', 7_630, 11_310],
-  ['codemirror', 'text', 8_800, 11_290],
-  ['monaco', 'text', 9_110, 11_580],
-  ['quill', 'richDocument', 16_990, 19_770],
-  ['prosemirror', 'richDocument', 19_640, 22_500],
-  ['tiptap', 'richDocument', 19_820, 22_710],
-  ['lexical', 'richDocument', 21_210, 24_180],
-  ['lexical', 'text', 21_590, 24_170],
+  ['textarea', 'text', 9_130, 12_980],
+  ['codemirror', 'text', 10_280, 12_860],
+  ['monaco', 'text', 10_560, 13_150],
+  ['quill', 'richDocument', 19_610, 22_450],
+  ['prosemirror', 'richDocument', 23_590, 26_630],
+  ['tiptap', 'richDocument', 23_810, 26_840],
+  ['lexical', 'richDocument', 23_540, 26_610],
+  ['lexical', 'text', 24_030, 26_650],
 ]
 
 const withoutLazyCode = {

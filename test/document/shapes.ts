@@ -12,7 +12,7 @@ export interface Source {
 /** Returns the text with a number. */
 export type Words = (i: number) => string
 
-/** The text of a first import, and the ways in which a second one differs. */
+/** The text of a first import, and the variations for a second one. */
 export const versions = {
   same: i => `line n${i} is old`,
   edited: i => `line n${i} is new`,
