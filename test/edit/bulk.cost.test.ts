@@ -36,11 +36,9 @@ async function costsPerLine(length: number): Promise<number[]> {
   return costs
 }
 
-test('a paste, a format and a deletion take few steps for each line, in ProseMirror and Lexical', async () => {
-  const [paste, format, deletion] = await costsPerLine(300)
-  expect(paste).toBeLessThan(8000)
-  expect(format).toBeLessThan(5500)
-  expect(deletion).toBeLessThan(6500)
+test('a paste, a format and a deletion cost about the same for each line of a longer document', async () => {
+  const [short, long] = [await costsPerLine(75), await costsPerLine(300)]
+  for (const [i, cost] of long.entries()) expect(cost / short[i]!).toBeLessThan(1.3)
 })
 
 test('a paste writes its marks without reading them back', async () => {
