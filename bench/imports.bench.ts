@@ -31,7 +31,7 @@ async function measure(format: Format, shape: ShapeName, size: number): Promise<
   const costs: Costs = {}
   const { same, edited, shuffled, rewritten } = versions
   for (const [name, words] of Object.entries({ empty: same, same, edited, shuffled, rewritten })) {
-    const source = sourceOf(format, shape, size, words, deepest[shape] ? 10 : 1)
+    const source = sourceOf(format, shape, size, words, deepest[shape] ? 30 : 1)
     const start = process.cpuUsage()
     setters[format](store.page, source)
     const { user, system } = process.cpuUsage(start)

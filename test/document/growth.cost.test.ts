@@ -45,3 +45,12 @@ test('keeping the mentions of a line takes linear steps', async () => {
   })
   expect(factor).toBeLessThan(20)
 })
+
+test('deep lines share their containers, so memory does not grow with the square of the depth', async () => {
+  const page = await pageWith()
+  setHtml(page, sourceOf('HTML', 'deep quote', 100, versions.same))
+  const containers = page.value.spans.flatMap(({ marks }) => Object(marks.block).parents ?? [])
+  expect([containers.length, containers.every(Object.isFrozen)]).toEqual([5050, true])
+  // The last line is not new, so it has its own.
+  expect(new Set(containers).size).toBeLessThan(200)
+})

@@ -4,7 +4,7 @@
  */
 import { dotText } from '../../../clocks/dot'
 import { checkValue } from '../../../codec/check-value'
-import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
+import { frozenArray, isPlainObject, type Json, recordOf, valueDepthMax, valuesEqual } from '../../../codec/value'
 import { hashKey } from '../../../core/collections/key'
 import { dotAtIndex } from '../span-tree'
 import { lineFeedFrom } from '../text/pairs'
@@ -41,13 +41,37 @@ export function lineId(text: TextState, lineFeed: number): string {
   return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
 }
 
+/** The containers of the last new line in each change. */
+const lastParents = /* @__PURE__ */ new WeakMap<OpenRich, readonly Json[]>()
+
+/**
+ * Validates and copies the block of a new line. It shares its containers with the line before. Otherwise memory would
+ * grow with the square of the depth.
+ */
+function checkBlock(edit: OpenRich, block: Json): Json {
+  const given = isPlainObject(block) && (block as Marks).parents
+  if (!Array.isArray(given)) return checkValue(block)
+  const last = lastParents.get(edit) ?? []
+  const checkParent = (parent: Json, i: number): Json =>
+    i < last.length && valuesEqual(parent, last[i]) ? (last[i] as Json) : checkValue(parent, valueDepthMax - 2)
+  const parents = frozenArray([...given].map(checkParent))
+  lastParents.set(edit, parents)
+  const rest: Marks = checkValue({ ...(block as Marks), parents: null })
+  const keys = Object.keys(rest).sort()
+  return recordOf(
+    keys,
+    keys.map(key => (key === 'parents' ? parents : rest[key])),
+  ) as Json
+}
+
 /** Sets a mark on newly inserted text as a whole, without reading the marks there. */
-export function markNew({ scope, kind }: OpenRich, from: number, to: number, name: string, value: Json): void {
+export function markNew(edit: OpenRich, from: number, to: number, name: string, value: Json): void {
+  const { scope, kind } = edit
   const [text] = scope.peek()
   const rule = ruleFor(kind, name) as Rule
   const { start, end } = rangeOf(text, from, to, rule, value === null && !rule.isSingle)
   // The block of a new line loses against every change. It names its line feed, which an undo preserves.
-  if (name === 'block') writeOp(scope, markOp(name, checkValue(value), start, end, dotAtIndex(text, from)), 0)
+  if (name === 'block') writeOp(scope, markOp(name, checkBlock(edit, value), start, end, dotAtIndex(text, from)), 0)
   else writeOp(scope, markOp(name, checkValue(value), start, end, null))
 }
 
