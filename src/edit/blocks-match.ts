@@ -30,6 +30,20 @@ export function commonItems<T>(
   return pairs.reverse()
 }
 
+/** Returns a longest common subsequence. Values that only one list has do not count against the limit of the search. */
+export function commonValues<T>(older: readonly T[], newer: readonly T[]): [from: number, to: number][] {
+  const shared = (own: readonly T[], other: Set<T>): number[] => own.flatMap((value, i) => (other.has(value) ? i : []))
+  const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
+  const pairs = commonItems(
+    a.map(i => older[i]),
+    b.map(j => newer[j]),
+  )
+  return pairs.map(([i, j]) => [a[i], b[j]] as [number, number])
+}
+
+/** Below this many words, the plain search is quick, and better at choosing which spaces to keep. */
+const manyWords = 1000
+
 /**
  * Returns the text that an edit kept, in order and in whole surrogate pairs. The last run ends where both texts end.
  *
@@ -62,7 +76,9 @@ export function commonText(older: string, newer: string, caret = newer.length): 
   // Counting the shared words often spares a search that is quadratic up to its bound.
   const known = new Set(a.map(word => word[0]))
   const most = b.reduce((sum, word) => sum + (known.has(word[0]) ? word[0].length : 0), 0)
-  const middle = commonItems(a, isRelated(most) ? b : [], (x, y) => x[0] === y[0]).map(([i, j]): Run => {
+  const search = a.length + b.length < manyWords ? commonItems : commonValues
+  const texts = (list: RegExpExecArray[]): string[] => list.map(word => word[0])
+  const middle = search(texts(a), isRelated(most) ? texts(b) : []).map(([i, j]): Run => {
     const [x, y] = [a[i], b[j]] as [RegExpExecArray, RegExpExecArray]
     return [start + x.index, start + y.index, x[0].length]
   })

@@ -8,7 +8,7 @@
 import { findLastIndex } from '../../core/collections/arrays'
 import { longestIncreasing } from '../../types/sequences/arrays'
 import type { Line, Span } from '../blocks-lines'
-import { commonItems, differencesMax } from '../blocks-match'
+import { commonItems, commonValues, differencesMax } from '../blocks-match'
 import { isCell } from '../blocks-tables'
 import { linesIn, type Tree } from '../blocks-tree'
 
@@ -23,17 +23,6 @@ export interface FormatLine extends Line {
 
 /** The index of an item in an old and in a new list. */
 export type Pair = readonly [older: number, newer: number]
-
-/** Returns a longest common subsequence. Values that only one list has do not count against the limit of the search. */
-function commonValues<T>(older: readonly T[], newer: readonly T[]): Pair[] {
-  const shared = (own: readonly T[], other: Set<T>): number[] => own.flatMap((value, i) => (other.has(value) ? i : []))
-  const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
-  const pairs = commonItems(
-    a.map(i => older[i]),
-    b.map(j => newer[j]),
-  )
-  return pairs.map(([i, j]) => [a[i], b[j]] as Pair)
-}
 
 /** Adds the pairs that `match` finds between the known ones. */
 function refined<T>(pairs: readonly Pair[], older: T[], newer: T[], match: (a: T[], b: T[]) => Pair[]): Pair[] {
