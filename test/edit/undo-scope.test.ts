@@ -1,7 +1,8 @@
 // How far an undo reaches: that of an editor, and that of a store.
 
-import { causal, eventual, lwwMap, lwwRegister, orMap, struct, text } from 'meldkit'
+import { causal, eventual, lwwMap, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
+import { evolve, inside, renamed } from 'meldkit/schema'
 import { describe, expect, test } from 'vitest'
 import { modelEditor } from './model-editor'
 import { type Container, containers, tracker } from './undo-scope-world'
@@ -160,5 +161,27 @@ test(
     editor.undo()
     await pass(1)
     expect([store.settings.value.get('edited'), editor.redo(), store.note.value]).toEqual(['at 0', true, 'tea'])
+  }),
+)
+
+const Task = struct({ name: lwwRegister(''), note: text() })
+const tasks = { tasks: eventual(withInitial(orMap(Task), { a: { name: 'tea', note: 'tea' } })) }
+
+test.each([
+  ['initial content', tasks, 'note'],
+  ['a new name', evolve(tasks, { tasks: inside('tasks', { body: renamed('note') }) }), 'body'],
+] as const)(
+  'an editor undoes only the typing in a text with %s',
+  inWorld(async ({ open }, _: string, fields: object, part: string) => {
+    const store = await open({}, fields as typeof tasks)
+    const history = undoOf(store, ['tasks'], { groupMs: 0 })
+    const editor = modelEditor(store.tasks, { path: ['a', part] })
+    store.tasks.change(all => all.at('a').name.set('milk'))
+    expect([editor.can('undo'), editor.undo(), editor.text()]).toEqual([false, false, 'tea'])
+    editor.type({ delete: 1 }, { insert: 'hot ' })
+    expect([editor.undo(), editor.undo(), editor.text()]).toEqual([true, false, 'tea'])
+    expect([editor.redo(), editor.text()]).toEqual([true, 'hot ea'])
+    while (history.value.undo) history.undo()
+    expect(store.tasks.value.get('a')).toMatchObject({ name: 'tea', [part]: 'tea' })
   }),
 )
