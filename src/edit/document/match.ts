@@ -135,7 +135,7 @@ function pairsOf(older: Summary[], newer: Summary[]): Pair[] {
   // The cells of a row keep their columns.
   const equal = isCell(older[0]?.type) && older.length === newer.length ? [] : commonValues(texts(older), texts(newer))
   const passes = isCell(older[0]?.type) ? [byPosition, similarPairs] : [similarPairs, byPosition]
-  return passes.reduce((pairs, match) => refined(pairs, older, newer, match), equal)
+  return passes.reduce<Pair[]>((pairs, match) => refined(pairs, older, newer, match), equal)
 }
 
 /** Gives new lines the keys of the old lines that they match. */
