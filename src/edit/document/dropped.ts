@@ -3,6 +3,7 @@
  */
 
 import { invariant, show } from '../../core/base/error'
+import { countLeading } from '../../core/collections/arrays'
 import { refusePromise } from '../../store/context'
 import type { DocumentOptions } from './access'
 
@@ -39,13 +40,7 @@ export function reporterOf<T>(call: string, onDropped?: (dropped: T) => void): (
 export function positionsIn(text: string): (offset: number) => Position {
   const starts = Array.from(text.matchAll(/\r\n?|\n/g), match => match.index + match[0].length)
   return offset => {
-    let low = 0
-    let high = starts.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((starts[middle] as number) <= offset) low = middle + 1
-      else high = middle
-    }
-    return { line: low + 1, column: offset - (starts[low - 1] ?? 0) + 1 }
+    const breaks = countLeading(starts, start => start <= offset)
+    return { line: breaks + 1, column: offset - (starts[breaks - 1] ?? 0) + 1 }
   }
 }
