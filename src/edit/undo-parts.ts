@@ -8,12 +8,12 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { withItem } from '../core/collections/arrays'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/cursors'
-import { type AnyCrdt, type Restored, shownState } from '../types/contract'
+import { type Restored, shownState } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { StructState } from '../types/struct'
 import type { FieldEdit, Snapshot } from './undo-state'
 
-/** A path that has the id of each list element instead of its index. It names the same text in every version. */
+/** A path with the ids of list elements and the stored names of fields. It names the same text in every version. */
 export type StablePath = readonly (Path[number] | Dot)[]
 
 /** Returns the struct that holds a field, as a snapshot shows it. */
@@ -30,20 +30,22 @@ export function stablePathOf({ context, place }: StoreField, struct: StructState
     if (!part) return undefined
     const [type, state] = part
     part = reasonsOf(type).part?.(state, step)
-    if (part) stable.push(reasonsOf(type).elements?.idAt(state, step as number) ?? step)
+    const slot = type.lens?.slots?.find(({ label, isRemoved }) => label === step && !isRemoved)
+    if (part) stable.push(slot?.name ?? reasonsOf(type).elements?.idAt(state, step as number) ?? step)
   }
   return part && stable
 }
 
 /** Returns the state at a path, or undefined if a row on the path does not exist. */
 export function stateAt({ context, place }: StoreField, struct: StructState, path: StablePath): unknown {
-  let part: readonly [AnyCrdt, unknown] | undefined = [context.plan.shown[place.of], struct]
-  for (const step of [place.label, ...path]) {
-    const reasons = reasonsOf(part[0])
-    part = reasons.elements ? reasons.elements.find(part[1], step) : reasons.part?.(part[1], step as Path[number])
+  let part = reasonsOf(context.plan.shown[place.of]).part?.(struct, place.label)
+  for (const step of path) {
     if (!part) return undefined
+    const [type, state] = part
+    const reasons = reasonsOf(type.lens?.slots ? type.lens.stored : type)
+    part = reasons.elements ? reasons.elements.find(state, step) : reasons.part?.(state, step as Path[number])
   }
-  return part[1]
+  return part?.[1]
 }
 
 // The reverted texts of an edit are numbered entries among the history's restored dots, and are saved with those. Real

@@ -222,6 +222,8 @@ export interface Lens {
   readonly stored: AnyCrdt
   /** A type whose view and mutators have the same form. */
   readonly shape: AnyCrdt
+  /** For a record, the stored and the latest name of each field. */
+  readonly slots?: readonly { readonly name: string; readonly label: string; readonly isRemoved?: boolean }[]
   /** Converts single values, for weak data. `to` returns undefined for a value that it cannot convert. */
   readonly values?: { readonly [Way in 'to' | 'back']: (value: unknown) => unknown }
 }

@@ -3,6 +3,7 @@
 import { causal, eventual, lwwMap, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { evolve, inside, renamed } from 'meldkit/schema'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test } from 'vitest'
 import { modelEditor } from './model-editor'
 import { type Container, containers, tracker } from './undo-scope-world'
@@ -183,5 +184,29 @@ test.each([
     expect([editor.redo(), editor.text()]).toEqual([true, 'hot ea'])
     while (history.value.undo) history.undo()
     expect(store.tasks.value.get('a')).toMatchObject({ name: 'tea', [part]: 'tea' })
+  }),
+)
+
+test(
+  'a partly undone step stays so after its text is renamed',
+  inWorld(async ({ open, pass }) => {
+    const storage = memoryStorage()
+    const older = await open({ storage }, tasks)
+    undoOf(older, ['tasks'])
+    older.tasks.change(all => {
+      all.at('a').name.set('milk')
+      all.at('a').note.delete(0, 1)
+    })
+    modelEditor(older.tasks, { path: ['a', 'note'] }).undo()
+    await pass(1000)
+    await older.close()
+
+    const store = await open({ storage }, evolve(tasks, { tasks: inside('tasks', { body: renamed('note') }) }))
+    const history = undoOf(store, ['tasks'])
+    const editor = modelEditor(store.tasks, { path: ['a', 'body'] })
+    await pass(1000)
+    expect([editor.can('undo'), editor.can('redo')]).toEqual([false, true])
+    history.undo()
+    expect(store.tasks.value.get('a')).toEqual({ name: 'tea', body: 'tea' })
   }),
 )
