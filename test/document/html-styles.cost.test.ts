@@ -13,6 +13,7 @@ test.each([
   ['selectors for siblings', 'h1 ~ p, p:nth-last-of-type(2){display:none}', '<p>a'],
   ["Word's lists", '@list l$:level1{mso-level-start-at:$}', '<p style="mso-list:l$ level1">a'],
   ['rules for other pages', '.c$ p{color:red}', '<p>a'],
+  ['a chain of variables', ':root{--a$:var(--a1$) var(--a1$)}', '<p style="color:var(--a0)">a'],
   ['nested rules', 'p{color:red;', '<p>a'],
 ])('reading takes linear steps with %s', (_, rule, element) => {
   const steps = (count: number) =>

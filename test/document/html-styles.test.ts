@@ -57,6 +57,14 @@ test.each([
   ['<style>p{font-weight:bold} @layer a{#a{font-weight:normal}}</style><p id=a>x', 'bold'],
   ['<style>.A{font-weight:bold}</style><p class=a>x', 'bold'],
   ['<!doctype html><style>.A{font-weight:bold}</style><p class=a>x', ''],
+  ['<style>:root{--a:var(--b);--b:700} p{--b:400;font-weight:var(--a)}</style><p>x', 'bold'],
+  ['<style>p{display:var(--a)}</style><div style="--a:none"><p>x', 'missing'],
+  ['<style>p{--a:0!important}</style><p style="--a:1;opacity:var(--a)">x', 'missing'],
+  ['<p style="visibility:var(--a, var(--b, hidden))">x', 'missing'],
+  ['<p style="--a:hidden;visibility:var(--a, var(--b))">x', 'missing'],
+  ['<p style="color:var(--a, rgba(0,0,0,0))">x', 'missing'],
+  ['<div style="--a:none"><p style="--a:initial;display:var(--a)">x', ''],
+  ['<p style="--a:var(--b);--b:var(--a);display:none;display:var(--a)">x', ''],
   ['<style media=print>p{font-weight:bold}</style><p>x', ''],
 ])('%s has the marks %j', async (source, marks) => expect(await marksOfX(source)).toBe(marks))
 
@@ -99,6 +107,9 @@ test.each(
     '@media only screen and (min-width: 600px) { h2': '2',
     '@media print, (max-width: 40em) { h2': '',
     '@media not print { @supports (color: red) { h2': '2',
+    '@media (hover: hover) and (orientation: landscape) and (min-height: 400px) { h2': '2',
+    '@media screen and (-webkit-min-device-pixel-ratio: 0) { h2': '2',
+    '@media (pointer: coarse), (prefers-color-scheme: dark) { h2': '',
     '@keyframes a { h2': '',
   }),
 )('the selector %j matches the lines %j', async (selector, lines) => {
@@ -107,4 +118,14 @@ test.each(
       '<p class="md:c" lang=de>3</p><p id=1a>4</p></div><p title="a, {b}">5</p>',
   )
   expect([page.value.spans.map(({ text, marks }) => (marks.italic ? text : '')).join(''), kinds]).toEqual([lines, ''])
+})
+
+test.each([
+  ['<style>@media (min-aspect-ratio: 1/1) { p { display: none } }', 'stylesheet'],
+  ['<style media="(400px < width)">p { opacity: 0 }', 'stylesheet'],
+  ['<style>body:lang(en) { p { height: 0; overflow: hidden } }', 'stylesheet'],
+  ['<style>@media (min-aspect-ratio: 1/1) { p { display: flex } }', ''],
+  ['<style>@media print and (min-aspect-ratio: 1/1) { p { display: none } }', ''],
+])('the unsupported rule %s is reported as %j', async (sheet, kinds) => {
+  expect((await imported(`${sheet}</style><p>x`)).kinds).toBe(kinds)
 })

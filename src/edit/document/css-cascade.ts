@@ -3,15 +3,18 @@
  */
 
 import { invariant } from '../../core/base/error'
+import { isForScreen } from './css-media'
 import { type Declarations, declarationsOf, type Style } from './css-properties'
 import { anyOf, nestingMax, type Scope, type Selector, type Subject, selectorsOf } from './css-selectors'
-import { type CssBlock, parseCss, pixels } from './css-syntax'
+import { type CssBlock, parseCss } from './css-syntax'
+import { resolved, type Variables, variablesOf } from './css-variables'
+import { isClipped } from './html-hidden'
 
 /** The style sheets of one page. */
 export interface Cascade {
   /** Adds a style sheet. Returns false if a part that could hide content was not understood. */
   readonly add: (css: string, media?: string) => boolean
-  /** Returns the declarations that win for an element, without inherited ones. */
+  /** Returns the declarations that win for an element, without inherited ones. Call it for parents first. */
   readonly styleOf: (subject: Subject) => Style
 }
 
@@ -20,28 +23,15 @@ interface Rule extends Selector, Declarations {
   readonly isLayered: boolean
 }
 
-const screenWidth = 1280
 const stepsMin = 5e6
 const stepsPerCharacter = 10
 
-/** Evaluates media queries for a desktop screen. */
-function isForScreen(queries: string): boolean {
-  const holds = (condition: string): boolean => {
-    const plain = condition.replaceAll(' ', '')
-    const [, bound, sign, length] = /^\((min-|max-)?(?:device-)?width([:<>])=?(.*)\)$/.exec(plain) ?? []
-    if (bound === 'min-' || sign === '>') return screenWidth >= pixels(length)
-    if (bound === 'max-' || sign === '<') return screenWidth <= pixels(length)
-    return /^(only)?(all|screen|\(prefers-color-scheme:light\))?$/.test(plain)
-  }
-  return queries.split(',').some(written => {
-    const query = written.toLowerCase().replace(/\s+/g, ' ').trim()
-    return query.startsWith('not ') !== query.replace(/^not /, '').split(' and ').every(holds)
-  })
-}
-
-function canHide(declarations: Declarations | undefined): boolean {
-  const { display, visibility } = { ...declarations?.normal, ...declarations?.important }
-  return display === 'none' || visibility === 'hidden'
+/** Returns true if a block, or one inside it, has declarations that can hide an element. */
+function canHide({ statements, blocks }: CssBlock, depth: number): boolean {
+  const declarations = declarationsOf(statements)
+  const style = { ...declarations?.normal, ...declarations?.important }
+  if (depth > nestingMax || /none|hidden|collapse|var\(/.test(`${style.display} ${style.visibility}`)) return true
+  return isClipped(style) || blocks.some(block => canHide(block, depth + 1))
 }
 
 /** Returns an empty cascade for a page of `length` characters. `name` names the field in errors. */
@@ -49,6 +39,7 @@ export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<
   const rules = new Map<string, Map<string | number, Rule>>()
   const wordLevels = new Map<string, Style | undefined>()
   const attributes = new Map<string, Declarations | undefined>()
+  const variablesAt = new Map<Subject | undefined, Variables>()
   let order = 0
   let stepsLeft = stepsMin + stepsPerCharacter * length
   let isUnderstood = true
@@ -59,17 +50,22 @@ export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<
     invariant(stepsLeft >= 0, 'argument', refusal)
   }
 
-  function addRule({ prelude, statements, blocks }: CssBlock, scope: Scope, isLayered: boolean): void {
+  function skip(block: CssBlock): void {
+    isUnderstood &&= !canHide(block, 0)
+  }
+
+  function addRule(block: CssBlock, scope: Scope, isLayered: boolean): void {
+    const { prelude, statements, blocks } = block
     const [, atRule, condition = ''] = /^@([\w-]+)\s*(.*)/s.exec(prelude.toLowerCase()) ?? []
     const declarations = declarationsOf(statements)
     if (atRule === 'list') wordLevels.set(condition.replace(':', ' '), declarations?.normal)
     const isSupported = atRule === 'supports' && !condition.startsWith('not')
     const applies = !atRule || atRule === 'layer' || isSupported || (atRule === 'media' && isForScreen(condition))
-    if (atRule === 'container' || atRule === 'scope') isUnderstood = false
+    if (applies === undefined || atRule === 'container' || atRule === 'scope') skip(block)
     if (!applies || (!declarations && blocks.length === 0)) return
     const listed = atRule ? [scope.outer] : selectorsOf(prelude, scope)
     const selectors = listed.filter(selector => selector !== undefined)
-    if (selectors.length < listed.length && canHide(declarations)) isUnderstood = false
+    if (selectors.length < listed.length) skip(block)
     // A mail thread repeats its style sheet for each message. Only the last copy of a rule counts.
     const text = `${isLayered} ${prelude}{${statements.join(';')}}`
     if (declarations)
@@ -80,7 +76,7 @@ export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<
       })
     const inner = { ...scope, depth: scope.depth + 1, ...(!atRule && { outer: anyOf(selectors) }) }
     if (inner.depth > nestingMax) isUnderstood = false
-    else for (const block of blocks) addRule(block, inner, isLayered || atRule === 'layer')
+    else for (const nested of blocks) addRule(nested, inner, isLayered || atRule === 'layer')
   }
 
   function rulesFor(subject: Subject): Rule[] {
@@ -96,11 +92,24 @@ export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<
     return found.sort((a, b) => +b.isLayered - +a.isLayered || a.specificity - b.specificity || a.order - b.order)
   }
 
+  /** Returns the variables of an element, and remembers them for its children. */
+  function variablesFor(subject: Subject, all: readonly (Declarations | undefined)[]): Variables | undefined {
+    const own = all.flatMap(each => each?.variables ?? []).reverse()
+    const styles = own.map(each => each.important).concat(own.map(each => each.normal))
+    const outer = variablesAt.get(subject.parent)
+    const variables = own.length > 0 ? variablesOf(styles, outer, spend) : outer
+    if (variables) variablesAt.set(subject, variables)
+    return variables
+  }
+
   return {
     add(css, media = '') {
-      const { statements, blocks } = parseCss(isForScreen(media) ? css : '')
+      const applies = isForScreen(media)
+      const { statements, blocks } = parseCss(applies === false ? '' : css)
       isUnderstood = !statements.some(statement => /^@import/i.test(statement) && !statement.includes('font'))
-      for (const block of blocks) addRule(block, { spend, nameOf, names, depth: 0 }, false)
+      for (const block of blocks)
+        if (applies) addRule(block, { spend, nameOf, names, depth: 0 }, false)
+        else skip(block)
       return isUnderstood
     },
     styleOf(subject) {
@@ -111,6 +120,8 @@ export function cascadeOf(name: string, length: number, { nameOf, names }: Pick<
       const style: Record<string, string> = {}
       for (const each of all) Object.assign(style, each?.normal)
       for (const each of all) Object.assign(style, each?.important)
+      const variables = variablesFor(subject, all)
+      for (const [property, value] of Object.entries(style)) style[property] = resolved(value, variables) ?? 'unset'
       // Word's `mso-list: l0 level1 lfo1` refers to the rules `@list l0:level1` and `@list l0:level1 lfo1`.
       const list = style['mso-list']
       for (const key of list ? [list.replace(/ lfo.*/, ''), list] : []) {

@@ -11,9 +11,11 @@ export type Style = Readonly<Record<string, string>>
 export interface Declarations {
   readonly normal: Style
   readonly important: Style
+  /** Custom properties, such as `--gap`. They are kept apart, because their number has no bound. */
+  readonly variables?: Declarations
 }
 
-const valueLengthMax = 200
+export const valueLengthMax = 200
 
 const properties: readonly RegExp[] = [
   /^(font(-(weight|style|size|family))?|text-(decoration(-line)?|underline|line-through|align|indent))$/,
@@ -27,6 +29,7 @@ const properties: readonly RegExp[] = [
 function isValid(name: string, value: string): boolean {
   // Word marks the old value of a tracked change with !msorm.
   if (!value || value.includes('!')) return false
+  if (value.includes('var(')) return true
   if (name === 'visibility') return /^(visible|hidden|collapse|inherit|initial|unset|revert)$/.test(value)
   const displays =
     /^(none|block|inline|flex|grid|flow|table|list-item|contents|ruby|-webkit|initial|inherit|unset|revert)\b/
@@ -70,19 +73,23 @@ function longhands(name: string, value: string): Style {
 
 /** Returns the known declarations among statements, or undefined if there are none. */
 export function declarationsOf(statements: readonly string[]): Declarations | undefined {
-  let all: Declarations | undefined
+  const known: Declarations = { normal: {}, important: {} }
+  const variables: Declarations = { normal: {}, important: {} }
+  const used = new Set<Declarations>()
   for (const statement of statements) {
     const colon = statement.indexOf(':')
     const name = unescaped(statement.slice(0, colon)).trim().toLowerCase()
-    if (colon < 0 || !properties.some(pattern => pattern.test(name))) continue
+    const target = name.startsWith('--') ? variables : properties.some(pattern => pattern.test(name)) && known
+    if (colon < 0 || !target) continue
     const written = unescaped(statement.slice(colon + 1))
       .replace(/\s+/g, ' ')
       .toLowerCase()
     const plain = written.replace(/! ?important$/, '')
     const value = plain.trim().slice(0, valueLengthMax)
     if (!isValid(name, value)) continue
-    all ??= { normal: {}, important: {} }
-    Object.assign(plain === written ? all.normal : all.important, longhands(name, value))
+    used.add(target)
+    Object.assign(plain === written ? target.normal : target.important, longhands(name, value))
   }
-  return all
+  if (used.has(variables)) return { ...known, variables }
+  return used.has(known) ? known : undefined
 }

@@ -146,7 +146,7 @@ function pseudoClassOf(text: string, scope: Scope): Selector | undefined {
     const tests = ends.map(isFromEnd => nthOf(argument ?? '1', isFromEnd, name.endsWith('type'), scope))
     return tests[0] && likeClass(subject => tests.every(test => test?.(subject)))
   }
-  if (name === 'root') return likeClass(({ parent }) => !parent)
+  if (name === 'root') return likeClass(({ parent }) => !parent, 'html')
   if (name === 'empty') return likeClass(({ isEmpty }) => isEmpty)
   if (name === 'link' || name === 'any-link') return likeClass(({ tag, attrs }) => tag === 'a' && 'href' in attrs)
   if (/^(checked|disabled|open)$/.test(name)) return likeClass(({ attrs }) => name in attrs)

@@ -60,7 +60,7 @@ export function isRemoved({ tag, attrs }: Subject, style: Style): boolean {
 }
 
 /** Mail hides its preview text like this, and pages their text for screen readers. */
-function isClipped(style: Style): boolean {
+export function isClipped(style: Style): boolean {
   const isFlat = (side: string, overflow = ''): boolean =>
     /hidden|clip/.test(overflow) && [style[side], style[`max-${side}`]].some(size => /^(0[a-z]*|1px)$/.test(size ?? ''))
   const isFar = (length: string | undefined): boolean => pixels(length) <= -999
