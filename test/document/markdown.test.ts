@@ -123,3 +123,11 @@ test.each([
   })
   expect(found).toEqual(expected)
 })
+
+test.each([
+  '<label hidden>secret</label>',
+  '<my-note style="display:none"><my-note>top</my-note> secret</my-note>',
+  '<noscript>secret</noscript>',
+])('%s stays hidden inside a paragraph', async element => {
+  expect((await pageOf(`tea${element} time`)).value.text.trim()).toBe('tea time')
+})

@@ -42,38 +42,41 @@ function markdownParser(): MarkdownIt {
 
 const pairedTags = [
   'a|abbr|acronym|b|bd[io]|big|cite|code|del|dfn|em|font|i|ins|kbd|mark|nobr|q|r[pt]|ruby|s|samp|small|span|strike',
-  'strong|su[bp]|time|tt|u|var|audio|iframe|object|picture|svg|video|script|style|template',
+  'strong|su[bp]|time|tt|u|var|audio|iframe|object|picture|svg|video|script|noscript|style|template',
   'blockquote|center|d[ldt]|details|div|figcaption|figure|h[1-6]|li|[ou]l|p|pre|summary|table|tbody|t[rdh]|thead',
 ].join('|')
 
 /** Elements without an end tag. Prose mentions some of them, but then without these attributes. */
 const singleTag = /^<(!--|(br|img|wbr)[\s/>]|(source|track|embed)\s[^>]*src|a\s+(name|id)=[^\s>]*\s*\/?>)/i
 
+/** Attributes that can hide an element. As text, it would show its content. */
+const hidingAttribute = /\s(hidden[\s/>=]|(style|class)\s*=)/i
+
 /**
- * Turns inline HTML into text, unless it is a known element that ends in its block. Otherwise `List<T>` vanishes, and
- * `List<U>` underlines the rest.
+ * Turns inline HTML into text, unless it ends in its block and is a known or styled element. Otherwise `List<T>`
+ * vanishes, and `List<U>` underlines the rest.
  */
 function readTags({ tokens }: StateCore): void {
-  const known = new RegExp(`^<(/?)(${pairedTags})[\\s/>]`)
+  const known = new RegExp(`^(${pairedTags})$`)
   // Counts the elements that HTML blocks have left open, as in `<details>`, a blank line, and `text</details>`.
   const outer = new Map<string, number>()
   const count = (tag: string, step: number): unknown => outer.set(tag, Math.max((outer.get(tag) ?? 0) + step, 0))
   for (const { type, content, children } of tokens) {
     if (type === 'html_block')
       for (const [, isEnd, tag = ''] of content.matchAll(/<(\/?)(\w+)/g)) count(tag.toLowerCase(), isEnd ? -1 : 1)
-    const open: Record<string, Token[]> = {}
+    const open: Record<string, Token[]> = Object.create(null)
     for (const token of children ?? []) {
       // The description of an image is plain text.
       for (const part of token.children ?? []) if (/^(syntax|code_inline)$/.test(part.type)) part.type = 'text'
       if (token.type !== 'html_inline') continue
       if (!singleTag.test(token.content)) token.type = 'text'
-      const [, isEnd, tag] = known.exec(token.content.toLowerCase()) ?? []
+      const [, isEnd, tag] = /^<(\/?)([\w-]+)/.exec(token.content.toLowerCase()) ?? []
       if (!tag) continue
       open[tag] ??= []
       if (!isEnd) open[tag].push(token)
       const start = isEnd && open[tag].pop()
-      if (start) start.type = token.type = 'html_inline'
-      else if (isEnd && outer.get(tag)) {
+      if (start && (known.test(tag) || hidingAttribute.test(start.content))) start.type = token.type = 'html_inline'
+      else if (isEnd && !start && outer.get(tag)) {
         count(tag, -1)
         token.type = 'html_inline'
       }
