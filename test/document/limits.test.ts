@@ -42,6 +42,7 @@ test.each([
   ['many items', '500,000 lines', markdown(() => '- a\n'.repeat(500_001))],
   ['many cells', '500,000 lines', markdown(() => `a|b\n-|-\n${'|a|b|\n'.repeat(250_001)}`)],
   ['many tags', '1,000,000 elements', html(() => '<br>'.repeat(1_000_001))],
+  ['many emphases', '1,000,000 elements', markdown(() => '*a* '.repeat(1_000_001))],
   ['a huge image', '16,000,000 characters', json(() => ({ type: 'image', attrs: { src: 'a'.repeat(16_001_000) } }))],
   ['a long link around many lines', 'repeated links', html(() => `<a href="${url}">${'<p>a'.repeat(200)}`)],
   ['a long link that is not closed', 'repeated links', html(() => `<p><a href="${url}">${'<p> '.repeat(200)}`)],

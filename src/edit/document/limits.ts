@@ -61,8 +61,9 @@ export function checkSource(name: string, source: string, isMarkdown: boolean): 
   checkMatches('elements', markup, /<[a-z]/gi)
   // A paragraph in an item in a cell is one line, so each kind is counted apart.
   for (const tags of [/<(p|h[1-6r])[\s>]/gi, /<li[\s>]/gi, /<t[dh][\s>]/gi]) checkMatches('lines', markup, tags)
-  if (isMarkdown)
-    for (const starts of [/^[ >]*([-*+]|#+|\d+[.)]) /gm, /\|(?! *$)/gm]) checkMatches('lines', markup, starts)
+  if (!isMarkdown) return
+  checkMatches('elements', markup, /\*[^*\n]+\*|\b_[^_\n]+_|~[^~\n]+~|\]\(/g)
+  for (const starts of [/^[ >]*([-*+]|#+|\d+[.)]) /gm, /\|(?! *$)/gm]) checkMatches('lines', markup, starts)
 }
 
 /** Counts each use of attributes that the input may have only once. */
