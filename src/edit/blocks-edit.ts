@@ -20,7 +20,7 @@ import {
   type Values,
 } from './blocks'
 import { changedLines, filler, type Line, type Span, sliced, storedLength } from './blocks-lines'
-import { commonItems, commonText, type Run } from './blocks-match'
+import { commonItems, commonText, commonValues, type Run } from './blocks-match'
 import { isCell, tableIds } from './blocks-tables'
 import { treesOf } from './blocks-tree'
 import type { Changes } from './changes'
@@ -63,8 +63,18 @@ function changedMarks(stored: Values, was: Values, now: Values): Values {
 function sameParents({ parents: a = [] }: Block, { parents: b = [] }: Block): Map<number, number> {
   if (a.length === 0 || b.length === 0) return new Map()
   const kinds = (parents: readonly Parent[]): unknown[] => parents.map(({ type }) => isCell(type) || type).reverse()
+  // The plain search takes the square of the differences, for each line.
+  const search = a.length + b.length > 40 ? commonValues : commonItems
   // Reversed, so that the outermost parents match first.
-  return new Map(commonItems(kinds(a), kinds(b)).map(([i, j]) => [a.length - 1 - i, b.length - 1 - j]))
+  return new Map(search(kinds(a), kinds(b)).map(([i, j]) => [a.length - 1 - i, b.length - 1 - j]))
+}
+
+/** Returns the id that each parent of a shown block has in the stored one. */
+function storedIds(shown: Block, stored: Block): (string | undefined)[] {
+  const ids: (string | undefined)[] = []
+  if (stored.parents?.some(parent => parent.id))
+    for (const [depth, storedDepth] of sameParents(shown, stored)) ids[depth] = stored.parents[storedDepth]?.id
+  return ids
 }
 
 /**
@@ -311,14 +321,11 @@ function blocksToStore(
   // The previous line decides if a line starts a container.
   const isTouched = heirs.map(({ isSame, follows }, j) => !isSame || !follows || heirs[j - 1]?.isSame === false)
   const isReshaped = isTouched.includes(true) || older.length !== newer.length
-  const byLine = new Map(heirs.map(heir => [heir.line, heir]))
   const hasTables = newer.some(({ block }) => block.parents?.some(({ type }) => type.startsWith('table')))
   const hasIds = hasTables || stored.some(({ block }) => block.parents?.some(parent => parent.id))
-  const ids = tableIds(isReshaped && hasIds ? treesOf(newer) : [], (line, depth) => {
-    const { block, isNew } = byLine.get(line) as (typeof heirs)[number]
-    if (isNew || !block.parents?.some(parent => parent.id)) return undefined
-    return block.parents[sameParents(line.block, block).get(depth) ?? -1]?.id
-  })
+  const inTables = isReshaped && hasIds ? heirs : []
+  const oldIds = new Map(inTables.map(({ line, block, isNew }) => [line, isNew ? [] : storedIds(line.block, block)]))
+  const ids = tableIds(treesOf(inTables.map(({ line }) => line)), (line, depth) => oldIds.get(line)?.[depth])
   let isAfterFiller = false
   return heirs.map(({ line, i, block, was, isFiller, isSame, isBetween, isNew }, j) => {
     const isSplit = heirs[j - 1]?.i === i

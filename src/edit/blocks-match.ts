@@ -32,7 +32,8 @@ export function commonItems<T>(
 
 /** Returns a longest common subsequence. Values that only one list has do not count against the limit of the search. */
 export function commonValues<T>(older: readonly T[], newer: readonly T[]): [from: number, to: number][] {
-  const shared = (own: readonly T[], other: Set<T>): number[] => own.flatMap((value, i) => (other.has(value) ? i : []))
+  const shared = (own: readonly T[], other: Set<T>): number[] =>
+    own.map((_, i) => i).filter(i => other.has(own[i] as T))
   const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
   const pairs = commonItems(
     a.map(i => older[i]),

@@ -1,12 +1,12 @@
 // Steps in src/ only. `npm run bench -- imports` measures time and memory with the parsers.
 // @module-tag slow
 
-import { setHtml } from 'meldkit/document/html'
+import { getHtml, setHtml } from 'meldkit/document/html'
 import { expect, test } from 'vitest'
 import { objectUnit } from '../../src/edit/blocks'
 import { byDepth, isDeep } from '../support/depth'
 import { stepsOf } from '../support/steps'
-import { deepest, type ShapeName, type Source, shapes, sourceOf, versions } from './shapes'
+import { deepest, nestedHtml, renestings, type ShapeName, type Source, shapes, sourceOf, versions } from './shapes'
 import { type Content, formats, pageWith } from './support'
 
 const size = byDepth(200, 2000, 2000)
@@ -33,6 +33,18 @@ test.each(cases)('%s, %s: ten times the input takes at most 20 times the steps',
     return [versions.same, versions.edited, versions.rewritten].map(words =>
       stepsOf(() => set(page, sourceOf(format as keyof Source, shape, own, words))),
     )
+  })
+  expect(factor).toBeLessThan(20)
+})
+
+test.each(renestings)('%s become %s: %i levels take at most 20 times the steps of a tenth', async (from, to, most) => {
+  const factor = await tenfold(most, async depth => {
+    const [page, fresh] = [await pageWith(), await pageWith()]
+    setHtml(page, nestedHtml(from, depth))
+    setHtml(fresh, nestedHtml(to, depth))
+    const steps = stepsOf(() => setHtml(page, nestedHtml(to, depth)))
+    expect(getHtml(page)).toBe(getHtml(fresh))
+    return [steps]
   })
   expect(factor).toBeLessThan(20)
 })

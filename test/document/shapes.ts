@@ -92,3 +92,31 @@ export function sourceOf(format: keyof Source, shape: ShapeName, size: number, w
   const source = node('doc', 'body', blocks, markdown(blocks, '\n\n'))[format]
   return typeof source === 'string' ? source : JSON.stringify(source)
 }
+
+/** The HTML around a line, and how many of the 100 levels it takes. */
+const nestings = {
+  nothing: ['', '', 1],
+  quotes: ['<blockquote>', '</blockquote>', 1],
+  bullets: ['<ul><li>', '</li></ul>', 2],
+  numbers: ['<ol><li>', '</li></ol>', 2],
+  tasks: ['<ul><li data-checked="true">', '</li></ul>', 2],
+  tables: ['<table><tr><td>', '</td></tr></table>', 3],
+} as const
+
+export type Nesting = keyof typeof nestings
+
+const nestingNames = Object.keys(nestings) as Nesting[]
+
+/** Each change from one kind of container to another, with the largest depth that is a multiple of ten. */
+export const renestings = nestingNames.flatMap(from =>
+  nestingNames
+    .filter(to => to !== from)
+    .map(to => [from, to, 10 * Math.floor(10 / Math.max(nestings[from][2], nestings[to][2]))] as const),
+)
+
+/** Returns HTML with a line at every level. All nestings have the same text. */
+export function nestedHtml(nesting: Nesting, depth: number, copies = 1): string {
+  const [start, end] = nestings[nesting]
+  const starts = (k: number): string[] => times(depth, i => `${start}<p>${versions.same(k * depth + i)}</p>`)
+  return times(copies, k => starts(k).join('') + end.repeat(depth)).join('')
+}

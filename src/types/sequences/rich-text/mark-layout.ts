@@ -218,7 +218,8 @@ export function groupByConflict(entries: Iterable<MarkEntry>): Map<unknown, Mark
 }
 
 function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly MarkEntry[] {
-  const rival = winners.find(other => conflictKey(other) === conflictKey(entry))
+  const key = conflictKey(entry)
+  const rival = winners.find(other => conflictKey(other) === key)
   if (rival === undefined) return [...winners, entry]
   return compareRanks(rival, entry) > 0 ? winners : winners.map(other => (other === rival ? entry : other))
 }

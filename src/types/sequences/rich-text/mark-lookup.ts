@@ -33,7 +33,7 @@ export type Fields = Json | undefined
 export type Origin = readonly [line: string | undefined, base: Fields, hasNote?: boolean]
 
 /** The new value of one field. */
-type Patch = readonly [path: readonly string[], value: Fields]
+export type Patch = readonly [path: readonly string[], value: Fields]
 
 const paragraph = { type: 'paragraph' }
 
@@ -46,23 +46,24 @@ const textOf = (value: unknown): string => (typeof value === 'string' ? value : 
 export function originOf(ops: readonly MarkEntry[], name: string): Origin {
   const named = (wanted: string): MarkEntry | undefined => ops.find(({ value }) => value?.name === wanted)
   const whole = named(name)
-  const note = whole && ops.find(({ value }) => Object(value?.value)[1] === labelOf(whole))?.value
+  const label = whole && labelOf(whole)
+  const note = whole && ops.find(({ value }) => Object(value?.value)[1] === label)?.value
   const line = textOf(named(separator + name)?.value?.value) || note?.name.slice(name.length + 1)
   const base = note && (named(name + separator + line)?.value?.value as Json[] | undefined)
   // A new line needs no note: it has the timestamp 0, and names its line feed.
-  const isNew = whole?.stamp === 0 || (whole?.value?.start && labelOf(whole) === dotText(whole.value.start))
+  const isNew = whole?.stamp === 0 || (whole?.value?.start && label === dotText(whole.value.start))
   return base ? [line, base[0], true] : [line, fieldsOf(name, whole?.value?.value ?? null), !!isNew]
 }
 
 /** Applies the patches that are meant for a line, or for any line. */
 export function patched(ops: readonly MarkEntry[], name: string, [line, base]: Origin): Fields {
-  const patches = ops.flatMap<Patch>(entry => {
+  const patches: Patch[] = []
+  for (const entry of ops) {
     const { name: key, value } = entry.value as MarkOp
     const [mark, target, ...path] = key.split(separator, 7)
-    return mark === name && value && path.length > 0 && (!target || target === line)
-      ? [[path, (value as Json[])[0]]]
-      : []
-  })
+    if (mark === name && value && path.length > 0 && (!target || target === line))
+      patches.push([path, (value as Json[])[0]])
+  }
   return withFields(base, patches)
 }
 
@@ -105,19 +106,26 @@ export function fieldsOf(name: string, value: Fields): Fields {
   return { ...(value as object), parents: Object.fromEntries([['', keys], ...keys.map((key, i) => [key, parents[i]])]) }
 }
 
+/** Returns the fields of a record. A string has none, or a photo would get one for each character. */
+export function fieldsByKey(fields: Fields): Map<string, Fields> {
+  return new Map(isPlainObject(fields) ? Object.entries(fields as object) : [])
+}
+
 /** Applies patches in order. It copies each record once, however many of its fields change. */
-function withFields(base: Fields, patches: readonly Patch[]): Fields {
+function withFields(base: Fields, patches: readonly Patch[], depth = 0): Fields {
   const inner = new Map<string, Patch[]>()
   let fields = base
-  for (const [[key, ...rest], value] of patches)
-    if (key !== undefined) pushTo(inner, key, [rest, value])
+  for (const patch of patches) {
+    const key = patch[0][depth]
+    if (key !== undefined) pushTo(inner, key, patch)
     else {
-      fields = value
+      fields = patch[1]
       inner.clear()
     }
+  }
   if (inner.size === 0) return fields
-  const parts = new Map<string, Fields>(isPlainObject(fields) ? Object.entries(fields as object) : [])
-  for (const [key, own] of inner) parts.set(key, withFields(parts.get(key), own))
+  const parts = fieldsByKey(fields)
+  for (const [key, own] of inner) parts.set(key, withFields(parts.get(key), own, depth + 1))
   return sortedRecord(parts, undefined)
 }
 
@@ -162,7 +170,7 @@ export function marksFrom(ops: readonly MarkEntry[]): Marks {
   for (const entry of sorted) {
     const { name, value, overlaps } = entry.value as MarkOp
     if (overlaps) sets.set(name, (sets.get(name) ?? new Map()).set(labelOf(entry), value))
-    else if (name.includes(separator)) patchedNames.add(name.split(separator)[0] as string)
+    else if (name.includes(separator)) patchedNames.add(name.slice(0, name.indexOf(separator)))
     else values.set(name, value)
   }
   for (const name of patchedNames) values.set(name, mergedValue(sorted, name, values.get(name) ?? null))

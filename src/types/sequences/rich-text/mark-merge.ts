@@ -11,12 +11,14 @@ import { lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
 import {
   type Fields,
+  fieldsByKey,
   fieldsOf,
   formatsIn,
   type Marks,
   marksAt,
   type Origin,
   originOf,
+  type Patch,
   patched,
   valueIn,
   winnersOf,
@@ -30,8 +32,25 @@ export type Merging = 'new' | 'set' | Origin | undefined
 
 const tight: Rule = { grows: 'none' }
 
-/** Matches the paths that hold fields: the mark, its attributes, its parents, and their attributes. */
-const groups = /^(attrs|parents(\n.+(\nattrs)?)?)?$/
+/** Returns true for the paths that hold fields: the mark, the items of a set, parents, and any attributes. */
+function isGroup(path: readonly string[]): boolean {
+  const inner = path[0] === 'parents' && path[1] !== '' ? path.slice(2) : path
+  return inner.length === 0 || (inner.length === 1 && (inner[0] === 'attrs' || path[0] === ''))
+}
+
+/** Returns the patches that lead from one value to another. */
+function changedFields(was: Fields, now: Fields, path: readonly string[] = [], patches: Patch[] = []): Patch[] {
+  // A concurrent change of the nesting may keep a parent that this one removes.
+  const isRemovedParent = path[0] === 'parents' && path[1] && path.length === 2 && !now
+  if (isRemovedParent || valuesEqual(was, now)) return patches
+  if (isGroup(path)) {
+    const older = fieldsByKey(was)
+    const newer = fieldsByKey(now)
+    for (const key of new Set([...older.keys(), ...newer.keys()]))
+      changedFields(older.get(key), newer.get(key), [...path, key], patches)
+  } else patches.push([path, now])
+  return patches
+}
 
 /**
  * Returns a line's default id, which a split or join may replace with that of the original line. It only has to differ
@@ -41,12 +60,20 @@ export function lineId(text: TextState, lineFeed: number): string {
   return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
 }
 
-/** The containers of the last new line in each change. */
+/**
+ * A line in more containers than this is written as a whole. Patches repeat all its containers several times, so their
+ * cost grows with the square of a document's depth. Nine levels of lists in a table still fit.
+ */
+const patchedDepthMax = 21
+
+const isDeep = (block: Json): boolean => Object(block).parents?.length > patchedDepthMax
+
+/** The containers of the last line that each change wrote. */
 const lastParents = /* @__PURE__ */ new WeakMap<OpenRich, readonly Json[]>()
 
 /**
- * Validates and copies the block of a new line. It shares its containers with the line before. Otherwise memory would
- * grow with the square of the depth.
+ * Validates and copies the block of a line. It shares its containers with the line before. Otherwise memory would grow
+ * with the square of the depth.
  */
 function checkBlock(edit: OpenRich, block: Json): Json {
   const given = isPlainObject(block) && (block as Marks).parents
@@ -81,7 +108,7 @@ export function mergeMark(
   start: number,
   end: number,
   name: string,
-  value: Json,
+  given: Json,
   merging: Merging,
 ): void {
   const { scope, kind } = edit
@@ -89,13 +116,13 @@ export function mergeMark(
   const rule = ruleFor(kind, name) as Rule
   const [isBlock, isSet] = [name === 'block', merging === 'set']
   const adopted = Array.isArray(merging) ? (merging as Origin) : undefined
+  const value = isBlock ? checkBlock(edit, given) : (checkValue(given) as Json)
   const write = ({ start, end }: MarkRange, part: Json, path: string[]): MarkEntry =>
-    writeOp(scope, markOp(path.join(separator), checkValue(part) as Json, start, end, null))
+    writeOp(scope, markOp(path.join(separator), part === value ? part : (checkValue(part) as Json), start, end, null))
   const asFields = (whole: Fields): Fields =>
     isSet
       ? { '': Object.fromEntries([whole ?? []].flat().map(item => [JSON.stringify(item), item])) }
       : fieldsOf(name, whole)
-  const wanted = asFields(checkValue(value) as Json)
   const winnersAt = (index: number): readonly MarkEntry[] => winnersOf(scope.read(), index)
   const shownAt = (index: number): Json => valueIn(marksAt(scope.read(), index), name)
 
@@ -120,22 +147,12 @@ export function mergeMark(
     const shown = patched(winners, name, origin)
     write(range, [origin[1], labelOf(write(range, value, [name]))], [name, line])
     if (adopted) write(range, line, ['', name])
-    const patch = (was: Fields, now: Fields, ...path: string[]): void => {
+    for (const [path, now] of changedFields(shown, asFields(value))) {
       const parent = path[0] === 'parents' && path[1]
       // A patch of a new container or of a list item applies only to this line.
       const target = parent && !parent.includes('Item') && Object(shown).parents?.[parent] ? '' : line
-      // A concurrent change of the nesting may keep a parent that this one removes.
-      if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
-      // Spreading a string or bytes would make a property for each character of a photo.
-      const [older, newer] = [was, now].map(part => ({
-        __proto__: null,
-        ...(isPlainObject(part) && (part as Marks)),
-      })) as unknown as [Marks, Marks]
-      if (groups.test(path.join('\n')))
-        for (const key in { ...older, ...newer }) patch(older[key], newer[key], ...path, key)
-      else write(target ? ofLine : ofContainer, now === undefined ? [] : [now], [name, target, ...path])
+      write(target ? ofLine : ofContainer, now === undefined ? [] : [now], [name, target, ...path])
     }
-    patch(shown, wanted)
     return isSet || valuesEqual(shownAt(at), value)
   }
 
@@ -146,7 +163,9 @@ export function mergeMark(
     const range = rangeOf(text, from, to, isSet ? tight : rule, value === null && !rule.isSingle)
     if (merging === 'new') markNew(edit, from, to, name, value)
     const shown = shownAt(from)
-    const hasFields = isBlock || isSet || name === 'textStyle' || (shown && isPlainObject(wanted))
+    const hasFields = isBlock
+      ? adopted || !(isDeep(shown) || isDeep(value))
+      : isSet || name === 'textStyle' || (shown && isPlainObject(asFields(value)))
     if ((adopted || !valuesEqual(shown, value)) && !(hasFields && writePatches(range, from)))
       write(range, value, [name])
     from = to
