@@ -142,6 +142,18 @@ test('no style sheet makes the import fail, or reveals a hidden element', () => 
   )
 })
 
+test('no variable or media query makes the import fail, or reveals a hidden element', () => {
+  const value = soup([...'(), :<-', 'var(', '--a', '--b', 'var(--a)', 'var(--b,', ' and ', 'not ', 'width', '0'])
+  fc.assert(
+    fc.property(fc.tuple(value, value, value), parts => {
+      const [a, b, media] = parts.map(part => part.join(''))
+      const source = `<style media="${media}">p{--b:${b}}</style><body style="--a:${a}">
+        <p style="--c:none;color:var(--a);opacity:var(--b)">a<b style="display:var(--c)">secret`
+      expect(JSON.stringify(readHtml('page', source, undefined, () => {}))).not.toContain('secret')
+    }),
+  )
+})
+
 test('any nesting of tags keeps each visible word once, with or without a listener', () => {
   const tags = 'p div ul ol li table tr td caption pre h1 b sup ruby rt blockquote math span'.split(' ')
   const pieces = [
@@ -160,4 +172,13 @@ test('any nesting of tags keeps each visible word once, with or without a listen
       expect(readHtml('page', source, undefined, () => {})).toEqual(trees)
     }),
   )
+})
+
+test.each([
+  '<col><col style="display:none" span=2><col>',
+  '<colgroup></colgroup><colgroup span=2 style="visibility:collapse"></colgroup>',
+])('the cells under %s stay hidden, unless they reach into a visible column', async columns => {
+  const rows = '<tr><td rowspan=2>a<td>x<td>x<td>b<tr><td colspan=2>x<td>c<tr><td colspan=2>d<td>x<td>e'
+  const { page, kinds } = await imported(`<table>${columns}${rows}`)
+  expect([page.value.text.replaceAll('\n', ''), kinds]).toEqual(['abcde', 'hidden hidden hidden hidden'])
 })

@@ -131,3 +131,7 @@ test.each([
 ])('%s stays hidden inside a paragraph', async element => {
   expect((await pageOf(`tea${element} time`)).value.text.trim()).toBe('tea time')
 })
+
+test('a hidden element without an end tag hides the rest of its paragraph', async () => {
+  expect(getMarkdown(await pageOf('tea<b hidden>secret\n\ntime'))).toBe('tea\n\ntime\n')
+})

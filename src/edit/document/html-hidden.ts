@@ -77,12 +77,15 @@ export function isClipped(style: Style): boolean {
   )
 }
 
+/** Matches the colours whose alpha is 0, such as `#0000`, `rgba(1, 2, 3, 0)` and `hsl(0 0% 0% / 0%)`. */
+const transparent = /^(transparent|#(\w{3}0|\w{6}00)|\w+\((([^,(]+,){3}|[^/(]+\/) ?[0.]+%? ?\))$/
+
 /** Returns the invisibility of an element, given that of its parent. */
 export function invisibilityOf({ tag }: Subject, style: Style, outer: Invisibility): Invisibility {
   if (tag !== 'mphantom' && Object.keys(style).length === 0) return outer
   const { visibility = '', color = 'inherit', 'font-size': size = 'inherit' } = style
   const showsBackground = (style['background-clip'] ?? style['-webkit-background-clip']) === 'text'
-  const isTransparent = /^(transparent|rgba\((\d+, ?){3}0\))$/.test(color) && !showsBackground
+  const isTransparent = transparent.test(color) && !showsBackground
   // Spreadsheets give their cells sizes that tables ignore.
   const box = /^t[rdh]$/.test(tag) ? { opacity: style.opacity ?? '' } : style
   return {

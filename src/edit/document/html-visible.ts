@@ -6,6 +6,7 @@ import type { DefaultTreeAdapterMap } from 'parse5'
 import { cascadeOf } from './css-cascade'
 import type { Style } from './css-properties'
 import type { Subject } from './css-selectors'
+import { hiddenCells } from './html-columns'
 import {
   type Invisibility,
   invisibilityOf,
@@ -15,7 +16,7 @@ import {
   mediaTags,
 } from './html-hidden'
 import { parseHtml } from './html-parse'
-import { checkDepth } from './limits'
+import { checkDepth, counterOf } from './limits'
 
 type Node = DefaultTreeAdapterMap['childNode']
 type Element = DefaultTreeAdapterMap['element']
@@ -101,6 +102,13 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
   const cascade = cascadeOf(name, html.length, { nameOf, names })
   const classSets = new Map<string, Set<string>>()
   const sheets: Source[] = []
+  const inHiddenColumns = new Set<Subject>()
+  const countPositions = counterOf(name, 'grid')
+
+  function isHiddenColumn(column: Subject): boolean {
+    const style = cascade.styleOf(column)
+    return style.visibility === 'collapse' || isRemoved(column, style)
+  }
 
   function sourcesOf(nodes: readonly Node[], parent: Source | undefined, depth: number): Source[] {
     checkDepth(name, depth, depthMax)
@@ -161,7 +169,10 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
     if (style['mso-element'] === 'comment' || subject.classes.has('msocomtxt')) return void drop?.('comment', offset)
     if (isRemoved(subject, hiding)) return void (hasContent(node) && drop?.('hidden', offset))
 
-    const invisibility = invisibilityOf(subject, hiding, around.invisibility)
+    if (tag === 'table')
+      for (const cell of hiddenCells(subject, isHiddenColumn, countPositions)) inHiddenColumns.add(cell)
+    const outer = inHiddenColumns.has(subject) ? { isClipped: true } : around.invisibility
+    const invisibility = invisibilityOf(subject, hiding, outer)
     const isInvisible = invisibility.isClipped || invisibility.isHidden
     const hiddenAt = around.hiddenAt ?? offset
     const isMedia = mediaTags.test(tag)

@@ -51,12 +51,13 @@ const singleTag = /^<(!--|(br|img|wbr)[\s/>]|(source|track|embed)\s[^>]*src|a\s+
 
 /** Attributes that can hide an element. As text, it would show its content. */
 const hidingAttribute = /\s(hidden[\s/>=]|(style|class)\s*=)/i
+const hiddenTag = /\shidden[\s/>=]|display: ?none|visibility: ?hidden/i
 
 /**
  * Turns inline HTML into text, unless it ends in its block and is a known or styled element. Otherwise `List<T>`
  * vanishes, and `List<U>` underlines the rest.
  */
-function readTags({ tokens }: StateCore): void {
+function readTags({ tokens, Token }: StateCore): void {
   const known = new RegExp(`^(${pairedTags})$`)
   // Counts the elements that HTML blocks have left open, as in `<details>`, a blank line, and `text</details>`.
   const outer = new Map<string, number>()
@@ -83,6 +84,12 @@ function readTags({ tokens }: StateCore): void {
     }
     // An anchor that stayed open would wrap the rest of the document.
     for (const token of open.a ?? []) if (token.type !== 'text') token.content += '</a>'
+    // A hidden element without an end tag hides the rest of its block.
+    for (const [tag, starts] of Object.entries(open))
+      for (const token of starts.filter(({ content }) => known.test(tag) && hiddenTag.test(content))) {
+        token.type = 'html_inline'
+        children?.push(Object.assign(new Token('html_inline', '', 0), { content: `</${tag}>` }))
+      }
   }
 }
 
