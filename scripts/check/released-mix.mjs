@@ -66,6 +66,7 @@ export async function checkMix(folder, paths) {
   }
   await run(initialInOldClient, old)
   await run(weakThroughServer, old)
+  await run(weakUnderReadRule, old)
   await run(catchingUp, released)
   if (isEarly) await checkDates(released, current)
   // Only the first release cannot read records with new fields, and has no rooms and no rules.
@@ -237,6 +238,21 @@ async function weakThroughServer(m, old) {
   const [writer, reader] = [await old('a', a), await old('b', b)]
   writer.here.change(here => here.set(1))
   await eventually(() => deepStrictEqual(reader.here.value.get('a'), 1))
+}
+
+/** The release knows no private entries. They must still disappear and return when only the reader moves. */
+async function weakUnderReadRule(m, old) {
+  const { server, a, b } = star(m, ['a', 'b'])
+  const schema = { here: m.weak(m.presence()) }
+  const rules = m.rulesOf(schema, { here: { read: ({ own, other }) => own === other } })
+  await start(m, schema)('server', { ...server, rules, authorize: () => true })
+  const writer = await old('a', a)
+  const reader = await old('b', b)
+  writer.here.change(here => here.set(1))
+  for (const own of [1, 2, 1, 2, 1]) {
+    reader.here.change(here => here.set(own))
+    for (const { here } of [reader, writer]) await eventually(() => deepStrictEqual(here.value.size, 3 - own))
+  }
 }
 
 /** The release cannot read a record with a new field. It must stop at it, and not leave it out of a snapshot. */

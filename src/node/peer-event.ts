@@ -1,8 +1,12 @@
 /**
  * The events of connections.
  */
+import type { Json } from '../codec/value'
 import type { ReadRules } from './selection/rights'
 import type { PeerRole } from './sync/sync'
+
+/** Returns true if a peer with the value `own` may read another writer's value. It never throws. */
+export type WeakReadRule = (own: Json | undefined, other: Json, writer: string) => boolean
 
 /** A connection opened, closed, or changed its backpressure. */
 export type PeerEvent =
@@ -17,6 +21,8 @@ export type PeerEvent =
       readonly denied?: readonly string[] | undefined
       /** The read rules that apply to the peer. */
       readonly readers?: ReadRules | undefined
+      /** Those of weak fields, by their stored names. */
+      readonly weakRules?: ReadonlyMap<string, WeakReadRule> | undefined
       /** Equal for connections of one instance with the same users and read permissions. */
       readonly view?: string | undefined
       /** The number of fields that the peer lets this node change. */
@@ -25,6 +31,8 @@ export type PeerEvent =
       readonly isDialed?: boolean | undefined
       /** True if the peer is another tab of this browser. */
       readonly isTab?: boolean | undefined
+      /** True if the peer is a page, frame or worker at the other end of a message port. */
+      readonly isPort?: boolean | undefined
       /**
        * True if the peer's release has the outbox protocol, in which a server accepts or rejects each pending change.
        */

@@ -14,6 +14,9 @@ export type Lane = 'data' | 'calls' | 'votes' | 'weak'
 export const knowsTransfers = (connection: { readonly level?: number | undefined } | undefined): boolean =>
   (connection?.level ?? 0) >= 6
 
+/** With the headers of DTLS and SCTP, this fits the 1,200 bytes that WebRTC and QUIC assume of every route. */
+export const datagramBytesMax = 1100
+
 export interface Traffic {
   /**
    * Returns true while a transfer in this lane travels to or from a peer, and shortly after it. A missing answer is
@@ -22,6 +25,8 @@ export interface Traffic {
   readonly isBusy: (peer: string, lane: Lane) => boolean
   /** Returns true if a message to a peer would wait behind another one of its lane. */
   readonly isFull: (peer: string, lane: Lane) => boolean
+  /** Returns true while the connection to a peer carries datagrams. */
+  readonly hasDatagrams?: (peer: string) => boolean
   /** Describes this end of the connections, for other tabs. A simulated node has none. */
   readonly local?: () => LocalEnd
 }

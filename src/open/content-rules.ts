@@ -93,6 +93,12 @@ function changedKeys(
 
 type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | AnyRowRules
 
+function answerOf(rule: AnyRule, declared: Guaranteed, change: TimedChange): unknown {
+  if (typeof rule === 'function') return rule(change)
+  if (declared.guarantee !== 'weak') return answerOfRows(rule, declared, change)
+  return rule.write === undefined || rule.write(change as never)
+}
+
 /**
  * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to
  * fail early.
@@ -141,7 +147,7 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Room
   const check: Rules<User>['check'] = (field, change) => {
     const rule = byField.get(field)
     if (rule === undefined) return undefined
-    const answer = typeof rule === 'function' ? rule(change) : answerOfRows(rule, declared(field), change)
+    const answer = answerOf(rule, declared(field), change)
     refusePromise(
       answer,
       `The rule of ${field} returned a promise. Rules must be synchronous. ` +

@@ -132,6 +132,8 @@ export type {
   RowRules,
   RuleValue,
   SchemaRules,
+  WeakRead,
+  WeakRules,
 } from './rule-types'
 export { type PendingChange, pendingChanges } from './status-report'
 export type {

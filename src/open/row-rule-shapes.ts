@@ -40,8 +40,9 @@ export function checkRowRules(schema: Schema, field: string, rules: object): voi
 function whyNotRuled(declared: Guaranteed, rules: object): string | undefined {
   const { type, guarantee } = declared
   if ('readRows' in rules || 'parent' in rules) return whyNoFilters(declared)
+  if (guarantee === 'weak') return undefined
   if ('read' in rules) return whyNoRows(type, guarantee)
-  return isMap(type) && guarantee !== 'weak' ? undefined : 'it is not a map'
+  return isMap(type) ? undefined : 'it is not a map'
 }
 
 function checkParent(schema: Schema, field: string, given: unknown): void {

@@ -99,7 +99,35 @@ export interface RoomRowRules<Row, User, Value> extends Pick<RowRules<Row, User>
   readonly write?: (change: RowChange<Row, User> & WithValue<Value>) => boolean | string
 }
 
-/** The argument of `rulesOf`: {@link SchemaRules} with `readRows`, `parent` and `value`. */
+/** The argument of a weak field's read rule. */
+export interface WeakRead<Value, User> {
+  /** The `user` that `authorize` returned for the reader. */
+  readonly user: User
+  /** The reader's own value in this field, if it has one. */
+  readonly own: Value | undefined
+  /** The value that the reader would see. */
+  readonly other: Value
+  /** The replica name of the store that has set `other`. */
+  readonly writer: string
+}
+
+/**
+ * The rules of a weak field.
+ *
+ * @see docs/guarantees/weak.md#choose-who-sees-an-entry
+ */
+export interface WeakRules<Value, User> {
+  /** Returns true if a user may see an entry. It must depend only on its argument. Default: all entries are visible. */
+  readonly read?: (entry: WeakRead<Value, User>) => boolean
+  /** Returns `true` to allow a new value, or the reason to reject it. */
+  readonly write?: (change: {
+    readonly user: User
+    readonly before: Value | undefined
+    readonly after: Value
+  }) => boolean | string
+}
+
+/** The argument of `rulesOf`: {@link SchemaRules} with `readRows`, `parent`, `value` and rules for weak fields. */
 export type RoomRules<S, User> = {
   readonly [Name in keyof S]?:
     | ((
@@ -108,4 +136,5 @@ export type RoomRules<S, User> = {
     | (Required<ChangedValues<S>>[Name] extends ReadonlyMap<string, infer Row>
         ? RoomRowRules<Row, User, RuleValue<S, Name>>
         : never)
+    | (S[Name] extends { readonly guarantee: 'weak' } ? WeakRules<Required<ChangedValues<S>>[Name], User> : never)
 }

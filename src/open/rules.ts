@@ -30,7 +30,7 @@ import { type Field, fieldByLabel, type Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
 import { type Guard, ruleProblem, validatorProblem } from './guards/content-checks'
 import { checkedGrant, checkedRefusal, serversOwn } from './guards/permissions'
-import { type Report, type RuleOf, readRulesOf, reporterOf } from './guards/read-rules'
+import { type Report, type RuleOf, type RuleSource, readRulesOf, reporterOf, weakRulesOf } from './guards/read-rules'
 import { notTogether, UnavailableField } from './guards/room-value'
 import { holdsWhole, indexesIn } from './guards/room-versions'
 import { inFields, migrated } from './guards/shown-change'
@@ -153,17 +153,25 @@ export class RuledAccess implements Access {
     const { plan } = this.#parts
     if (this.#holdsAllRows(peer)) return undefined
     const { user, read } = peer.given ?? everything
-    const ruled = ruledFields(this.#parts).filter(({ name }) => includes(read, name))
-    const withheld = this.#withheld.filter(({ name }) => includes(read, name))
-    if (ruled.length + withheld.length === 0) return undefined
-    const ruleOf = this.#readRules(peer.given ?? everything)
+    const ruled = ruledFields(this.#parts).filter(
+      ({ name, datum }) => includes(read, name) && datum.guarantee !== 'weak',
+    )
+    const withheld = this.#withheld.filter(({ name, of }) => includes(read, name) && of !== 'weak')
+    const weakRules = this.privateMaps.length > 0 ? weakRulesOf(this.#ruleSource(), user) : undefined
+    if (ruled.length + withheld.length === 0) return weakRules && { rules: { weakRules }, markers: none }
+    const ruleOf = readRulesOf(this.#ruleSource(), peer.given ?? everything)
     const readers = new Map<string, ReadRule>(ruled.map(field => [field.name, ruleOf(field)]))
     const hash = hashWriter(0)
     hash.value(user ?? null)
-    const local = withheld.flatMap(({ of, name }) => (of === 'strong' ? [] : { of, name, datum: { guarantee: of } }))
+    const local = withheld.flatMap(({ of, name }) =>
+      of === 'strong' || of === 'weak' ? [] : { of, name, datum: { guarantee: of } },
+    )
     for (const { name } of local) readers.set(name, { field: name, read: () => false })
     const markers = markersFor([...readers.keys()], [...plan.local, ...local], hash.hash())
-    return { readers, markers: markers.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))) }
+    return {
+      rules: { readers, weakRules },
+      markers: markers.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))),
+    }
   }
 
   permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
@@ -192,9 +200,10 @@ export class RuledAccess implements Access {
     return this.#reporter
   }
 
-  #readRules(grant: Grant): RuleOf {
+  #ruleSource(): RuleSource {
     const { plan, options } = this.#parts
-    return readRulesOf({ plan, readers: options.rules?.readers, withheld: this.#withheld, report: this.#report }, grant)
+    const readers = options.authorize && options.rules?.readers
+    return { plan, readers, withheld: this.#withheld, report: this.#report }
   }
 
   #guardFor(rules: Rules, grant: Grant): Guard {
@@ -205,7 +214,7 @@ export class RuledAccess implements Access {
       rules,
       user: grant.user,
       ruleOf: map => {
-        this.#writersRules ??= memoByIdentity((each: Grant) => this.#readRules(each))
+        this.#writersRules ??= memoByIdentity((each: Grant) => readRulesOf(this.#ruleSource(), each))
         return this.#writersRules(grant)(map)
       },
       isWhole: field => this.#node !== undefined && holdsWhole(this.#node.state, plan, field),

@@ -330,6 +330,7 @@ function peersOf(
           // A peer that has not reported its version yet may lack everything.
           behind: behind === undefined ? writesIn(state) : sumOf(behind),
           isSlow: link?.outbound.isSlow ?? false,
+          ...(peers.hasDatagrams(name) && { usesDatagrams: true }),
           ahead: sumOf(ahead),
           heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, reported[name]?.heardMs),
           needsUpgrade,

@@ -19,6 +19,11 @@ export interface Connection {
   readonly storeName?: string
   /** Sends a frame of at most `frameBytesMax` bytes. Does nothing after the connection has closed. */
   readonly send: (frame: Uint8Array) => void
+  /**
+   * Sends at most 1,100 bytes of weak data that may be lost, doubled or reordered. It should drop them rather than
+   * queue them. The store uses it after `setDatagrams(true)`.
+   */
+  readonly sendDatagram?: (datagram: Uint8Array) => void
   /** Returns the number of bytes not yet handed to the network. The sender uses it for backpressure. */
   readonly bufferedBytes: () => number
   /** Pauses or resumes reading from the network. Omit it if the platform cannot pause, as in browsers. */
@@ -32,6 +37,8 @@ export interface Connection {
    * Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice.
    */
   readonly close: (reason: string, code?: CloseCode) => void
+  /** True for a message port, whose other end is on this device. @internal */
+  readonly isPort?: boolean
   /** A room server sets it for its clients. @internal */
   readonly intake?: Intake
 }
@@ -69,6 +76,10 @@ export interface ConnectionHandlers {
   readonly isAccepted?: () => boolean
   /** Reports that the connection may be dead. The store closes it within a second unless the peer responds. */
   readonly doubt?: () => void
+  /** Passes on a datagram of the peer. Set if the connection has `sendDatagram`. */
+  readonly datagram?: (datagram: Uint8Array) => void
+  /** Reports whether datagrams reach the peer. Set if the connection has `sendDatagram`. */
+  readonly setDatagrams?: (areWorking: boolean) => void
 }
 
 /**

@@ -141,6 +141,8 @@ export interface PeerStatus {
   readonly behind: number
   /** True if the connection is under backpressure. The peer then receives several changes merged into one. */
   readonly isSlow: boolean
+  /** True while weak values travel to the peer as datagrams. Absent while they use the ordered connection. */
+  readonly usesDatagrams?: boolean
   /** The number of the peer's writes that are known to be missing locally. */
   readonly ahead: number
   /**

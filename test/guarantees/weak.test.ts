@@ -54,7 +54,7 @@ function node(options?: Partial<WeakTimes>) {
     return times
   }
   const receive = (more?: Partial<WireSlot>, field = 'here') =>
-    receiveNews(context, () => undefined, 'b', [{ datum: field, slots: [slot(more)] }])
+    receiveNews(context, { from: 'b', changeFilter: () => undefined }, [{ datum: field, slots: [slot(more)] }])
   return {
     part,
     full,

@@ -4,7 +4,7 @@
  * A browser port does not report that its peer has stopped. Within one origin a Web Lock detects it, and otherwise
  * `keepAliveMs` does. The transport trusts the holder of the other port.
  */
-import type { Transport } from '../../store/adapter'
+import type { Connection, Transport } from '../../store/adapter'
 import type { Backoff } from './backoff'
 import { type LifeLockOptions, livenessLock } from './liveness-lock'
 import { portLink } from './port-connection'
@@ -55,7 +55,8 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
   return {
     label,
     async start(host) {
-      const link = portLink(message => port.postMessage(message), label, {}, host, options)
+      const connected = (connection: Connection) => host.connected({ ...connection, isPort: true })
+      const link = portLink(message => port.postMessage(message), label, {}, { ...host, connected }, options)
       const self = `${host.random().toString(36)}-${host.random().toString(36)}`
       const announceLock = () => port.postMessage({ meldkit: 'held', by: self } satisfies Held)
       const lock = livenessLock(options, self, announceLock)

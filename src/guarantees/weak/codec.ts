@@ -2,7 +2,8 @@
  * The messages of weak data, and their encoding. A slot is one writer's latest value in one field. Caches store slots
  * alone.
  *
- * A message is dropped if its sender or receiver has restarted since, or if a later message has overtaken it.
+ * A message is dropped if its sender or receiver has restarted since, or if a later message has overtaken it. A
+ * datagram may still have the newest values of some writers, so it is compared slot by slot.
  */
 
 import { stampMax } from '../../clocks/hlc'
@@ -27,6 +28,10 @@ export function contentBytes(content: Json): number {
   return writer.done().length
 }
 
+export const hasPrivate: (news: readonly WeakNews[]) => boolean = /* @__PURE__ */ memoByIdentity(
+  (news: readonly WeakNews[]) => news.some(({ slots }) => slots.some(({ isPrivate }) => isPrivate)),
+)
+
 /** Memoized, so a list that goes to many peers is encoded once. */
 export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE__ */ memoByIdentity(
   (news: readonly WeakNews[]) => {
@@ -39,6 +44,8 @@ export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE_
         head.optional(content)
       })
     })
+    // Earlier releases and caches get no private slots, and so no such flags.
+    if (hasPrivate(news)) for (const { slots } of news) for (const slot of slots) head.uint(slot.isPrivate ? 1 : 0)
     return head.done()
   },
 )
@@ -47,8 +54,11 @@ export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE_
 export function decodeNews(bytes: Uint8Array, limits: Limits = {}): readonly WeakNews[] {
   const head = byteReader(bytes, 0, bytes.length, limits)
   const news = head.list((): WeakNews => ({ datum: readText({ head }), slots: head.list(() => readSlot(head)) }))
-  if (head.offset() < bytes.length) head.refuse('the end', 'more bytes')
-  return news
+  if (head.offset() === bytes.length) return news
+  const withFlag = (slot: WireSlot): WireSlot => (head.uint() === 1 ? { ...slot, isPrivate: true } : slot)
+  const flagged = news.map(({ datum, slots }) => ({ datum, slots: slots.map(withFlag) }))
+  if (head.offset() < bytes.length || !hasPrivate(flagged)) head.refuse('the end', 'more bytes')
+  return flagged
 }
 
 function readSlot(head: ByteReader): WireSlot {
@@ -73,12 +83,19 @@ const timingsFormat = /* @__PURE__ */ listOf(
   }),
 )
 
-function writeWeak(to: BlobWriter, { session, by, number, spare, need, news, timings }: WeakMessage): void {
+function writeWeak(to: BlobWriter, message: WeakMessage): void {
+  const { session, by, number, spare, need, news, timings, resets = [], isDatagram = false } = message
+  const hasOptions = isDatagram || resets.length > 0
   for (const part of [session, by]) to.head.uint(part)
-  if (timings !== undefined) {
-    // A 0 announces the timings. It is unambiguous, because message numbers start at 1.
+  // A 0 announces the timings, and a second one the options. It is unambiguous, because message numbers start at 1.
+  if (timings !== undefined || hasOptions) {
     to.head.uint(0)
-    timingsFormat.write(to, timings)
+    timingsFormat.write(to, timings ?? [])
+  }
+  if (hasOptions) {
+    to.head.uint(0)
+    flag.write(to, isDatagram)
+    names.write(to, resets)
   }
   to.head.uint(number)
   names.write(to, spare)
@@ -88,12 +105,25 @@ function writeWeak(to: BlobWriter, { session, by, number, spare, need, news, tim
 
 function readWeak(from: BlobReader, limits: Limits): WeakMessage {
   const { head } = from
-
-  const [session, by, first] = [head.uint(), head.uint(), head.uint()]
-  const timings = first === 0 ? timingsFormat.read(from) : undefined
-  const [number, spare, need] = [first || head.uint(), names.read(from), names.read(from)]
-  const message: WeakMessage = { to: 'weak', session, by, number, spare, need, news: decodeNews(from.blob(), limits) }
-  return timings === undefined ? message : { ...message, timings }
+  const session = head.uint()
+  const by = head.uint()
+  const first = head.uint()
+  const timings = first === 0 ? timingsFormat.read(from) : []
+  const second = first || head.uint()
+  const isDatagram = second === 0 && flag.read(from)
+  const resets = second === 0 ? names.read(from) : []
+  return {
+    to: 'weak',
+    session,
+    by,
+    number: second || head.uint(),
+    spare: names.read(from),
+    need: names.read(from),
+    news: decodeNews(from.blob(), limits),
+    ...(timings.length > 0 && { timings }),
+    ...(resets.length > 0 && { resets }),
+    ...(isDatagram && { isDatagram }),
+  }
 }
 
 export const weakCodec: MessageCodec<WeakMessage> = {
@@ -122,6 +152,8 @@ export interface WireSlot {
   readonly ageMs: number
   /** Undefined when the writer has left, or when it has expired. */
   readonly content: Json | undefined
+  /** True if a read rule has decided about it (`readers.ts`). Needs level 6. */
+  readonly isPrivate?: boolean | undefined
 }
 
 /** The updated slots of one field. */
@@ -144,6 +176,10 @@ export interface WeakMessage {
   readonly news: readonly WeakNews[]
   /** The timing settings of those fields in `news` that the receiver's schema lacks. */
   readonly timings?: readonly FieldTiming[]
+  /** The fields in which the receiver must hide the entries that it got earlier. Needs level 6. */
+  readonly resets?: readonly string[]
+  /** True if it travels as a datagram. Needs level 6. */
+  readonly isDatagram?: boolean
 }
 
 /** The settings that a node needs to forward a field that it does not declare. */

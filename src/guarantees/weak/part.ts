@@ -16,9 +16,9 @@ import { peersOf, syncWith } from '../../node/replicated/partial-state'
 import type { SyncSession } from '../../node/sync/sync-message'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
+import { isDownstream, resetReader } from './readers'
 import {
   foundBy,
-  hasLanes,
   isAddressed,
   loseWriter,
   missedBy,
@@ -28,12 +28,25 @@ import {
   receiveWeak,
   removeLost,
 } from './receive'
-import { liveNews, publish, repeat, sendBacklog, sendBacklogs, sendNews, wake, write, writeNow } from './send'
+import {
+  liveNews,
+  publish,
+  repeat,
+  sendBacklog,
+  sendBacklogs,
+  sendNews,
+  sendRested,
+  wake,
+  write,
+  writeNow,
+} from './send'
 import {
   ageField,
   dropEmptyFields,
   emptyWeak,
   expireSlots,
+  hasLanes,
+  indexOf,
   never,
   nowIn,
   ownSlot,
@@ -68,8 +81,11 @@ export function weakPart(
     message(context, from, message) {
       if (isIdle(context))
         for (const peer of new Set([from, ...peersOf(context, 'eventual').keys()])) meetSynced(context, peer)
-      if (hasLanes(context, from) && isAddressed(context, from, message)) meet(context, from, message.session)
+      // A late datagram may be from an earlier session.
+      if (!message.isDatagram && hasLanes(context, from) && isAddressed(context, from, message))
+        meet(context, from, message.session)
       receiveWeak(context, changeFilter, from, message)
+      wake(context)
     },
     timer(context, [, name, peer]) {
       if (name === 'backlog') sendBacklogs(context)
@@ -117,9 +133,9 @@ function requestWeak(
     reply(context, operation, failed('The node has not started.'))
     return
   }
-  if (request.kind === 'hear') receiveNews(context, changeFilter, nobody, request.news)
+  if (request.kind === 'hear') receiveNews(context, { from: nobody, changeFilter }, request.news)
   else if (request.kind === 'say') {
-    const at = fields.findIndex(({ name }) => name === request.datum)
+    const at = indexOf(context, request.datum)
     if (request.content !== undefined || isShown(context, at)) publish(context, at, request.content)
   } else {
     fields.forEach(({ isRepeated }, at) => {
@@ -127,6 +143,7 @@ function requestWeak(
     })
     // The page may close before any timer fires.
     sendNews(context)
+    sendRested(context, never)
     const news = liveNews(context, nowIn(context), (_, writer) => writer === context.self)
     champEach(context.weak.peers, (peer, name) => {
       if (champGet(context.weak.backlogs, name)) writeNow(context, name, peer, { news })
@@ -145,6 +162,15 @@ function meetSynced(context: WeakContext, name: string): void {
   const known = peerOf(context, name)
   meet(context, name, known?.synced === synced ? known.life : synced)
   if (known?.synced !== synced) updatePeer(context, name, peerOf(context, name) as WeakPeer, { synced })
+  checkDownstream(context, name)
+}
+
+/** Sends the private slots to a peer that has started to sync through this node. */
+function checkDownstream(context: WeakContext, name: string): void {
+  const peer = peerOf(context, name) as WeakPeer
+  if (peer.isDownstream === isDownstream(context, name)) return
+  updatePeer(context, name, peer, { isDownstream: !peer.isDownstream })
+  write(context, name, peer, { news: liveNews(context, nowIn(context), (_, __, slot) => slot.isPrivate === true) })
 }
 
 /** Starts to exchange values with a server whose sync handshake is late. Any message makes it send its own. */
@@ -164,12 +190,11 @@ function meet(context: WeakContext, name: string, session: SyncSession): void {
   const peer: WeakPeer = isSame
     ? { ...known, own }
     : { life: session, synced: known?.synced, own, heard: 0, spared: new Set(), muted: new Set() }
-  updatePeer(context, name, peer)
+  updatePeer(context, name, peer, { isDownstream: isDownstream(context, name) })
   // A restarted peer does not renew or remove the values of its previous instance.
   if (!isSame) loseWriter(context, name)
   foundBy(context, name)
-  const news = liveNews(context, nowIn(context))
-  if (news.length > 0) write(context, name, peer, { news })
+  write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowIn(context)) })
   wake(context)
 }
 
@@ -179,8 +204,12 @@ function lose(context: WeakContext, name: string): void {
   missedBy(context, name)
   wake(context)
   if (peerOf(context, name) === undefined) return
-  const { peers, backlogs } = context.weak
-  updateWeak(context, { peers: champDelete(peers, name), backlogs: champDelete(backlogs, name) })
+  const { peers, backlogs, views } = context.weak
+  updateWeak(context, {
+    peers: champDelete(peers, name),
+    backlogs: champDelete(backlogs, name),
+    views: champDelete(views, name),
+  })
   champEach(context.weak.peers, (peer, other) => {
     if (!peer.muted.has(name)) return
     const muted = new Set(peer.muted)
@@ -209,5 +238,6 @@ function tickWeak(context: WeakContext): void {
   removeLost(context)
   proveAlive(context)
   if (context.weak.sendMs <= nowMs) sendNews(context)
+  sendRested(context, nowMs)
   wake(context)
 }

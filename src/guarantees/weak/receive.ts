@@ -12,23 +12,28 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
-import { knowsTransfers } from '../../node/traffic'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
-import { isTooFar, liveNews, mustWait, newsFor, publish, toWireSlot, wake, write, writeNow } from './send'
+import { isTooFar, liveNews, mustWait, newsFor, publish, write, writeNow } from './send'
 import {
   carriedSlots,
   carryField,
+  connectionTo,
   fieldAt,
+  hasLanes,
+  indexOf,
   isLater,
   keepSlot,
   never,
   nowIn,
+  type Origin,
+  overtaking,
   ownSlot,
   peerOf,
   repeatDelayOf,
   shareSlot,
   slotOf,
   timingAt,
+  toWireSlot,
   updateField,
   updatePeer,
   updateWeak,
@@ -44,11 +49,6 @@ import {
 
 /** The grace period. It covers a client's reconnection attempts after 0.25, 0.5, 1 and 2 seconds. */
 export const reconnectMs = 5000
-/**
- * A removal advances the writer's heartbeat counter by this much. A writer that is still alive notices, and
- * republishes.
- */
-const overtakeBeats = 0x100000
 /** A heartbeat that jumps by this much is forwarded immediately, because a peer's grace period is running. */
 const urgentBeats = 0x400
 
@@ -99,14 +99,14 @@ export function removeLost(context: WeakContext): void {
   if (nowMs < context.weak.lostMs) return
   let firstMs = never
   context.weak.data.forEach(({ slots }, at) => {
-    champEach(slots, ({ stamp, beat, untilMs, lostMs = never }, writer) => {
+    champEach(slots, (slot, writer) => {
+      const { stamp, untilMs, lostMs = never, isPrivate } = slot
       if (lostMs > nowMs) {
         firstMs = Math.min(firstMs, lostMs)
         return
       }
-      // If a hostile writer used the largest counter, its value is removed only here, and expires elsewhere.
-      const overtaking = Math.min(beat + overtakeBeats, Number.MAX_SAFE_INTEGER)
-      shareSlot(context, at, writer, { stamp, beat: overtaking, content: undefined, untilMs, from: context.self })
+      const beat = overtaking(slot)
+      shareSlot(context, at, writer, { stamp, beat, content: undefined, untilMs, from: context.self, isPrivate })
     })
   })
   updateWeak(context, { lostMs: firstMs })
@@ -121,14 +121,17 @@ const sparedMax = 10_000
  */
 export const nobody = ''
 
+/** The source of some slots, and the filter for their values. */
+interface Sender {
+  readonly from: string
+  readonly origin?: Origin
+  readonly changeFilter: ChangeFilter
+}
+
 interface Reply {
   readonly spare: Set<string>
   readonly news: WeakNews[]
 }
-
-/** Returns true if weak messages can pass the sync handshakes on the connection to a peer. */
-export const hasLanes = ({ outbox }: WeakContext, peer: string): boolean =>
-  knowsTransfers(outbox.contacts.get(peer)?.event)
 
 /**
  * Returns true if a message is meant for this node. Between a client and its server, the connection proves that, so
@@ -136,7 +139,7 @@ export const hasLanes = ({ outbox }: WeakContext, peer: string): boolean =>
  */
 export function isAddressed(context: WeakContext, from: string, { by }: WeakMessage): boolean {
   if (by === syncWith(context, 'eventual', from).session) return true
-  return hasLanes(context, from) && context.outbox.contacts.get(from)?.event.role !== undefined
+  return hasLanes(context, from) && connectionTo(context, from)?.role !== undefined
 }
 
 export function receiveWeak(
@@ -145,20 +148,21 @@ export function receiveWeak(
   from: string,
   message: WeakMessage,
 ): void {
-  const { session, number, spare, need } = message
+  const { session, number, spare, need, resets = [], isDatagram } = message
   const peer = peerOf(context, from)
-  if (peer === undefined || peer.life !== session || !isAddressed(context, from, message) || number <= peer.heard) {
+  if (peer?.life !== session || !isAddressed(context, from, message) || (!isDatagram && number <= peer.heard)) {
     note(context, 'weak message dropped')
     return
   }
+  const sender = { from, changeFilter, origin: { session, number, access: connectionTo(context, from)?.view } }
+  const news = newsFor(hiddenFor(context, from), message.news)
+  if (isDatagram) {
+    receiveDatagram(context, sender, news)
+    return
+  }
   updatePeer(context, from, peer, { heard: number, spared: sparedOf(peer, spare, need) })
-  const reply = receiveNews(
-    context,
-    changeFilter,
-    from,
-    newsFor(hiddenFor(context, from), message.news),
-    message.timings,
-  )
+  for (const field of new Set(resets)) hideEarlier(context, sender, field, news)
+  const reply = receiveNews(context, sender, news, message.timings)
   if (need.length > 0) {
     const nowMs = nowIn(context)
     // A slot that came from this peer, or whose writer is disconnected here too, does not prove that the writer is
@@ -168,7 +172,53 @@ export function receiveWeak(
     reply.news.push(...liveNews(context, nowMs, isNeeded))
   }
   answer(context, from, reply)
-  wake(context)
+}
+
+/** A datagram may arrive at any later time, so it only changes entries that are shown. It gets no reply. */
+function receiveDatagram(context: WeakContext, sender: Sender, news: readonly WeakNews[]): void {
+  for (const { datum, slots } of news) {
+    const at = indexOf(context, datum)
+    for (const incoming of at < 0 ? [] : slots) {
+      const { writer, stamp } = incoming
+      const known = slotOf(context, at, writer)
+      const isShown = known?.content !== undefined && known.untilMs > nowIn(context)
+      if (!isShown || !isLater(incoming, known) || isOvertaken(sender, known)) note(context, 'late datagram ignored')
+      else if (maySpeakFor(context, sender, writer) && !isTooFar(context, stamp))
+        acceptSlot(context, sender, at, incoming, known)
+    }
+  }
+}
+
+/** The values of this node and of its peers are accepted only from their writer. */
+const maySpeakFor = (context: WeakContext, { from }: Sender, writer: string): boolean =>
+  writer === from || (writer !== context.self && peerOf(context, writer) === undefined)
+
+/** Returns true if a later message of the same sender has already set a slot. */
+function isOvertaken({ from, origin }: Sender, known: WeakSlot | undefined): boolean {
+  if (origin === undefined || known?.from !== from) return false
+  return known.origin?.session === origin.session && known.origin.number > origin.number
+}
+
+/** Returns true if a peer decides whether this node may read a writer's entry. A client never does. */
+function decidesAbout(context: WeakContext, { from }: Sender, writer: string): boolean {
+  const role = connectionTo(context, from)?.role
+  if (role !== undefined) return role === 'server'
+  return from === nobody || from === writer || from === (context.outbox.upstream ?? from)
+}
+
+/** Hides the entries that an earlier connection was allowed, except those that `news` confirms. */
+function hideEarlier(context: WeakContext, sender: Sender, field: string, news: readonly WeakNews[]): void {
+  const at = indexOf(context, field)
+  if (at < 0) return
+  const { from, origin } = sender
+  const confirmed = new Set(news.find(({ datum }) => datum === field)?.slots.map(({ writer }) => writer))
+  champEach(fieldAt(context, at).slots, (slot, writer) => {
+    const { stamp, beat, content, untilMs, isPrivate } = slot
+    const isEarlier = content !== undefined && (isPrivate || slot.from === from) && !isOvertaken(sender, slot)
+    if (!isEarlier || confirmed.has(writer)) return
+    if (maySpeakFor(context, sender, writer) && decidesAbout(context, sender, writer))
+      shareSlot(context, at, writer, { stamp, beat, content: undefined, untilMs, from, origin, isPrivate: true })
+  })
 }
 
 function sparedOf({ spared }: WeakPeer, spare: readonly string[], need: readonly string[]): ReadonlySet<string> {
@@ -181,8 +231,7 @@ function sparedOf({ spared }: WeakPeer, spare: readonly string[], need: readonly
 /** Merges slots, and returns the reply for their sender. */
 export function receiveNews(
   context: WeakContext,
-  changeFilter: ChangeFilter,
-  from: string,
+  sender: Sender,
   news: readonly WeakNews[],
   timings?: readonly FieldTiming[],
 ): Reply {
@@ -193,23 +242,17 @@ export function receiveNews(
     const isDeclared = fields.some(({ name, isCarried }) => name === datum && !isCarried)
     if (!isDeclared) carryField(context, datum, timingOf?.get(datum))
     const state = context.weak
-    const at = state.fields.findIndex(({ name }) => name === datum)
+    const at = indexOf(context, datum)
     if (at < 0) continue
-    for (const incoming of slots) receiveSlot(context, changeFilter, at, from, incoming, reply)
+    for (const incoming of slots) receiveSlot(context, sender, at, incoming, reply)
     // Only an accepted value may add a field or change its timing.
     if (!isDeclared && context.weak.data === state.data) updateWeak(context, { fields, data })
   }
   return reply
 }
 
-function receiveSlot(
-  context: WeakContext,
-  changeFilter: ChangeFilter,
-  at: number,
-  from: string,
-  incoming: WireSlot,
-  reply: Reply,
-): void {
+function receiveSlot(context: WeakContext, sender: Sender, at: number, incoming: WireSlot, reply: Reply): void {
+  const { from } = sender
   const { writer } = incoming
   const nowMs = nowIn(context)
   if (isTooFar(context, incoming.stamp)) {
@@ -218,6 +261,7 @@ function receiveSlot(
   }
   const { name, expireMs } = timingAt(context, at)
   const known = slotOf(context, at, writer)
+  if (isOvertaken(sender, known)) return
   const isNews = known === undefined || isLater(incoming, known)
   const direct = writer === from ? undefined : peerOf(context, writer)
   if (direct !== undefined) {
@@ -229,28 +273,44 @@ function receiveSlot(
       writeNow(context, writer, direct, { news: [{ datum: name, slots: [incoming] }] })
   } else if (isNews) {
     if (writer === context.self && known?.from === writer) publish(context, at, known.content, incoming.stamp)
-    else acceptSlot(context, changeFilter, at, from, incoming, known)
-  } else if (writer !== context.self && isLater(known, incoming)) {
-    reply.news.push({ datum: name, slots: [toWireSlot(writer, known, expireMs, nowMs)] })
-  } else if (writer === from) {
+    else acceptSlot(context, sender, at, incoming, known)
+  } else if (writer !== context.self) {
+    if (isLater(known, incoming)) reply.news.push({ datum: name, slots: [toWireSlot(writer, known, expireMs, nowMs)] })
+    else receiveAgain(context, sender, at, incoming, known)
+  }
+}
+
+/** A reader's own value decides what it may read, so the write rule must see it again with each new user. */
+function isNewOwnValue(context: WeakContext, sender: Sender, at: number, writer: string, known: WeakSlot): boolean {
+  const { from, origin } = sender
+  const isRuled = connectionTo(context, from)?.weakRules?.has(timingAt(context, at).name) === true
+  return isRuled && (from === writer || from === known.from) && known.origin?.access !== origin?.access
+}
+
+/** Handles a slot with the version that this node has already. */
+function receiveAgain(context: WeakContext, sender: Sender, at: number, incoming: WireSlot, known: WeakSlot): void {
+  const { from } = sender
+  const { writer, isPrivate } = incoming
+  const flips = (known.content === undefined) !== (incoming.content === undefined)
+  // Not every peer may make it public again, or the two forms could chase each other through a mesh.
+  const isSource = from === writer || from === known.from || from === context.outbox.upstream
+  const isVerdict = isPrivate ? flips || !known.isPrivate : known.isPrivate && isSource
+  if (isNewOwnValue(context, sender, at, writer, known) || (isVerdict && decidesAbout(context, sender, writer)))
+    acceptSlot(context, sender, at, incoming, known)
+  else if (writer === from) {
     // The writer has confirmed its value directly. That ends its grace period, and ties the value to its connection.
     const { lostMs: _, ...confirmed } = known
     keepSlot(context, at, writer, { ...confirmed, from })
   }
 }
 
-function acceptSlot(
-  context: WeakContext,
-  changeFilter: ChangeFilter,
-  at: number,
-  from: string,
-  incoming: WireSlot,
-  known?: WeakSlot,
-): void {
+function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: WireSlot, known?: WeakSlot): void {
+  const { from, origin, changeFilter } = sender
   const field = timingAt(context, at)
   const { name, expireMs } = field
   const nowMs = nowIn(context)
-  const { writer, stamp, beat, ageMs } = incoming
+  const { writer, stamp, beat, ageMs, isPrivate } = incoming
+  if (isPrivate && !decidesAbout(context, sender, writer)) return
   const untilMs = nowMs + expireMs - ageMs
   if (untilMs + expireMs <= nowMs) return
   // Peers that declare the field may use a longer expiry, and would mistake an expired copy for a removal.
@@ -269,8 +329,10 @@ function acceptSlot(
   const content = isOver ? undefined : valuesEqual(known?.content, incoming.content) ? known?.content : incoming.content
 
   // A plain heartbeat can wait, and share a message with those of other writers.
-  const isRepeated = stamp === known?.stamp && content === known.content && beat < known.beat + urgentBeats
-  shareSlot(context, at, writer, { stamp, beat, content, untilMs, from }, isRepeated ? repeatDelayOf(field) : undefined)
+  const isSame = stamp === known?.stamp && content === known.content
+  const isPlain = isSame && beat < known.beat + urgentBeats && !isNewOwnValue(context, sender, at, writer, known)
+  const slot = { stamp, beat, content, untilMs, from, origin, isPrivate }
+  shareSlot(context, at, writer, slot, isPlain ? repeatDelayOf(field) : undefined)
 }
 
 /** Returns true if another writer fits. Evicts a tombstone if necessary. */
@@ -290,7 +352,8 @@ function answer(context: WeakContext, to: string, { spare, news }: Reply): void 
   const peer = peerOf(context, to)
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return
 
-  if ([...spare].some(writer => !peer.muted.has(writer)))
+  // A peer under a read rule must not learn who else is here.
+  if ([...spare].some(writer => !peer.muted.has(writer)) && !connectionTo(context, to)?.weakRules)
     champEach(context.weak.peers, (_, name) => {
       if (name !== to) spare.add(name)
     })

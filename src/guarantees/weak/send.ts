@@ -11,26 +11,34 @@ import { type Json, valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
-import type { NodeState } from '../../node/node-state'
+import type { Mutable } from '../../node/part'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { stampTime } from '../../node/steady-clock'
 import { contentBytes, type WeakMessage, type WeakNews, type WireSlot } from './codec'
+import { markDatagrams, pack, takeRested } from './datagrams'
+import { disclose, updatesFor } from './readers'
 import {
   fieldAt,
+  indexOf,
   never,
+  newsOf,
   nowIn,
+  type OfNode,
   ownSlot,
   peerOf,
   shareSlot,
   slotOf,
   timingAt,
   timingsFor,
+  toWireSlot,
+  type Update,
   updateField,
+  updateOf,
+  updatePeer,
   updateWeak,
   type WeakContext,
   type WeakPeer,
   type WeakSlot,
-  type WithWeak,
 } from './state'
 
 /** A clock that shows a time before 2025 was never set. */
@@ -113,16 +121,11 @@ export interface Payload {
   readonly spare?: readonly string[]
   readonly need?: readonly string[]
   readonly news?: readonly WeakNews[]
-}
-
-export function toWireSlot(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): WireSlot {
-  const { stamp, beat, content, untilMs } = slot
-  return { writer, stamp, beat, ageMs: untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs), content }
+  readonly resets?: readonly string[]
+  readonly isDatagram?: boolean
 }
 
 type SlotFilter = (field: string, writer: string, slot: WeakSlot) => boolean
-
-type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 /**
  * Returns the unexpired slots, for a new peer, a cache or the next node instance. It includes tombstones, so that
@@ -147,16 +150,17 @@ export const mustWait = ({ weak, traffic }: WeakContext, peer: string): boolean 
 
 /** Sends current slots to one peer. While its connection is full, they join its backlog. */
 export function write(context: WeakContext, to: string, peer: WeakPeer, payload: Payload): void {
-  const { spare = [], need = [] } = payload
+  const { spare = [], need = [], resets = [] } = payload
   const isWaiting = mustWait(context, to)
   const readable = newsFor(hiddenFor(context, to), payload.news ?? [])
   if (isWaiting && readable.length > 0) addToBacklog(context, to, readable)
   const news = isWaiting ? [] : readable
-  if (news.length + spare.length + need.length > 0) writeNow(context, to, peer, { spare, need, news })
+  if (news.length + spare.length + need.length + resets.length > 0)
+    writeNow(context, to, peer, { spare, need, resets, news })
 }
 
 function findSlot(context: WeakContext, field: string, writer: string): WireSlot | undefined {
-  const at = context.weak.fields.findIndex(({ name }) => name === field)
+  const at = indexOf(context, field)
   const slot = at < 0 ? undefined : slotOf(context, at, writer)
   return slot && toWireSlot(writer, slot, timingAt(context, at).expireMs, nowIn(context))
 }
@@ -207,14 +211,18 @@ export function sendBacklogs(context: WeakContext): void {
 /** Sends to one peer even if its connection is full, in several messages if necessary. */
 export function writeNow(context: WeakContext, to: string, { life: by }: WeakPeer, payload: Payload): void {
   const { session } = syncWith(context, 'eventual', to)
-  let { spare = [], need = [] } = payload
-  const news = newsFor(hiddenFor(context, to), payload.news ?? [])
-  const timings = timingsFor(context, to, news)
+  let { spare = [], need = [], resets = [] } = payload
+  const news = disclose(context, to, newsFor(hiddenFor(context, to), payload.news ?? []))
+  if (payload.news !== undefined && news.length + spare.length + need.length + resets.length === 0) return
+  const timings = payload.isDatagram ? [] : timingsFor(context, to, news)
   let { number } = context.weak
   for (const part of portionsOf(news)) {
-    const message: WeakMessage = { to: 'weak', session, by, number: ++number, spare, need, news: part }
-    send<WeakMessage>(context, to, timings.length === 0 ? message : { ...message, timings })
-    spare = need = []
+    const message: Mutable<WeakMessage> = { to: 'weak', session, by, number: ++number, spare, need, news: part }
+    if (timings.length > 0) message.timings = timings
+    if (resets.length > 0) message.resets = resets
+    if (payload.isDatagram) message.isDatagram = true
+    send<WeakMessage>(context, to, message)
+    spare = need = resets = []
   }
   updateWeak(context, { number })
 }
@@ -233,62 +241,70 @@ function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[]
   )
 }
 
-/** A slot to send, and the peer that it came from. */
-interface Update {
-  readonly datum: string
-  readonly slot: WireSlot
-  readonly from: string
-}
-
-/** Sends each peer the pending updates, except those that it sent itself or receives directly from their writer. */
+/** Sends the pending updates. */
 export function sendNews(context: WeakContext): void {
   const nowMs = nowIn(context)
   const fresh = collect(context, nowMs, 'news', () => true)
+  const withDatagrams = new Set<string>()
+  champEach(context.weak.peers, (peer, name) => {
+    if (!context.traffic.hasDatagrams?.(name)) return
+    withDatagrams.add(name)
+    if (!peer.hadDatagrams) updatePeer(context, name, peer, { hadDatagrams: true })
+  })
+  const updates = withDatagrams.size > 0 ? markDatagrams(context, fresh) : fresh
   updateWeak(context, {
     data: context.weak.data.map(field => ({ ...field, news: emptyChamp() })),
     sentMs: nowMs,
     sendMs: never,
   })
-  const all = newsOf(fresh)
+  const all = newsOf(updates)
   champEach(context.weak.peers, (peer, name) => {
-    const others = fresh.filter(({ slot: { writer } }) => writer !== name)
-    const left = others.filter(({ slot: { writer }, from }) => from !== name && !peer.spared.has(writer))
-    // In a large batch, echoing a peer's own updates lets all peers share one list, which is encoded once.
-    const isAll = left.length === others.length && left.length >= ownShareMin * (fresh.length - others.length)
-    if (left.length > 0) write(context, name, peer, { news: isAll ? all : newsOf(left) })
+    const share = shareOf(context, name, peer, updates)
+    if (share.length === 0) return
+    if (withDatagrams.has(name)) {
+      const { ordered, datagrams } = pack(share)
+      write(context, name, peer, { news: ordered })
+      for (const news of datagrams) writeNow(context, name, peer, { news, isDatagram: true })
+    } else write(context, name, peer, { news: share === updates ? all : newsOf(share) })
   })
+}
+
+/** Repeats in order the values that rest by `untilMs`, since their last datagram may be lost. */
+export function sendRested(context: WeakContext, untilMs: number): void {
+  const rested = takeRested(context, untilMs)
+  if (rested.length === 0) return
+  champEach(context.weak.peers, (peer, name) => {
+    if (peer.hadDatagrams) write(context, name, peer, { news: newsOf(shareOf(context, name, peer, rested)) })
+  })
+}
+
+/** Returns the updates for a peer, except those that it sent itself or receives directly from their writer. */
+function shareOf(context: WeakContext, name: string, { spared }: WeakPeer, all: readonly Update[]): readonly Update[] {
+  const updates = updatesFor(context, name, all)
+  const others = updates.filter(({ slot }) => slot.writer !== name)
+  const left = others.filter(({ slot, from }) => from !== name && !spared.has(slot.writer))
+  // In a large batch, echoing a peer's own updates lets all peers share one list, which is encoded once.
+  const isAll = left.length === others.length && left.length >= ownShareMin * (updates.length - others.length)
+  return isAll ? updates : left
 }
 
 /** Returns the wanted slots among all `slots`, or among the unsent `news`. */
 function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Update[] {
   const found: Update[] = []
-  node.weak.fields.forEach(({ name, expireMs }, at) => {
+  node.weak.fields.forEach(({ name }, at) => {
     champEach<string, unknown>(fieldAt(node, at)[among], (_, writer) => {
       const slot = slotOf(node, at, writer)
-      // A node does not forward copies of its own old values, because peers would treat them as current.
-      if (slot === undefined || (writer === node.self && slot.from !== writer)) return
-      if (isWanted(name, writer, slot))
-        found.push({ datum: name, slot: toWireSlot(writer, slot, expireMs, nowMs), from: slot.from })
+      if (slot !== undefined && isWanted(name, writer, slot)) found.push(...updateOf(node, at, writer, nowMs))
     })
   })
   return found
-}
-
-function newsOf(fresh: readonly Omit<Update, 'from'>[]): readonly WeakNews[] {
-  const data = new Map<string, WireSlot[]>()
-  for (const { datum, slot } of fresh) {
-    const slots = data.get(datum)
-    if (slots === undefined) data.set(datum, [slot])
-    else slots.push(slot)
-  }
-  return Array.from(data, ([datum, slots]) => ({ datum, slots }))
 }
 
 /** Sets the timer for the earliest deadline. A timer that fires too early is set again. */
 export function wake(context: WeakContext): void {
   const { data, lostMs, missingMs, sendMs, wakeMs } = context.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)
-  const dueMs = data.reduce((first, { changeMs, repeatMs }) => Math.min(first, changeMs, repeatMs), firstMs)
+  const dueMs = data.reduce((first, field) => Math.min(first, field.changeMs, field.repeatMs, field.restMs), firstMs)
   if (dueMs >= wakeMs) return
   updateWeak(context, { wakeMs: dueMs })
   setTimer(context, ['weak'], Math.max(0, dueMs - nowIn(context)))

@@ -6,6 +6,7 @@
 
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
+import { getOrAdd } from '../../core/base/objects'
 import {
   type Champ,
   champDelete,
@@ -17,9 +18,11 @@ import {
 } from '../../core/collections/champ'
 import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
+import type { Connected } from '../../node/peer-event'
 import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
 import type { SyncSession } from '../../node/sync/sync-message'
-import type { FieldTiming, WeakNews } from './codec'
+import { knowsTransfers } from '../../node/traffic'
+import type { FieldTiming, WeakNews, WireSlot } from './codec'
 
 /** The settings of a weak field, as this node or a peer declares them. */
 export interface WeakTimes {
@@ -51,12 +54,42 @@ export interface WeakSlot extends SlotVersion {
   readonly from: string
   /** Set while the writer is disconnected: the time at which the value is removed, unless it is confirmed first. */
   readonly lostMs?: number
+  readonly origin?: Origin | undefined
+  readonly isPrivate?: boolean | undefined
+}
+
+/** The message in which a slot has arrived. */
+export interface Origin {
+  readonly session: SyncSession
+  readonly number: number
+  /** Identifies the sender's instance, user and permissions at that time. */
+  readonly access: string | undefined
+}
+
+/** A writer whose value has just travelled as a datagram. */
+interface Moving {
+  /** The time at which the value rests, unless it changes again. */
+  readonly restMs: number
+  /** The number of the period in which it was sent, and whether it was also sent in order. */
+  readonly period: number
+  readonly isOrdered: boolean
+}
+
+/** The state of one peer in a field with a read rule. */
+export interface ReaderView {
+  /** The values for which the rule runs as `own`. */
+  readonly own: readonly (Json | undefined)[]
+  /** The writers whose entries it has been sent. */
+  readonly shown: ReadonlySet<string>
 }
 
 export interface FieldState {
   readonly slots: Champ<string, WeakSlot>
-  /** The writers whose slots wait to be sent. */
-  readonly news: Champ<string, true>
+  /** The writers whose slots wait to be sent. A `change` replaces a value that peers show. */
+  readonly news: Champ<string, 'change' | 'other'>
+  readonly moving: Champ<string, Moving>
+  /** No moving writer rests before this time. */
+  readonly restMs: number
   /** No slot expires or is dropped before this time. */
   readonly changeMs: number
   /** The time of this node's next heartbeat. */
@@ -77,6 +110,10 @@ export interface WeakPeer {
   readonly spared: ReadonlySet<string>
   /** The writers whose values this node has asked the peer not to forward. */
   readonly muted: ReadonlySet<string>
+  /** True once it was sent a datagram. */
+  readonly hadDatagrams?: boolean | undefined
+  /** True if it was sent the private slots, because it syncs through this node. */
+  readonly isDownstream?: boolean | undefined
 }
 
 /** The slots that wait for a full connection, longest first. It names them, so a newer value takes no more room. */
@@ -88,6 +125,8 @@ export interface WeakState {
   readonly data: readonly FieldState[]
   readonly peers: Champ<string, WeakPeer>
   readonly backlogs: Champ<string, Backlog>
+  /** By peer and field. */
+  readonly views: Champ<string, ReadonlyMap<string, ReaderView>>
   /** The first `lostMs` of all slots. */
   readonly lostMs: number
   /** The disconnected peers, and the time at which a heartbeat is sent to them through other nodes. */
@@ -106,7 +145,14 @@ export interface WeakState {
 export const never: number = Infinity
 
 function emptyField(): FieldState {
-  return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
+  return {
+    slots: emptyChamp(),
+    news: emptyChamp(),
+    moving: emptyChamp(),
+    restMs: never,
+    changeMs: never,
+    repeatMs: never,
+  }
 }
 
 export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTimes[]): WeakState => {
@@ -115,6 +161,7 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
     data: fields.map(emptyField),
     peers: emptyChamp(),
     backlogs: emptyChamp(),
+    views: emptyChamp(),
     lostMs: never,
     missing: new Set(),
     missingMs: never,
@@ -127,9 +174,10 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
 
 /** Replaces parts of the state. The properties are listed so that all states share one hidden class. */
 export function updateWeak(context: WithWeak, parts: Partial<WeakState>): void {
-  const { fields, data, peers, backlogs, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = context.weak
+  const { fields, data, peers, backlogs, views, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } =
+    context.weak
   context.weak = Object.assign(
-    { fields, data, peers, backlogs, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
+    { fields, data, peers, backlogs, views, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
     parts,
   )
 }
@@ -141,22 +189,30 @@ export const timingAt = ({ weak }: WithWeak, at: number): WeakTimes => weak.fiel
 export const slotOf = (node: WithWeak, at: number, writer: string): WeakSlot | undefined =>
   champGet(fieldAt(node, at).slots, writer)
 
-export const ownSlot = (node: Pick<NodeState, 'self'> & WithWeak, at: number): WeakSlot | undefined =>
-  slotOf(node, at, node.self)
+export const ownSlot = (node: OfNode, at: number): WeakSlot | undefined => slotOf(node, at, node.self)
 
 export const peerOf = ({ weak }: WithWeak, name: string): WeakPeer | undefined => champGet(weak.peers, name)
 
+/** Returns the position of a field, or -1. */
+export const indexOf = ({ weak }: WithWeak, field: string): number =>
+  weak.fields.findIndex(({ name }) => name === field)
+
+export const connectionTo = ({ outbox }: WeakContext, peer: string): Connected | undefined =>
+  outbox.contacts.get(peer)?.event
+
+/** Returns true if weak messages can pass the sync handshakes on the connection to a peer. It then has level 6. */
+export const hasLanes = (context: WeakContext, peer: string): boolean => knowsTransfers(connectionTo(context, peer))
+
 export function updateField(context: WithWeak, at: number, parts: Partial<FieldState>): void {
-  const { slots, news, changeMs, repeatMs } = fieldAt(context, at)
-  const next = Object.assign({ slots, news, changeMs, repeatMs }, parts)
+  const { slots, news, moving, restMs, changeMs, repeatMs } = fieldAt(context, at)
+  const next = Object.assign({ slots, news, moving, restMs, changeMs, repeatMs }, parts)
   updateWeak(context, { data: context.weak.data.map((other, i) => (i === at ? next : other)) })
 }
 
 export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, parts?: Partial<WeakPeer>): void {
-  const { life, synced, own, heard, spared, muted } = peer
-  updateWeak(context, {
-    peers: champSet(context.weak.peers, name, Object.assign({ life, synced, own, heard, spared, muted }, parts)),
-  })
+  const { life, synced, own, heard, spared, muted, hadDatagrams, isDownstream } = peer
+  const next = Object.assign({ life, synced, own, heard, spared, muted, hadDatagrams, isDownstream }, parts)
+  updateWeak(context, { peers: champSet(context.weak.peers, name, next) })
 }
 
 /** Stores a slot without sending it to peers. */
@@ -172,9 +228,11 @@ export function shareSlot(context: WeakContext, at: number, writer: string, slot
   const { expireMs, gatherMs } = timingAt(context, at)
   const nowMs = nowIn(context)
   const sendMs = delayMs === undefined ? Math.max(nowMs, context.weak.sentMs + gatherMs) : nowMs + delayMs
+  const before = champGet(slots, writer)
+  const isChange = before?.content !== undefined && before.stamp !== slot.stamp
   updateField(context, at, {
     slots: champSet(slots, writer, slot),
-    news: champSet(news, writer, true),
+    news: champSet(news, writer, isChange ? 'change' : 'other'),
     changeMs: Math.min(changeMs, changeOf(slot, expireMs)),
   })
   if (sendMs < context.weak.sendMs) updateWeak(context, { sendMs })
@@ -184,6 +242,42 @@ export const nowIn = ({ moment }: WeakContext): number => moment.monotonicMs
 
 export function isLater(a: SlotVersion, b: SlotVersion): boolean {
   return a.stamp === b.stamp ? a.beat > b.beat : a.stamp > b.stamp
+}
+
+/**
+ * Returns the heartbeat counter of a removal on behalf of a writer. A writer that is still alive notices, and
+ * republishes. If a hostile one has used the largest counter, its value expires instead.
+ */
+export const overtaking = ({ beat }: SlotVersion): number => Math.min(beat + 0x100000, Number.MAX_SAFE_INTEGER)
+
+export function toWireSlot(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): WireSlot {
+  const { stamp, beat, content, untilMs, isPrivate } = slot
+  const ageMs = untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs)
+  return isPrivate ? { writer, stamp, beat, ageMs, content, isPrivate } : { writer, stamp, beat, ageMs, content }
+}
+
+/** A slot to send, and the peer that it came from. */
+export interface Update {
+  readonly datum: string
+  readonly slot: WireSlot
+  readonly from: string
+  /** Set if a datagram may carry it. With `isOrdered`, it also travels in order. */
+  readonly datagram?: { readonly bytes: number; readonly isOrdered: boolean }
+}
+
+/** Returns the update with a writer's current slot, or none. */
+export function updateOf(node: OfNode, at: number, writer: string, nowMs: number): readonly Update[] {
+  const slot = slotOf(node, at, writer)
+  const { name, expireMs } = timingAt(node, at)
+  // A node does not forward copies of its own old values, because peers would treat them as current.
+  if (slot === undefined || (writer === node.self && slot.from !== writer)) return []
+  return [{ datum: name, slot: toWireSlot(writer, slot, expireMs, nowMs), from: slot.from }]
+}
+
+export function newsOf(updates: readonly Omit<Update, 'from'>[]): readonly WeakNews[] {
+  const data = new Map<string, WireSlot[]>()
+  for (const { datum, slot } of updates) getOrAdd(data, datum, () => []).push(slot)
+  return Array.from(data, ([datum, slots]) => ({ datum, slots }))
 }
 
 /** Returns the time at which a value expires, or a tombstone is dropped. */
@@ -210,8 +304,8 @@ export function expireSlots(context: WeakContext, at: number): void {
   let { slots } = field
   let changeMs = never
   champEach(field.slots, (slot, writer) => {
-    const { stamp, beat, untilMs, from } = slot
-    const left = untilMs > nowMs ? slot : { stamp, beat, content: undefined, untilMs, from }
+    const { stamp, beat, untilMs, from, isPrivate } = slot
+    const left = untilMs > nowMs ? slot : { stamp, beat, content: undefined, untilMs, from, isPrivate }
     if (changeOf(left, expireMs) <= nowMs) {
       slots = champDelete(slots, writer)
       return
@@ -220,11 +314,15 @@ export function expireSlots(context: WeakContext, at: number): void {
     changeMs = Math.min(changeMs, changeOf(left, expireMs))
   })
   updateField(context, at, { slots, changeMs })
+  // A reader's own value may have expired, which changes what it can read.
+  if (slots !== field.slots && context.weak.views.size > 0) updateWeak(context, { sendMs: nowMs })
 }
 
 export interface WithWeak {
   weak: WeakState
 }
+
+export type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 export type WeakContext = StepContext & WithWeak
 
@@ -258,7 +356,7 @@ export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown
 }
 
 /** Returns this node's value, if the running instance wrote it. */
-export function ownValue(node: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
+export function ownValue(node: OfNode, at: number): Json | undefined {
   const own = ownSlot(node, at)
   return own?.from === node.self ? own.content : undefined
 }
@@ -288,7 +386,7 @@ export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 
  */
 export function carryField(context: WeakContext, name: string, sent: FieldTiming | undefined): void {
   const { fields, data } = context.weak
-  const at = fields.findIndex(field => field.name === name)
+  const at = indexOf(context, name)
   const known = fields[at]
   if (known !== undefined && sent === undefined) return
   const timing = { name, ...(sent ?? assumed), writersMax: slotsMax, isCarried: true }

@@ -109,6 +109,8 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
     isTab,
     isDialed,
     view: event.view,
+    isPort: event.isPort,
+    weakRules: event.weakRules,
   }
   setContact(context, peer, { event: kept, hello, hasAsked: false, isSlow: false, ...newContact })
   if (hidden?.length) setOutbox(context, { hidesFields: true })

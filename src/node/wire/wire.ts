@@ -51,6 +51,10 @@ const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['retired'],
 ]
 
+/** Returns true for a weak message whose head has under 128 bytes: that length, then the version and the number 19. */
+export const isShortWeakMessage = ([length = 0, kind]: Uint8Array): boolean =>
+  length > 0 && length < 128 && kind === wireVersion * kindsMax + 19
+
 const numberedNames: readonly string[] = /* @__PURE__ */ numbered.map(known => known[0])
 
 /**

@@ -1,9 +1,11 @@
-/** Binds `read`, `readRows` and `parent` to one user, for `node/selection/`. A rule that fails hides its rows. */
+/** Binds `read`, `readRows` and `parent` to one user. A rule that fails hides its rows or values. */
 
-import { isPlainObject } from '../../codec/value'
+import { forReaders } from '../../codec/read-only'
+import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, show } from '../../core/base/error'
 import { getOrAdd } from '../../core/base/objects'
 import { isError } from '../../core/base/realms'
+import type { WeakReadRule } from '../../node/peer-event'
 import { type Filter, filterOf } from '../../node/selection/filter'
 import { isDeclared } from '../../node/selection/properties'
 import { type ReadRule, rightsIn } from '../../node/selection/rights'
@@ -11,7 +13,7 @@ import type { Version } from '../../node/selection/version'
 import type { DeclaredReader, Rules } from '../../store/access/rule-check'
 import { type Grant, includes } from '../../store/connections/handshake'
 import { refusePromise } from '../../store/context'
-import { type Field, fieldByLabel, type Plan } from '../../store/plan'
+import { type Field, fieldByLabel, fieldsWith, type Plan } from '../../store/plan'
 import { answerOfRead, knownTestOf } from './incomplete-rows'
 import { notWhole, UnavailableField, withRoomValue } from './room-value'
 import type { WithheldMap } from './withheld-maps'
@@ -84,11 +86,45 @@ function rowTestOf(
 ): ReadRule['read'] {
   return (key, row, cell) => {
     try {
-      const answer = answerOfRead(rule as never, { user, key, row }, type, cell)
-      if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
-      return answer === true
+      return allows(answerOfRead(rule as never, { user, key, row }, type, cell), label)
     } catch (error) {
       report(error, 'read')
+      return false
+    }
+  }
+}
+
+function allows(answer: unknown, label: string): boolean {
+  if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
+  return answer === true
+}
+
+/** Returns one user's rules for weak fields, or undefined if there are none. */
+export function weakRulesOf(source: RuleSource, user: unknown): ReadonlyMap<string, WeakReadRule> | undefined {
+  const rules = new Map<string, WeakReadRule>()
+  for (const { of, name } of source.withheld) if (of === 'weak') rules.set(name, () => false)
+  for (const field of fieldsWith(source.plan, 'weak')) {
+    const rule = source.readers?.get(field.label)?.read
+    if (rule !== undefined) rules.set(field.name, weakTestOf(source, field, rule, user))
+  }
+  return rules.size > 0 ? rules : undefined
+}
+
+function weakTestOf(
+  { report }: RuleSource,
+  { label, type }: Field,
+  rule: NonNullable<DeclaredReader['read']>,
+  user: unknown,
+): WeakReadRule {
+  const migration = type.lens?.values
+  const shown = (value: Json | undefined): unknown =>
+    forReaders(migration && value !== undefined ? migration.to(value) : value)
+  return (own, value, writer) => {
+    try {
+      const other = shown(value)
+      return other !== undefined && allows(rule({ user, own: shown(own), other, writer } as never), label)
+    } catch (error) {
+      report(error, `read ${label}`)
       return false
     }
   }

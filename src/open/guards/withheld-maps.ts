@@ -2,7 +2,8 @@
  * Keeps a map private on a server that lacks its read rule, as after a rollback.
  *
  * Servers remember the maps with read rules in their storages, and pass that list to each other. A server *withholds* a
- * listed map that its schema lacks: clients receive no rows of it, and cannot change the stored ones.
+ * listed map that its schema lacks: clients receive no rows of it, and cannot change the stored ones. A weak field
+ * counts as a map of its writers.
  */
 
 import { show } from '../../core/base/error'
@@ -21,7 +22,7 @@ interface Server {
 }
 
 export interface WithheldMap {
-  readonly of: DataClass | 'strong'
+  readonly of: DataClass | 'strong' | 'weak'
   readonly name: string
 }
 
@@ -35,14 +36,15 @@ export const ruledMaps = (server: Server): readonly PrivateMap[] => ruledFields(
 
 /** Returns true if a server has made a map public: its schema shows the map, and there is no read rule. */
 export function isPublished(server: Server, map: PrivateMap): boolean {
-  const isShown = server.plan.fields.some(field => idOf(field) === map && field.type.isKeyed && !field.isRemoved)
+  const isMap = ({ type, datum }: Field) => type.isKeyed || datum.guarantee === 'weak'
+  const isShown = server.plan.fields.some(field => idOf(field) === map && isMap(field) && !field.isRemoved)
   return isShown && !ruledMaps(server).includes(map)
 }
 
 export function withheldAmong(server: Server, maps: readonly PrivateMap[]): readonly WithheldMap[] {
   const ruled = ruledMaps(server)
   return maps.flatMap(map => {
-    const [, of, name] = /^(eventual|causal|strong)\/(.+)$/s.exec(map) ?? []
+    const [, of, name] = /^(eventual|causal|strong|weak)\/(.+)$/s.exec(map) ?? []
     return name === undefined || ruled.includes(map) || isPublished(server, map) ? [] : ({ of, name } as WithheldMap)
   })
 }

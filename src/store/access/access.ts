@@ -7,7 +7,7 @@ import { InvariantError, show } from '../../core/base/error'
 import type { ChangeFilter } from '../../node/change-filter'
 import { historyOf, isHidden, ruleOf } from '../../node/field-set'
 import { classes } from '../../node/node-message'
-import type { ReadRules } from '../../node/selection/rights'
+import type { Connected } from '../../node/peer-event'
 import { FewMap, setNewest } from '../collections'
 import { type Grant, includes, type Permissions } from '../connections/handshake'
 import type { Gate } from '../connections/link'
@@ -18,9 +18,9 @@ import type { Disk } from '../persistence/disk'
 import { type Plan, shownFields } from '../plan'
 import type { PrivateMap } from './private-maps'
 
-/** The rows that a peer may read. */
+/** The rows and weak values that a peer may read. */
 export interface RowAccess {
-  readonly readers: ReadRules
+  readonly rules: Pick<Connected, 'readers' | 'weakRules'>
   /** Additions to the peer's hidden fields: the markers of filtered maps, and the withheld strong maps. */
   readonly markers: readonly string[]
 }

@@ -6,7 +6,7 @@
 
 import type { RecordChange, StorageSession } from '../adapter'
 
-/** `eventual`, `causal` or `strong`, then a slash and the stored name of a map. */
+/** `eventual`, `causal`, `strong` or `weak`, then a slash and the stored name of a map. */
 export type PrivateMap = string
 
 const prefix = 'schema/private/'

@@ -72,7 +72,7 @@ export class FrameWriter {
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
-function frameOf(kind: FrameKind, number: number, body: Uint8Array, flags?: number): Uint8Array {
+export function frameOf(kind: FrameKind, number: number, body: Uint8Array, flags?: number): Uint8Array {
   const start = frameHeaderBytes + (flags === undefined ? 0 : 1)
   const frame = new Uint8Array(start + body.length)
   if (flags) frame[frameHeaderBytes] = flags
@@ -182,7 +182,7 @@ export function isWithinTransfer(frame: Uint8Array): boolean {
 }
 
 /** Validates a frame and its sequence number, and returns its kind. */
-function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
+export function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
   if (!isBytes(frame)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)
   if (frame.length > frameBytesMax)
     throw new DecodeError('limit', 0, `a frame of at most ${frameBytesMax} bytes`, frame.length)

@@ -28,6 +28,8 @@ const waitingMax = 64
 export class Framing {
   readonly reader: FrameReader
   transfers: Transfers | undefined
+  /** True while the transport reports that datagrams arrive. */
+  hasDatagrams = false
   readonly #writer: FrameWriter
   readonly #link: FramedLink
   readonly #slowBytes: number

@@ -11,6 +11,7 @@ import { FewMap, FewSet } from '../collections'
 import { loadedTransfers } from './framing'
 import type { LinkOwner, LinkSetup } from './link'
 import { Link } from './link'
+import { datagramHandlers } from './link-datagrams'
 import { internalError, type LinkEnd, type LinkedPeer } from './link-options'
 import { PendingPeers } from './pending-peers'
 
@@ -112,7 +113,7 @@ export class NodeLinks implements LinkOwner {
       return this.#refuse(connection, 'too many connections are waiting for authorization', 'ended')
     const link = new Link(connection, this.setup, this, stranger)
     this.all.add(link)
-    return link.handlers
+    return connection.sendDatagram ? { ...link.handlers, ...datagramHandlers(link) } : link.handlers
   }
 
   to(peer: string): Link | undefined {

@@ -10,7 +10,7 @@ import type { NodeEffect } from '../../node/node-event'
 import type { NodeMessage, QueuedAtStorage } from '../../node/node-message'
 import { heldLimits } from '../../node/node-state'
 import { limitsOf, type Room } from '../../node/sync/item-size'
-import type { Lane, LocalEnd } from '../../node/traffic'
+import { knowsTransfers, type Lane, type LocalEnd } from '../../node/traffic'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
 import type { Connection, Intake, TransportHost } from '../adapter'
@@ -23,6 +23,7 @@ import type { OutsideEvent, Shell, ShellPeers } from '../shell'
 import { faultReason } from '../waiters'
 import { includes } from './handshake'
 import type { Link } from './link'
+import { sendDatagram } from './link-datagrams'
 import {
   internalError,
   isTabLabel,
@@ -151,6 +152,11 @@ export class Peers implements LinkEvents, ShellPeers {
     return link?.framing.transfers?.lanes.isFull(lane) ?? link?.outbound.isSlow === true
   }
 
+  hasDatagrams(peer: string): boolean {
+    const link = this.links.to(peer)
+    return link?.framing.hasDatagrams === true && knowsTransfers(link)
+  }
+
   local(): LocalEnd {
     const { options, ownership, rights } = this.#host
     return {
@@ -182,7 +188,8 @@ export class Peers implements LinkEvents, ShellPeers {
     } else {
       observer?.transferred?.('sent', bytes.length)
       observer?.sending?.(message)
-      link.send(bytes, message)
+      if ('isDatagram' in message) sendDatagram(link, bytes)
+      else link.send(bytes, message)
     }
   }
 
@@ -364,7 +371,7 @@ export class Peers implements LinkEvents, ShellPeers {
       inbound.push({ kind: 'disconnected', peer: name, isRenewed: true })
     }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
-    const { roundTripMs, level } = this.links.to(name) ?? {}
+    const { roundTripMs, level, connection } = this.links.to(name) ?? {}
     const isTab = isTabLabel(peer.label)
     // Nothing may throw between counting this connection and queuing it, or the peer would stay unmet.
     const unmet = (last?.unmet ?? 0) + 1
@@ -376,8 +383,9 @@ export class Peers implements LinkEvents, ShellPeers {
       role,
       hidden: hidden.length > 0 ? hidden : undefined,
       denied,
-      readers: rows?.readers,
+      ...rows?.rules,
       isTab,
+      isPort: connection?.isPort,
       hasOutbox,
       isDialed,
       writable,

@@ -3,12 +3,14 @@
 import type { AnyScenario } from 'meldkit/simulate'
 import { agingCluster } from '../support/age-cluster'
 import { clientCluster } from '../support/client-cluster'
+import { datagramCluster } from '../support/datagram-cluster'
 import { nodeCluster } from '../support/node-cluster'
 import { permissionCluster } from '../support/permission-cluster'
 import { quorumCluster } from '../support/quorum-cluster'
 import { weakCluster } from '../support/weak-cluster'
 import { ageMutants } from './ages'
 import { contendedMutants } from './contended'
+import { datagramMutants } from './datagrams'
 import { guardedMutants, guardedQuorumMutants } from './guarded'
 import { mapMutants } from './maps'
 import { nodeMutants } from './nodes'
@@ -35,6 +37,7 @@ export const allMistakes: readonly Mistake[] = [
     scenario: nodeCluster(about.name, about),
   })),
   ...weakMutants.map(about => ({ ...about, scenario: weakCluster(about.name, about) })),
+  ...datagramMutants.map(about => ({ ...about, scenario: datagramCluster(about.name, about) })),
   ...[...quorumMutants, ...guardedQuorumMutants, ...quorumRecoveryMutants].map(about => ({
     ...about,
     scenario: quorumCluster(about.name, about),

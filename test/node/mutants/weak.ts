@@ -20,7 +20,7 @@ type Wrap = NonNullable<WeakClusterOptions['machine']>
 const changed = alter<NodeState, NodeEvent, NodeEffect>
 
 /** Alters incoming messages of weak data. */
-const alterMessages = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>
+export const alterMessages = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>
   changed({
     event: (event, state) =>
       event.kind === 'message' && event.message.to === 'weak'
@@ -39,12 +39,12 @@ const alterSlots = (change: (slot: WeakMessage['news'][number]['slots'][number],
   }))
 
 /** Alters the weak state after each step. */
-const keeps = (change: (weak: WeakState, before: WeakState) => WeakState): Wrap =>
+export const keeps = (change: (weak: WeakState, before: WeakState) => WeakState): Wrap =>
   changed({
     step: (step, before) => ({ ...step, state: { ...step.state, weak: change(step.state.weak, before.weak) } }),
   })
 
-const withData = (weak: WeakState, change: (field: FieldState) => FieldState): WeakState => ({
+export const withData = (weak: WeakState, change: (field: FieldState) => FieldState): WeakState => ({
   ...weak,
   data: weak.data.map(change),
 })

@@ -13,6 +13,7 @@ import {
 } from 'meldkit/simulate'
 import { type AgingOptions, agingCluster } from './age-cluster'
 import { type ClientOptions, clientCluster } from './client-cluster'
+import { type DatagramOptions, datagramCluster } from './datagram-cluster'
 import type { NodeMachine, NodeState } from './full-node'
 import { node } from './full-node'
 import { type AgeBound, boundedAge, convergence, guaranteeCheckers } from './guarantee-checkers'
@@ -218,6 +219,14 @@ const weakScenarios: readonly Row<WeakClusterOptions>[] = [
     isStar: true,
     ...strict,
   },
+]
+
+const datagramScenarios: readonly Row<DatagramOptions>[] = [
+  { name: 'datagrams', share: 0.2 },
+  { name: 'datagrams between equals', share: 0.1, isMesh: true },
+  { name: 'datagrams without heartbeats', share: 0.2, isLasting: true },
+  { name: 'datagrams under a read rule', share: 0.2, hasRule: true },
+  { name: 'datagrams under a read rule, without heartbeats', share: 0.2, hasRule: true, isLasting: true },
 ]
 
 /** Locally read data, with clients that switch nodes. */
@@ -446,6 +455,7 @@ export const allScenarios: readonly TriedScenario[] = [
   ...unlimitedScenarios,
   ...finiteScenarios,
   ...triedBy('overload-cluster.ts', overloadCluster, overloadScenarios),
+  ...triedBy('datagram-cluster.ts', datagramCluster, datagramScenarios),
 ]
 
 /** Rare states that a long run must have reached. */
@@ -464,6 +474,7 @@ export const rareNodeStates: readonly string[] = [
   'inbox full',
   'joint epoch',
   'late answer dropped',
+  'late datagram ignored',
   'member caught up',
   'member lost data',
   'members not believed',
