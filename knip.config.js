@@ -18,7 +18,7 @@ export default {
     'examples/editors/notes/main.ts',
     'examples/which/*.ts',
     'examples/room-client/page.tsx',
-    'examples/tabs/page.ts',
+    'examples/{game,tabs}/page.ts',
     'examples/starter/{page/main.tsx,page/sw.ts,server.ts,vite.config.ts}',
     'examples/flights/demo/main.ts',
     'examples/durable-object/worker.ts',
@@ -42,7 +42,7 @@ export default {
     'test/simulate/golden-program.ts',
     'test/simulate/soak.ts',
     'test/starter/*.test.ts',
-    'test/servers/*.test.ts',
+    'test/{servers,webrtc}/*.test.ts',
     'test/**/*.test-d.ts',
     'test/cli/fixtures/typed.ts',
   ],
@@ -61,5 +61,7 @@ export default {
   ignoreIssues: { 'examples/starter/**': ['unlisted'] },
   // The name of our TypeDoc theme, which knip takes for a package.
   ignoreUnresolved: ['site'],
+  // From the system package nftables.
+  ignoreBinaries: ['nft'],
   ignoreExportsUsedInFile: true,
 }

@@ -42,6 +42,7 @@ export default {
   intentionallyNotExported: [
     ...['AnyQuery', 'AnyRow', 'Equalities', 'IfOrdered', 'SortPath', 'ValueOfRow', 'Where'],
     ...['IfAmong', 'KeyPath', 'MapNames', 'RuleFilter', 'StrongNames', 'WithValue'],
+    'NodeDataChannel',
     'Usable',
     'Types',
     'ArgsOf',

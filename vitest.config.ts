@@ -13,7 +13,7 @@ import { sampledMutants } from './test/support/sampled-mutants.ts'
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
 /** These folders of test/ need servers, processes or a browser. Each has its own run: `npm test -- --servers`. */
-const suites = ['servers', 'processes', 'browser', 'editors', 'starter']
+const suites = ['servers', 'processes', 'browser', 'editors', 'starter', 'webrtc']
 const suite = process.env.MELDKIT_TESTS
 
 const cache = process.env.MELDKIT_CACHE
@@ -115,7 +115,8 @@ export default defineConfig({
       { name: 'internal', description: 'Reaches into src/, so `npm test -- --built` skips it.' },
     ],
     // The default leaves one of two cores idle. More workers than cores cost time, since each loads src/.
-    maxWorkers: suite === 'editors' ? 1 : '100%',
+    // The tests of WebRTC share one packet filter.
+    maxWorkers: suite === 'editors' || suite === 'webrtc' ? 1 : '100%',
     // Loading src/ again for each file would take a third of the time.
     isolate: false,
     sequence: { sequencer: Grouped },

@@ -5,6 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ensureInstall, root } from '../scripts/ensure-install.mjs'
+import { inOwnNetwork, whyNoOwnNetwork } from '../scripts/own-network.mjs'
 import { runTs } from '../scripts/run-ts.mjs'
 import { runAll } from './all.mjs'
 
@@ -24,6 +25,7 @@ else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !=
 else if (['engines', 'tickets', 'scale'].includes(names[0]))
   process.exitCode = await runTs(`bench/${names[0]}/main.ts`, args)
 else if (names[0] === 'editors') process.exitCode = await runTs('test/editors/bench.ts', args.slice(1))
+else if (names[0] === 'datagrams') runDatagrams()
 else if (files.length === 0) await runTable()
 else await runFiles()
 
@@ -33,6 +35,13 @@ async function runFiles() {
     const status = await runTs(join('bench', file), [], undefined, ['--expose-gc'])
     if (status !== 0) process.exitCode = status
   }
+}
+
+function runDatagrams() {
+  const problem = whyNoOwnNetwork()
+  if (problem !== undefined) throw new Error(problem)
+  const command = inOwnNetwork([process.execPath, 'scripts/run-ts.mjs', 'bench/datagrams/main.ts', ...names.slice(1)])
+  process.exitCode = spawnSync(...command, { cwd: root, stdio: 'inherit' }).status ?? 1
 }
 
 async function runTable() {

@@ -48,6 +48,7 @@ export const entries = {
   'meldkit/transport/broadcast-channel': 'src/adapters/transport/broadcast-channel.ts',
   'meldkit/transport/in-process': 'src/adapters/transport/in-process.ts',
   'meldkit/transport/message-port': 'src/adapters/transport/message-port.ts',
+  'meldkit/transport/webrtc': 'src/adapters/transport/webrtc/index.ts',
   'meldkit/transport/websocket': 'src/adapters/transport/websocket.ts',
   'meldkit/transport/websocket-server': 'src/adapters/transport/websocket-server.ts',
   'meldkit/types': 'src/entries/types.ts',

@@ -12,6 +12,7 @@ import { countsLine, readCounts, readRetried, reportOf } from './counts.mjs'
 import { ensureInstall, root } from './ensure-install.mjs'
 import { firefox } from './firefox.mjs'
 import { installApart } from './install-apart.mjs'
+import { inOwnNetwork, whyNoOwnNetwork } from './own-network.mjs'
 
 ensureInstall()
 
@@ -26,7 +27,7 @@ function exit(code, message) {
   process.exit(code)
 }
 
-const suite = ['servers', 'processes', 'browser', 'editors', 'react18', 'built', 'starter'].find(takeFlag)
+const suite = ['servers', 'processes', 'browser', 'editors', 'react18', 'built', 'starter', 'webrtc'].find(takeFlag)
 const writesConformance = suite === 'servers' && takeFlag('write')
 if (takeFlag('random')) env.MELDKIT_SEED ??= String(randomInt(2 ** 31))
 if (env.MELDKIT_SEED)
@@ -50,10 +51,11 @@ if (suite === 'built') {
   args.push('--tags-filter=!internal')
 }
 if (suite === 'browser') args.push('--config', 'vitest.browser.config.ts')
-if (['browser', 'editors', 'starter'].includes(suite)) {
+if (['browser', 'editors', 'starter', 'webrtc'].includes(suite)) {
   if (chromium === undefined) exit(0, missingBrowser('Chromium', 'a browser'))
-  if (firefox === undefined && suite !== 'starter') console.log(missingBrowser('Firefox', 'Firefox'))
+  if (firefox === undefined && ['browser', 'editors'].includes(suite)) console.log(missingBrowser('Firefox', 'Firefox'))
 }
+if (suite === 'webrtc' && whyNoOwnNetwork()) exit(1, whyNoOwnNetwork())
 
 /** Returns the notice about skipped tests, or exits if browsers are required. */
 function missingBrowser(name, skipped) {
@@ -68,7 +70,8 @@ rmSync(report, { force: true })
 const reporter = isWhole ? 'minimal' : 'default'
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 const argv = [vitest, 'run', `--reporter=${reporter}`, '--reporter=json', `--outputFile.json=${report}`, ...args]
-const { status } = spawnSync(process.execPath, argv, { cwd: root, env, stdio: 'inherit' })
+const command = suite === 'webrtc' ? inOwnNetwork([process.execPath, ...argv]) : [process.execPath, argv]
+const { status } = spawnSync(...command, { cwd: root, env, stdio: 'inherit' })
 
 if (writesConformance) await writeConformance(root, report)
 for (const title of readRetried(report)) console.log(`Passed on its second try: ${title}`)

@@ -153,6 +153,12 @@ export const folders: Readonly<Record<string, Folder>> = {
     packages: { ws: 'adapters/transport/ws' },
     impure: true,
   },
+  'adapters/transport/webrtc': {
+    holds: 'data channels and datagrams',
+    mayImport: [...toCodec, 'store/adapter', 'store/platform', 'adapters/transport'],
+    impure: true,
+    classes: ['client', 'path', 'server'],
+  },
   'adapters/storage': {
     holds: 'adapters to disks and browsers',
     mayImport: [...toCodec, 'store/adapter'],
@@ -270,6 +276,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
     [
+      'adapters/transport/webrtc',
       'edit',
       'lab/check',
       'lab/laws',

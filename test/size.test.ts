@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { build, type Plugin } from 'esbuild'
 import { expect, test } from 'vitest'
+import { entries } from '../scripts/entries.mjs'
 import { root } from './support/source'
 
 const essential = ['replica', 'change', 'merge', 'view']
@@ -80,6 +81,17 @@ test('roomClient adds at most 10,240 bytes to a store with both of its transport
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
   expect(added).toBeLessThanOrEqual(10_240)
+})
+
+test('no other entry point imports the WebRTC transport, not even lazily', async () => {
+  const filesOf = async (entryPoints: string[]) => {
+    const options = { bundle: true, splitting: true, write: false, outdir: 'out', absWorkingDir: root }
+    const { metafile } = await build({ ...options, entryPoints, format: 'esm', packages: 'external', metafile: true })
+    return Object.keys(metafile.inputs).filter(path => path.includes('/webrtc/'))
+  }
+  const { 'meldkit/transport/webrtc': own, ...rest } = entries
+  expect(await filesOf([own])).toContain('src/adapters/transport/webrtc/path.ts')
+  expect(await filesOf(Object.values(rest))).toEqual([])
 })
 
 /** Bytes of a bundle that exports the names from the main entry. */

@@ -111,6 +111,8 @@ try {
       table[row] = { 'first load': bytes, budget, files: loaded.size, 'all chunks': all, unsplit }
       if (process.argv.includes('--files'))
         for (const file of loaded) console.log(`${row}: ${file[0]} ${sizeOf([file])}`)
+      if ([...chunks.values()].some(code => /createDataChannel|meldkit\.datagrams/.test(code)))
+        fail(`${row} has code of meldkit/transport/webrtc, which it does not import.`)
       const cacheBudget = application.cacheBudget[bundler]
       if (bytes > budget) fail(`${row} loads ${bytes} bytes, and may load ${budget}. \`-- --files\` lists the files.`)
       if (all > cacheBudget) fail(`${row} has ${all} bytes in all, and may have ${cacheBudget}.`)

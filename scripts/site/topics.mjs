@@ -150,12 +150,13 @@ const store = [
   },
   {
     title: 'Connect stores',
-    summary: 'Sync over WebSockets, between tabs and workers, or in one process.',
+    summary: 'Sync over WebSockets or WebRTC, between tabs and workers, or in one process.',
     guide: 'docs/transports.md',
     first: ['webSocket', 'webSocketServer', 'broadcastChannel', 'messagePort', 'inProcessHub'],
     pattern: /^meldkit\/transport\/|src\/store\/(adapter|connections\/(?!\S+ (Grant|Permissions|Refusal)$))/,
     subtopics: {
       WebSockets: /^meldkit\/transport\/websocket/,
+      WebRTC: /^meldkit\/transport\/webrtc/,
       'Tabs, workers and one process': /^meldkit\/transport\//,
       'Write a transport': /./,
     },

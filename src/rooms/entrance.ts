@@ -5,11 +5,13 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
 import { networkInterfaces } from 'node:os'
+import { datagramProtocol } from '../adapters/transport/signals'
 import { subprotocol } from '../adapters/transport/websocket'
 import { type WebSocketServerTransport, webSocketListener } from '../adapters/transport/websocket-listener'
 import type { Connection, ConnectionHandlers, TransportHost } from '../store/adapter'
 import type { Plan } from '../store/plan'
 import { systemRandom } from '../store/platform'
+import { acceptTunnel } from './cluster/datagram-tunnel'
 import { type Forwarded, forwardedIn, later } from './cluster/forward'
 import { checkArgument } from './errors'
 import { isRoomName, roomNameForm } from './names'
@@ -49,9 +51,11 @@ export async function openEntrance(
     const { url, headers } = connection.info as { url: string; headers: IncomingHttpHeaders }
     const room = roomIn(url)
     const forwarded = forwardedIn(headers, room)
-    if (forwarded !== undefined)
-      return visit(lobby, connection, room, forwardedTicket(forwarded.ticket(), plan, options.actions))
-    if (isRoomName(room)) return visit(lobby, connection, room)
+    const ticket = forwarded && forwardedTicket(forwarded.ticket(), plan, options.actions)
+    const enter = (): ConnectionHandlers => visit(lobby, connection, room, ticket)
+    if (ticket !== undefined) return ticket.hasDatagrams ? acceptTunnel(connection, enter) : enter()
+    const datagrams = headers['sec-websocket-protocol']?.includes(datagramProtocol) ? options.datagrams : undefined
+    if (isRoomName(room)) return datagrams?.accept(connection, { ...host, connected: enter }) ?? enter()
     lobby.refused(room.slice(0, 200), roomNameForm, 'invalid')
     connection.close(roomNameForm, 'final')
     return { frame() {}, closed() {} }

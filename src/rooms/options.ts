@@ -1,6 +1,7 @@
 /** The options of a room server, and their validation. */
 
 import type { IncomingHttpHeaders } from 'node:http'
+import type { DatagramServer } from '../adapters/transport/signals'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
 import { checkValue } from '../codec/check-value'
 import { isPlainObject } from '../codec/value'
@@ -258,6 +259,12 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   /** Limits on the messages and bytes per second of each user and each room. */
   readonly rateLimits?: RateLimits
   /**
+   * Exchanges weak values as datagrams with the clients that ask for it. Create it with `datagramServer`.
+   *
+   * @see docs/webrtc.md#datagrams-to-a-server
+   */
+  readonly datagrams?: DatagramServer
+  /**
    * Copies of the changed rows of all rooms in other systems, by name.
    *
    * @see docs/feeds.md
@@ -300,6 +307,7 @@ const known: readonly (keyof RoomServerOptions)[] = [
   'version',
   'budget',
   'rateLimits',
+  'datagrams',
   'feeds',
   'actions',
   'closeDeadline',
@@ -372,6 +380,10 @@ export function checkRoomsOptions(options: RoomServerOptions): void {
   checkArgument(
     isPlainObject(feeds),
     () => `feeds must be an object such as { sql: { fields, position, apply } }, got ${kindOf(feeds)}.`,
+  )
+  checkArgument(
+    options.datagrams === undefined || typeof options.datagrams?.accept === 'function',
+    () => 'datagrams must come from datagramServer in meldkit/transport/webrtc.',
   )
   checkNumbers('budget', budget, { memoryBytesMax: 2 ** 20, bufferBytesMax: 2 ** 20 })
   checkKeys('rateLimits', rateLimits, ['user', 'room'])

@@ -2,7 +2,7 @@
  * Limits the messages and bytes that a user or a room may send per second.
  *
  * A connection over its limit is read more slowly, so nothing is lost: its changes wait on the client and arrive
- * merged.
+ * merged. Its datagrams are dropped.
  */
 
 import type { Connection } from '../store/adapter'
@@ -36,8 +36,8 @@ export interface RateLimits {
 /** Below these rates, heartbeats or a single frame would take longer than a connection may be silent. */
 export const ratesMin: Required<RateLimit> = { messages: 5, bytes: 16_384 }
 
-/** Charges a frame to the bucket, and returns the milliseconds that it has to wait. */
-type Bucket = (bytes: number, messages?: number) => number
+/** Charges a frame to the bucket, and returns the milliseconds that it has to wait. A trial charges nothing. */
+type Bucket = (bytes: number, messages?: number, isTrial?: boolean) => number
 
 export interface Limiter {
   /** Returns the bucket of a user. Undefined gets one of its own. */
@@ -67,7 +67,7 @@ function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Cl
   const paid = new Map<string | number, readonly [messagesMs: number, bytesMs: number]>()
   let sizeMax = 1000
   return key =>
-    (size, count = 1) => {
+    (size, count = 1, isTrial = false) => {
       const nowMs = clock.monotonicMs()
       if (paid.size > sizeMax) {
         for (const [other, times] of paid) if (Math.max(...times) <= nowMs) paid.delete(other)
@@ -78,7 +78,7 @@ function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Cl
         Math.max(first, nowMs) + (1000 * count) / messages,
         Math.max(second, nowMs) + (1000 * size) / bytes,
       ] as const
-      paid.set(key, next)
+      if (!isTrial) paid.set(key, next)
       return Math.max(...next) - burstMs - nowMs
     }
 }
@@ -119,6 +119,14 @@ export class Throttle {
   push(frame: Uint8Array): void {
     this.#frames.push(frame)
     if (this.#cancel === undefined) this.#run()
+  }
+
+  /** Charges a datagram, or returns false if it would have to wait. So a flood of them builds up no debt. */
+  chargeIfFree(bytes: number): boolean {
+    const isFree = this.#buckets.every(bucket => bucket(bytes, 1, true) <= 0)
+    if (isFree) for (const bucket of this.#buckets) bucket(bytes)
+    else this.#host.counts.throttled++
+    return isFree
   }
 
   stop(): void {

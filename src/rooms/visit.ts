@@ -41,6 +41,8 @@ export interface Ticket {
   readonly untilMs?: number | undefined
   /** True for a store of `server.open`. */
   readonly isServer?: boolean
+  /** True if the process that forwards the client also forwards datagrams. */
+  readonly hasDatagrams?: boolean
 }
 
 /** The members of a room never change, so no client has that permission. */
@@ -198,6 +200,15 @@ class RoomVisit implements Visit {
     if (this.#handlers === undefined) this.#first(frame)
     else if (this.#throttle === undefined) this.#deliver(frame)
     else this.#throttle.push(frame)
+  }
+
+  datagram(datagram: Uint8Array): void {
+    if (this.#isOver || this.#held?.room.draining !== undefined) return
+    if (this.#throttle?.chargeIfFree(datagram.length) !== false) this.#handlers?.datagram?.(datagram)
+  }
+
+  setDatagrams(areWorking: boolean): void {
+    if (!this.#isOver) this.#handlers?.setDatagrams?.(areWorking)
   }
 
   closed(reason: string, code?: CloseCode): void {

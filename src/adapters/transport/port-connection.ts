@@ -13,7 +13,7 @@ import { soon } from '../../store/platform'
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 
 /** The wire format: plain objects that every platform can clone. */
-type PortMessage =
+export type PortMessage =
   | { readonly meldkit: 'open'; readonly mine: number; readonly yours: number | undefined }
   | { readonly meldkit: 'frame'; readonly to: number; readonly frame: Uint8Array }
   | { readonly meldkit: 'taken'; readonly to: number; readonly bytes: number }

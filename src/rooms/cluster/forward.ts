@@ -15,6 +15,7 @@ import type { Clock } from '../../store/platform'
 import type { Admitted, Room } from '../room'
 import { ignore, sleep } from '../scheduling'
 import type { Ticket } from '../visit'
+import { openTunnel } from './datagram-tunnel'
 import { decodeValue, encodeValue } from './notices'
 import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from './processes'
 
@@ -66,7 +67,12 @@ export function remoteRoom(
   let isGone = false
 
   function dial(connection: Admitted): WebSocket {
-    const ticket = encodeValue({ permissions: grantOf(connection.permissions), isServer: connection.isServer })
+    const { permissions, isServer, sendDatagram } = connection
+    const ticket = encodeValue({
+      permissions: grantOf(permissions),
+      isServer,
+      hasDatagrams: sendDatagram !== undefined,
+    })
     const text = `${self} ${owner.id} ${Buffer.from(ticket).toString('base64url')}`
     const headers = { [header]: `${text} ${processes.sign(owner, `${text} ${name}`)}` }
     const socket = webSocketTo(`${owner.address}/${name}`, subprotocol, headers)
@@ -185,10 +191,11 @@ function pipe(host: Forwarder, client: Admitted, socket: WebSocket, owner: Proce
     () => socket.bufferedAmount,
     isReading => client.setReading?.(isReading),
   )
+  const { deliver, ...datagramHandlers } = openTunnel(client, socket)
   socket.on('pong', markActive)
   socket.on('message', (data: Buffer) => {
     markActive()
-    client.send(data)
+    deliver(data)
     sentDown()
   })
   socket.on('close', (number, reason) => {
@@ -196,6 +203,7 @@ function pipe(host: Forwarder, client: Admitted, socket: WebSocket, owner: Proce
     client.close(escapeControls(reason.toString()) || 'the connection was lost', codeOf(number))
   })
   return {
+    ...datagramHandlers,
     frame(frame) {
       socket.send(frame)
       sentUp()
