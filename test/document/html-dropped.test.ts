@@ -154,6 +154,15 @@ test('no variable or media query makes the import fail, or reveals a hidden elem
   )
 })
 
+test('a long chain of variables hides its element, or is refused', () => {
+  const read = (length: number) => {
+    const chain = Array.from({ length }, (_, at) => `--v${at}:var(--v${at + 1});`).join('')
+    return readHtml('page', `<style>p{${chain}--v${length}:none;display:var(--v0)}</style><p>secret`)
+  }
+  expect(JSON.stringify(read(99))).not.toContain('secret')
+  expect(() => read(100)).toThrow('more than 100 CSS variables')
+})
+
 test('any nesting of tags keeps each visible word once, with or without a listener', () => {
   const tags = 'p div ul ol li table tr td caption pre h1 b sup ruby rt blockquote math span'.split(' ')
   const pieces = [

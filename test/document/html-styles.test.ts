@@ -112,6 +112,8 @@ test.each(
     'div { > .a': '12',
     'p { &.a': '1',
     '@media only screen and (min-width: 600px) { h2': '2',
+    '@media (width < 1280px), (width > 80em) { h2': '',
+    '@media (width <= 1280px) and (min-width: 1280px) { h2': '2',
     '@media print, (max-width: 40em) { h2': '',
     '@media not print { @supports (color: red) { h2': '2',
     '@media (hover: hover) and (orientation: landscape) and (min-height: 400px) { h2': '2',

@@ -5,7 +5,7 @@
 import { pixels } from './css-syntax'
 
 const sizes = { width: 1280, height: 800, 'pixel-ratio': 1 }
-const range = /^\((?:-webkit-)?(min-|max-)?(?:device-)?(width|height|pixel-ratio)([:<>])=?(.*)\)$/
+const range = /^\((?:-webkit-)?(min-|max-)?(?:device-)?(width|height|pixel-ratio)([:<>])(=?)(.*)\)$/
 const features =
   /^\(((any-)?(hover(:hover)?|pointer(:fine)?)|color|orientation:landscape|prefers-[a-z-]+:(light|no-preference))\)$/
 const otherDevices = /^((only)?[a-z]+|\((any-)?(hover|pointer|orientation|prefers-[a-z-]+|forced-colors):[a-z]+\))$/
@@ -13,10 +13,10 @@ const otherDevices = /^((only)?[a-z]+|\((any-)?(hover|pointer|orientation|prefer
 /** Returns undefined for a condition that is not supported. */
 function holds(condition: string): boolean | undefined {
   const plain = condition.replaceAll(' ', '')
-  const [, bound, name, sign, length] = range.exec(plain) ?? []
+  const [, bound, name, sign, orEqual, length] = range.exec(plain) ?? []
   const excess = sizes[name as keyof typeof sizes] - pixels(length)
-  if (!Number.isNaN(excess))
-    return excess === 0 || (excess > 0 ? bound === 'min-' || sign === '>' : bound === 'max-' || sign === '<')
+  if (excess === 0) return sign === ':' || orEqual === '='
+  if (!Number.isNaN(excess)) return excess > 0 ? bound === 'min-' || sign === '>' : bound === 'max-' || sign === '<'
   if (/^(only)?(all|screen|\(forced-colors:none\))?$/.test(plain) || features.test(plain)) return true
   return otherDevices.test(plain) ? false : undefined
 }

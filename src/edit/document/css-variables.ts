@@ -2,12 +2,15 @@
  * Resolves `var(…)` in CSS values. Sites declare hundreds of variables, so each is computed only when it is used.
  */
 
+import { invariant } from '../../core/base/error'
 import { type Style, valueLengthMax } from './css-properties'
 
 /** Returns the value of a variable at one element, or undefined. `depth` counts the variables that refer to it. */
 export type Variables = (name: string, depth: number) => string | undefined
 
 const referencesMax = 8
+const chainMax = 100
+const longChain = (): string => `The page has a chain of more than ${chainMax} CSS variables. Shorten or inline it.`
 
 /** Matches a reference whose fallback has no further one. */
 const innermost = /var\( ?(--[^ ,()]+) ?(?:,((?:[^()]|(?<!var)\([^()]*\))*))?\)/
@@ -33,7 +36,9 @@ export function variablesOf(
 ): Variables {
   const known = new Map<string, string | undefined>()
   return function variables(name, depth) {
-    if (known.has(name) || depth > referencesMax) return known.get(name)
+    if (known.has(name)) return known.get(name)
+    // Its end may hide content, so it cannot count as undefined.
+    invariant(depth <= chainMax, 'argument', longChain)
     // These steps keep memory, so they count more.
     spend(20 + own.length)
     // A variable that refers to itself has no value.
