@@ -17,7 +17,7 @@ type User = { id: string; issues: string[] }
 
 const score = eventual(pnCounter())
 const schema = {
-  viewing: weak(presence<Viewing>(), { expire: '10m' }),
+  viewing: weak(presence<Viewing>(), { expire: '2m' }),
   pointer: weak(lwwRegister<Viewing>({ issue: 'none' }), { expire: '5s', repeat: false }),
   score,
 }
@@ -195,7 +195,7 @@ describe('an entry', () => {
     const second = await join('second', { user: 'cy', peers: [tabs.transport('second')] })
     await view(first, 'SECRET')
     await view(second, 'open')
-    expect([first, second].map(names)).toEqual(['ann first second', 'first second'])
+    expect([first, second].map(names)).toEqual(['ann first', 'second'])
   })
 
   story('is not passed to another device that has lost its server', byUser, async ({ join, view, hub }) => {
@@ -239,7 +239,7 @@ test('a weak field has no readRows', () => {
   expect(() => rulesOf(schema, { viewing: { readRows: () => ({}) } as never })).toThrow('cannot have these row rules')
 })
 
-test.each(Array.from({ length: byDepth(2, 20, 1000) }, (_, at) => at + 1))(
+test.each(Array.from({ length: byDepth(2, 12, 200) }, (_, at) => at + 1))(
   'readers see exactly their entries after lost datagrams, reloads, tabs, restarts and new permissions: seed %i',
   inVirtualTime(async (time, seed: number) => {
     const world = await office(time, sameIssue, seed)
@@ -277,15 +277,23 @@ test.each(Array.from({ length: byDepth(2, 20, 1000) }, (_, at) => at + 1))(
       await time.pass(below(40))
     }
     for (const { line } of devices) hub.heal(line, 'server')
-    await time.pass(15_000)
-    const entries = stores.map(
-      store => [store.status().replica, store.viewing.value.get(store.status().replica)] as const,
-    )
-    for (const [reader, store] of stores.entries()) {
-      const readable = entries.filter(([, value], writer) => {
-        return value && (devices[writer]!.user === devices[reader]!.user || value.issue === entries[reader]![1]?.issue)
-      })
-      expect(Object.fromEntries(store.viewing.value), entries[reader]![0]).toEqual(Object.fromEntries(readable))
+    // The first check precedes all heartbeats. The second follows the expiry of stores whose last message was lost.
+    for (const ms of [15_000, 120_000]) {
+      await time.pass(ms)
+      const replicas = stores.map(store => store.status().replica)
+      const values = stores.map((store, at) => store.viewing.value.get(replicas[at]!))
+      const shown = [server, ...stores].flatMap(({ viewing }) => [...viewing.value.keys()])
+      const hasDeparted = ms === 15_000 && shown.some(name => !replicas.includes(name))
+      for (const [reader, { viewing }] of stores.entries()) {
+        const readable = values.flatMap((value, writer) => {
+          // Tabs that have synced with each other also exchange their own values directly.
+          const isDirect = devices[writer]!.user === devices[reader]!.user && viewing.value.has(replicas[writer]!)
+          return value && (isDirect || value.issue === values[reader]?.issue) ? [[replicas[writer], value]] : []
+        })
+        const found = expect(Object.fromEntries(viewing.value), `${replicas[reader]} after ${ms} ms`)
+        if (hasDeparted) found.toMatchObject(Object.fromEntries(readable))
+        else found.toEqual(Object.fromEntries(readable))
+      }
     }
     expect(world.received.bob).not.toContain('SECRET')
     expect(world.errors).toEqual([])

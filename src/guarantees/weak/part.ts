@@ -17,17 +17,7 @@ import type { SyncSession } from '../../node/sync/sync-message'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
-import {
-  foundBy,
-  isAddressed,
-  loseWriter,
-  missedBy,
-  nobody,
-  proveAlive,
-  receiveNews,
-  receiveWeak,
-  removeLost,
-} from './receive'
+import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
 import {
   liveNews,
   publish,
@@ -42,6 +32,7 @@ import {
 } from './send'
 import {
   ageField,
+  connectionTo,
   dropEmptyFields,
   emptyWeak,
   expireSlots,
@@ -82,8 +73,7 @@ export function weakPart(
       if (isIdle(context))
         for (const peer of new Set([from, ...peersOf(context, 'eventual').keys()])) meetSynced(context, peer)
       // A late datagram may be from an earlier session.
-      if (!message.isDatagram && hasLanes(context, from) && isAddressed(context, from, message))
-        meet(context, from, message.session)
+      if (!message.isDatagram && hasLanes(context, from)) meet(context, from, message.session)
       receiveWeak(context, changeFilter, from, message)
       wake(context)
     },
@@ -176,9 +166,7 @@ function checkDownstream(context: WeakContext, name: string): void {
 /** Starts to exchange values with a server whose sync handshake is late. Any message makes it send its own. */
 function meetServer(context: WeakContext, name: string): void {
   if (peerOf(context, name) !== undefined || context.outbox.upstream !== name || !hasLanes(context, name)) return
-  const { number } = context.weak
   meet(context, name, 0)
-  if (context.weak.number === number) writeNow(context, name, peerOf(context, name) as WeakPeer, {})
 }
 
 /** Sends all live slots to a peer that is new or has restarted, or that takes this node for restarted. */
@@ -194,7 +182,11 @@ function meet(context: WeakContext, name: string, session: SyncSession): void {
   // A restarted peer does not renew or remove the values of its previous instance.
   if (!isSame) loseWriter(context, name)
   foundBy(context, name)
+  const { number } = context.weak
   write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowIn(context)) })
+  // This node now takes the peer's values only from the peer, so that must know it even without a sync handshake.
+  const mayNotKnow = hasLanes(context, name) && (session === 0 || connectionTo(context, name)?.role === undefined)
+  if (mayNotKnow && context.weak.number === number) writeNow(context, name, peer, {})
   wake(context)
 }
 

@@ -134,13 +134,11 @@ interface Reply {
 }
 
 /**
- * Returns true if a message is meant for this node. Between a client and its server, the connection proves that, so
- * their values need not wait for a sync handshake.
+ * Returns true if a message is meant for this node. From level 6, the connection proves that. A sync handshake may be
+ * late, and tabs that both reach the server do not repeat theirs.
  */
-export function isAddressed(context: WeakContext, from: string, { by }: WeakMessage): boolean {
-  if (by === syncWith(context, 'eventual', from).session) return true
-  return hasLanes(context, from) && connectionTo(context, from)?.role !== undefined
-}
+const isAddressed = (context: WeakContext, from: string, { by }: WeakMessage): boolean =>
+  hasLanes(context, from) || by === syncWith(context, 'eventual', from).session
 
 export function receiveWeak(
   context: WeakContext,
