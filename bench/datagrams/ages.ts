@@ -1,12 +1,30 @@
 // Chromium sends twenty values a second through a room server to a second store. Both transports run at the same time.
 
 import { countedPackets, filterPackets, launch, roomServer } from '../../test/webrtc/support/network'
+import type { TestPage } from '../../test/webrtc/support/page'
 
 const seconds = 60
 const runs = 3
 
 const quantile = (values: readonly number[], share: number): number =>
   [...values].sort((a, b) => a - b)[Math.floor(share * values.length)] as number
+
+/** Runs in the page. It sends the time, and returns samples of the age of the reader's value. */
+async function sampleAges(page: TestPage, job: { kind: string; seconds: number }): Promise<number[]> {
+  const writer = `${job.kind}-writer`
+  const ages: number[] = []
+  const sleep = (ms: number) => new Promise(done => setTimeout(done, ms))
+  const moving = setInterval(() => page.move(writer, performance.now()), 50)
+  await sleep(2000)
+  const sampling = setInterval(
+    () => ages.push(performance.now() - (page.position(`${job.kind}-reader`, writer) ?? 0)),
+    7,
+  )
+  await sleep(1000 * job.seconds)
+  clearInterval(moving)
+  clearInterval(sampling)
+  return ages
+}
 
 export async function measureAges(): Promise<void> {
   const browser = await launch()
@@ -21,10 +39,7 @@ export async function measureAges(): Promise<void> {
     }, server.url(room))
     await tab.waitForFunction('["udp-writer", "udp-reader"].every(name => page.usesDatagrams(name, "server"))')
     filterPackets('counter', `numgen random mod 100 < ${lossPercent} counter drop`)
-    const [tcp = [], udp = []] = await run(
-      (page, length) => Promise.all(['tcp', 'udp'].map(kind => page.ages(`${kind}-writer`, `${kind}-reader`, length))),
-      seconds,
-    )
+    const [tcp = [], udp = []] = await Promise.all(['tcp', 'udp'].map(kind => run(sampleAges, { kind, seconds })))
     const [all = 0, lost = 0] = countedPackets()
     await browser.closePages()
     return {

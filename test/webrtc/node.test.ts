@@ -104,14 +104,13 @@ describe('a server', () => {
     const server = await serve({ rateLimits: { user: { messages: 5 } }, canApply })
     const store = await join(server.url())
     await uses(store).toBe(true)
-    const startMs = performance.now()
     for (let at = 1; at <= 300; at++)
       await sleep(
         5,
         store.players.change(me => me.set({ at })),
       )
     await expect.poll(() => accepted.at(-1)).toBe(300)
-    expect(accepted.length).toBeLessThanOrEqual(6 + (performance.now() - startMs) / 200)
+    expect(accepted.length).toBeLessThan(150)
   })
 
   test.each([

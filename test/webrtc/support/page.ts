@@ -33,18 +33,6 @@ const page = {
   usesDatagrams: (name: string, peer: string) => page.stores[name]!.status().peers[peer]?.usesDatagrams === true,
   move: (name: string, at: number, padding = '') => page.stores[name]!.players.change(me => me.set({ at, padding })),
   position: (name: string, of: string) => page.stores[name]!.players.value.get(of)?.at,
-  /** Sends the time twenty times a second, and returns samples of the age of the reader's value. */
-  async ages(writer: string, reader: string, seconds: number): Promise<number[]> {
-    const ages: number[] = []
-    const sleep = (ms: number) => new Promise(done => setTimeout(done, ms))
-    const moving = setInterval(() => page.move(writer, performance.now()), 50)
-    await sleep(2000)
-    const sampling = setInterval(() => ages.push(performance.now() - (page.position(reader, writer) ?? 0)), 7)
-    await sleep(1000 * seconds)
-    clearInterval(moving)
-    clearInterval(sampling)
-    return ages
-  },
 }
 
 export type TestPage = typeof page
