@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type Store } from 'meldkit/store'
 import { type DatagramClientOptions, datagramServer, webRtc, webSocketWithDatagrams } from 'meldkit/transport/webrtc'
 import nodeDataChannel from 'node-datachannel'
@@ -170,6 +171,21 @@ describe('a call', () => {
     const ends = { a: webRtc(undefined, { firstMs: 5 }), b: webRtc(undefined, { firstMs: 5 }) }
     await dial(ends.a, ends.b)
     await behavesAsTransport(ends)
+  })
+
+  test('continues when a store takes over the storage of another tab', async () => {
+    const calls = [webRtc(), webRtc()] as const
+    const storage = memoryStorage()
+    const firstTab = await open(schema, { storage })
+    const ann = await open(schema, { storage, peers: [calls[0]] })
+    const bob = await open(schema, { peers: [calls[1]] })
+    for (const store of [ann, bob]) onTestFinished(() => store.close())
+    await dial(...calls)
+    await bob.synced()
+    firstTab.notes.change(notes => notes.insert(0, 'Agenda'))
+    await firstTab.close()
+    await expect.poll(() => `${bob.notes.value}`).toBe('Agenda')
+    await expect.poll(() => bob.status().peers[ann.status().replica]?.usesDatagrams).toBe(true)
   })
 
   test('takes participants who join and leave while the store is open', async () => {
