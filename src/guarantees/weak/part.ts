@@ -14,6 +14,7 @@ import type { NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { peersOf, syncWith } from '../../node/replicated/partial-state'
 import type { SyncSession } from '../../node/sync/sync-message'
+import { connectionOf } from '../membership/operations'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
@@ -32,7 +33,6 @@ import {
 } from './send'
 import {
   ageField,
-  connectionTo,
   dropEmptyFields,
   emptyWeak,
   expireSlots,
@@ -185,7 +185,7 @@ function meet(context: WeakContext, name: string, session: SyncSession): void {
   const { number } = context.weak
   write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowIn(context)) })
   // This node now takes the peer's values only from the peer, so that must know it even without a sync handshake.
-  const mayNotKnow = hasLanes(context, name) && (session === 0 || connectionTo(context, name)?.role === undefined)
+  const mayNotKnow = hasLanes(context, name) && (session === 0 || connectionOf(context, name)?.role === undefined)
   if (mayNotKnow && context.weak.number === number) writeNow(context, name, peer, {})
   wake(context)
 }

@@ -10,9 +10,9 @@ import { memoByIdentity } from '../../core/base/memo'
 import { getOrAdd } from '../../core/base/objects'
 import { champEach, champGet, champSet } from '../../core/collections/champ'
 import type { WeakReadRule } from '../../node/peer-event'
+import { connectionOf } from '../membership/operations'
 import { hasPrivate, type WeakNews, type WireSlot } from './codec'
 import {
-  connectionTo,
   type FieldState,
   fieldAt,
   hasLanes,
@@ -63,7 +63,7 @@ const bySender = /* @__PURE__ */ memoByIdentity((slots: FieldState['slots']) => 
  * have changed.
  */
 function refreshOwn(context: WeakContext, peer: string, field: string, at: number): boolean {
-  const access = connectionTo(context, peer)?.view
+  const access = connectionOf(context, peer)?.view
   const slots = bySender(fieldAt(context, at).slots).get(peer) ?? []
   const accepted = slots.filter(({ origin }) => origin?.access === access).slice(0, ownValuesMax)
   const own = accepted.length === 0 ? emptyView.own : accepted.map(({ content }) => content)
@@ -75,7 +75,7 @@ function refreshOwn(context: WeakContext, peer: string, field: string, at: numbe
 
 /** Forgets what a peer was sent. Returns the fields in which it may show entries that it can no longer read. */
 export function resetReader(context: WeakContext, peer: string): readonly string[] {
-  const ruled = [...(connectionTo(context, peer)?.weakRules?.keys() ?? [])]
+  const ruled = [...(connectionOf(context, peer)?.weakRules?.keys() ?? [])]
   for (const field of ruled) {
     const at = indexOf(context, field)
     setView(context, peer, field, emptyView)
@@ -94,7 +94,7 @@ function canRead(rule: WeakReadRule, { own }: ReaderView, writer: string, conten
  * disappear for it. That takes O(writers).
  */
 export function updatesFor(context: WeakContext, peer: string, updates: readonly Update[]): readonly Update[] {
-  const rules = connectionTo(context, peer)?.weakRules
+  const rules = connectionOf(context, peer)?.weakRules
   if (rules === undefined) return updates
   const found = updates.filter(({ datum }) => !rules.has(datum))
   for (const [field, rule] of rules) {
@@ -122,7 +122,7 @@ export function updatesFor(context: WeakContext, peer: string, updates: readonly
 
 /** Returns the slots as a peer may see them, and records which entries it then shows. Every message passes here. */
 export function disclose(context: WeakContext, peer: string, news: readonly WeakNews[]): readonly WeakNews[] {
-  const rules = connectionTo(context, peer)?.weakRules
+  const rules = connectionOf(context, peer)?.weakRules
   if (rules === undefined && !hasPrivate(news)) return news
   return news.flatMap(({ datum, slots }) => {
     const rule = rules?.get(datum)

@@ -12,12 +12,12 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
+import { connectionOf } from '../membership/operations'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
 import { isTooFar, liveNews, mustWait, newsFor, publish, write, writeNow } from './send'
 import {
   carriedSlots,
   carryField,
-  connectionTo,
   fieldAt,
   hasLanes,
   indexOf,
@@ -152,7 +152,7 @@ export function receiveWeak(
     note(context, 'weak message dropped')
     return
   }
-  const sender = { from, changeFilter, origin: { session, number, access: connectionTo(context, from)?.view } }
+  const sender = { from, changeFilter, origin: { session, number, access: connectionOf(context, from)?.view } }
   const news = newsFor(hiddenFor(context, from), message.news)
   if (isDatagram) {
     receiveDatagram(context, sender, news)
@@ -199,7 +199,7 @@ function isOvertaken({ from, origin }: Sender, known: WeakSlot | undefined): boo
 
 /** Returns true if a peer decides whether this node may read a writer's entry. A client never does. */
 function decidesAbout(context: WeakContext, { from }: Sender, writer: string): boolean {
-  const role = connectionTo(context, from)?.role
+  const role = connectionOf(context, from)?.role
   if (role !== undefined) return role === 'server'
   return from === nobody || from === writer || from === (context.outbox.upstream ?? from)
 }
@@ -281,7 +281,7 @@ function receiveSlot(context: WeakContext, sender: Sender, at: number, incoming:
 /** A reader's own value decides what it may read, so the write rule must see it again with each new user. */
 function isNewOwnValue(context: WeakContext, sender: Sender, at: number, writer: string, known: WeakSlot): boolean {
   const { from, origin } = sender
-  const isRuled = connectionTo(context, from)?.weakRules?.has(timingAt(context, at).name) === true
+  const isRuled = connectionOf(context, from)?.weakRules?.has(timingAt(context, at).name) === true
   return isRuled && (from === writer || from === known.from) && known.origin?.access !== origin?.access
 }
 
@@ -351,7 +351,7 @@ function answer(context: WeakContext, to: string, { spare, news }: Reply): void 
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return
 
   // A peer under a read rule must not learn who else is here.
-  if ([...spare].some(writer => !peer.muted.has(writer)) && !connectionTo(context, to)?.weakRules)
+  if ([...spare].some(writer => !peer.muted.has(writer)) && !connectionOf(context, to)?.weakRules)
     champEach(context.weak.peers, (_, name) => {
       if (name !== to) spare.add(name)
     })

@@ -18,10 +18,10 @@ import {
 } from '../../core/collections/champ'
 import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
-import type { Connected } from '../../node/peer-event'
 import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
 import type { SyncSession } from '../../node/sync/sync-message'
 import { knowsTransfers } from '../../node/traffic'
+import { connectionOf } from '../membership/operations'
 import type { FieldTiming, WeakNews, WireSlot } from './codec'
 
 /** The settings of a weak field, as this node or a peer declares them. */
@@ -197,11 +197,8 @@ export const peerOf = ({ weak }: WithWeak, name: string): WeakPeer | undefined =
 export const indexOf = ({ weak }: WithWeak, field: string): number =>
   weak.fields.findIndex(({ name }) => name === field)
 
-export const connectionTo = ({ outbox }: WeakContext, peer: string): Connected | undefined =>
-  outbox.contacts.get(peer)?.event
-
 /** Returns true if weak messages can pass the sync handshakes on the connection to a peer. It then has level 6. */
-export const hasLanes = (context: WeakContext, peer: string): boolean => knowsTransfers(connectionTo(context, peer))
+export const hasLanes = (context: WeakContext, peer: string): boolean => knowsTransfers(connectionOf(context, peer))
 
 export function updateField(context: WithWeak, at: number, parts: Partial<FieldState>): void {
   const { slots, news, moving, restMs, changeMs, repeatMs } = fieldAt(context, at)
