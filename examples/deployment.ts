@@ -66,12 +66,8 @@ const folder = env.DATA
 // #region backup
 for (const room of await server.list()) await writeFile(`${folder}/${room}.backup`, await server.backup(room))
 // #endregion
-// #region restore
 await server.restore('notes-yesterday', await readFile(`${folder}/notes.backup`))
-// #endregion
-// #region delete
 await server.delete('notes')
-// #endregion
 await server.list() // => ['notes-yesterday']
 
 process.off('SIGTERM', stop)

@@ -12,7 +12,6 @@ const start = (replica: string, storage: Storage = memoryStorage()) =>
   open(schema, { replica, members, storage, peers: [hub.transport(replica)] })
 const [a, b, c] = [await start('a'), await start('b'), await start('c')]
 
-// #region restore
 const copy = memoryStorage()
 await a.backup(copy)
 await a.stock.update(left => left - 1)
@@ -22,6 +21,5 @@ const restored = await start('a', copy) // opens member a on the backup
 Object.keys(restored.status().recovering) // => ['a']
 const left = await restored.stock.read()
 left.kind === 'ok' && left.value // => 9
-// #endregion
 
 await Promise.all([restored, b, c].map(store => store.close()))

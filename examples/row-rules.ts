@@ -37,7 +37,6 @@ const rules = rulesOf<typeof schema, { id: string }>(schema, {
 
 // #endregion
 
-// #region join
 import { testRooms } from 'meldkit/testing'
 
 const app = await testRooms(schema, { rules, authorize: ({ credentials: id }) => ({ write: true, user: { id } }) })
@@ -51,6 +50,5 @@ ann.comments.value.size // => 0
 room.memberships.change(rows => rows.set('web/ann', { user: 'ann', team: 'web' }))
 await app.settle()
 ann.comments.value.size // => 1
-// #endregion
 
 await app.close()

@@ -22,7 +22,6 @@ const rules = rulesOf<typeof schema, User>(schema, {
 
 // #endregion
 
-// #region readers
 import { testRooms } from 'meldkit/testing'
 
 const staff = new Set<string>()
@@ -41,7 +40,6 @@ staff.add('bob')
 app.server.reauthorize({ user: { id: 'bob' } })
 await app.advance('5s')
 bob.orders.value.size // => 1
-// #endregion
 
 ann.cards.change(cards => {
   cards.set('c1', { column: 'todo', title: 'Buy tea' })
@@ -49,7 +47,7 @@ ann.cards.change(cards => {
 })
 
 // #region load
-const phone = await app.client('shop', { user: 'ann', credentials: 'ann', onDemand: ['cards'] }) // as in open
+const phone = await app.client('shop', { user: 'ann', credentials: 'ann', onDemand: ['cards'] })
 
 const todo = phone.cards.rows({ where: { column: 'todo' } })
 const unsubscribe = todo.subscribe(({ value, isComplete }) => console.log(isComplete ? value.size : 'loading'))

@@ -14,14 +14,12 @@ const url = `ws://127.0.0.1:${server.address()?.port}/board-7`
 const [userId, deviceId] = ['mail|ann', 'phone']
 const getAccessToken = () => sign({ sub: userId })
 
-// #region client
 const store = await open(schema, {
   user: userId, // the token's sub
   replica: `${encodeURIComponent(userId)}:${deviceId}`,
   peers: [webSocket(url)],
   credentials: () => getAccessToken(), // from your provider's library
 })
-// #endregion
 const outcome = await store.note.change(note => note.insert(0, 'tea')).reached('accepted', { deadline: '30s' })
 outcome.kind // => 'ok'
 store.status().user // => { id: 'mail|ann' }

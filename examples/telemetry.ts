@@ -48,7 +48,6 @@ const slowOperations: string[] = []
 const watched = await open(schema, {
   replica: 'till-2',
   engine: { strong: memoryEngine({ delayMs: 30 }).strong() },
-  // #region own
   observer: {
     async operation({ name, on }, run) {
       const start = performance.now()
@@ -57,7 +56,6 @@ const watched = await open(schema, {
       return outcome
     },
   },
-  // #endregion
 })
 await watched.stock.read()
 slowOperations // => ['read stock']

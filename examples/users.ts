@@ -19,9 +19,7 @@ ann.cart.change(cart => cart.add('sofa'))
 // #endregion
 await app.settle()
 
-// #region mismatch
 ann.status().userMismatch // => { owner: 'ann', signedIn: 'bob' }
-// #endregion
 await ann.close()
 
 // #region discard

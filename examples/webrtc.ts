@@ -14,12 +14,10 @@ export function openNotes(connection: RTCPeerConnection) {
 }
 // #endregion
 
-// #region group
 const call = webRtc()
 const notes = await open(schema, { peers: [call] })
 
 export const onJoin = (connection: RTCPeerConnection, user: string) => call.add(connection, { user })
-// #endregion
 
 notes.status().peers // => {}
 await notes.close()

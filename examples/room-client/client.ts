@@ -22,11 +22,9 @@ export const client = roomClient({
 // #endregion
 
 export async function like(name: string): Promise<void> {
-  // #region open
   const event = await client.events.open(name)
   event.likes.change(likes => likes.increment())
   await event.close()
-  // #endregion
 }
 
 // #region sign-out

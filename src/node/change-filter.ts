@@ -29,11 +29,23 @@ import { fieldsAcross } from './sync/leaf-fields'
 
 /** A change from a peer, as `canApply` receives it. `Values` maps field names to their values. */
 export interface IncomingChange<Values = { readonly [field: string]: unknown }> {
-  /** The kind of data that it changes. `members` is a change of the member list. */
+  /**
+   * The kind of data that it changes. `members` is a change of the member list.
+   *
+   * Bounded fields count as their `over` guarantee, and session fields as `causal`.
+   */
   readonly of: DataClass | 'weak' | 'strong' | 'quorum' | 'members'
-  /** The peer that sent it, which may only be forwarding it. */
+  /**
+   * The peer that sent it, which may only be forwarding it.
+   *
+   * If tokens prove names of the form `user:device`, `from.split(':')[0]` identifies the user.
+   */
   readonly from: string
-  /** The names of the stores that made it. */
+  /**
+   * The names of the stores that made it.
+   *
+   * It includes the sender, unless the sender is a member or this store's server, or has `forward`.
+   */
   readonly writers: readonly string[]
   /** Every field that it would change, including fields of other schema versions. */
   readonly data: readonly string[]

@@ -196,6 +196,14 @@ export interface StoreLimits extends Limits {
    *
    * Text takes 2 bytes per character, and a map entry about 150 bytes plus its key and value. Deleted content counts
    * until it is compacted.
+   *
+   * In a value, an array or object counts about 50 bytes, and a date or `Uint8Array` 280. The copy of bytes for readers
+   * is not counted. A key that is a number or an id counts 70 to 350. Keys of up to 24 letters count as field names,
+   * which objects share. If each object has other such keys, the estimate is too low, and a room server measures its
+   * heap.
+   *
+   * A validator that copies `{ "917": 2 }` needs 11 KB for it. So a room server refuses one value with thousands of
+   * such objects, unless its heap has room for the copy.
    */
   readonly fieldBytesMax?: number
   /** The approximate memory limit of all fields together, in bytes. Default: 384 MiB. */
@@ -203,6 +211,8 @@ export interface StoreLimits extends Limits {
   /**
    * The maximum number of writers in the history. Each run of a store that changes something adds one. Default:
    * 1,000,000.
+   *
+   * A writer with one counter row counts as 435 bytes, so the default `storeBytesMax` holds about 925,000 of them.
    */
   readonly writersMax?: number
 }

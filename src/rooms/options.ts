@@ -122,12 +122,33 @@ export interface ClientFilter {
 /**
  * The memory that a whole server may use. Beyond it, clients are refused and retry.
  *
+ * The budget counts estimates, and not your application's own data. So the server also measures its heap, after a
+ * garbage collection:
+ *
+ * - Above 75% of the old space, it pauses all writes of clients, calls `onError` once, and closes unused rooms. Clients
+ *   can still connect and read, but a large room that is closed stays closed.
+ * - Below that again, the clients that have tried to write reconnect, and send their writes again.
+ * - If one message takes the heap above 85%, its connection is closed, and its change stays pending. A call whose
+ *   arguments do not fit is `failed`.
+ *
+ * A pause rejects nothing: changes stay pending, and calls and strong operations wait until their deadline. Deletions
+ * and weak values wait too. The stores of `server.open` can still write.
+ *
  * @see docs/deployment.md#limit-clients
  */
 export interface RoomsBudget {
-  /** The bytes of all open rooms, as `limits.storeBytesMax` counts them. Default: 3/8 of the old space. */
+  /**
+   * The bytes of all open rooms, as `limits.storeBytesMax` counts them. Default: 3/8 of the old space.
+   *
+   * Above it, clients cannot open more rooms, and changes from 64 KB are rejected. At 125%, rooms that grow disconnect
+   * their clients.
+   */
   readonly memoryBytesMax?: number
-  /** The bytes of unfinished messages and unsent output on all connections. Default: 1/8 of the old space. */
+  /**
+   * The bytes of unfinished messages and unsent output on all connections. Default: 1/8 of the old space.
+   *
+   * Above it, the connections that hold the most are closed. Read-only clients share a quarter.
+   */
   readonly bufferBytesMax?: number
 }
 
@@ -164,7 +185,22 @@ export interface RoomsOptions<S = unknown, User = unknown>
   readonly authorize?: (request: RoomRequest) => RoomAdmission<User> | Promise<RoomAdmission<User>>
   /** Content rules from `rulesOf`. They apply to clients, not to the server's own changes. */
   readonly rules?: Rules<User>
-  /** Returns the storage of a room. Without `storage`, `save` or `engine`, rooms last until the process ends. */
+  /**
+   * Returns the storage of a room. Without `storage`, `save` or `engine`, rooms last until the process ends.
+   *
+   * A storage never exchanges data with two rooms. A storage or tab without a room adopts the next one that it syncs
+   * with. A refusal names both rooms and leaves the data unchanged:
+   *
+   * - A client that connects to another room is refused, and stops reconnecting.
+   * - Tabs of two rooms that share a channel refuse each other.
+   * - A waiting tab that gets another room's storage stays in memory. Its storage status is `failing`, and `onError` is
+   *   called.
+   * - If `storage` or `load` returns another room's data, the room stays closed. `onError` is called, or `server.open`
+   *   rejects.
+   *
+   * Only the name is compared, including its case, and whether the room was deleted since. So a server can move, lose
+   * its disk or be restored from a backup. Exports have no name.
+   */
   readonly storage?: (room: string) => Storage
   /**
    * Returns the bytes last passed to `save`, or the result of `store.export()`. Undefined or null starts an empty room.
@@ -180,6 +216,11 @@ export interface RoomsOptions<S = unknown, User = unknown>
   readonly saveAfter?: Duration
   /**
    * The engine that stores the rooms and shares them between processes: `redisRelay`, `natsRelay` or `postgresRelay`.
+   *
+   * - A wrong driver, password or database name makes `rooms` reject. An engine that is only down goes to `onError`,
+   *   and the server waits for it.
+   * - Idle rooms put no load on the engine. A process uses up to four Redis connections. In NATS, each room is a
+   *   stream.
    *
    * @see docs/deployment.md#with-an-engine
    */
@@ -202,8 +243,8 @@ export interface RoomsOptions<S = unknown, User = unknown>
    */
   readonly onOpen?: (event: RoomEvent<S>) => unknown
   /**
-   * Called after changes, except for those to weak fields. The calls of a room never overlap, so one may cover several
-   * batches.
+   * Called on the server when a room's data has changed, except for weak fields. The calls of a room never overlap, so
+   * one may cover several batches.
    *
    * A call that fails is retried five times within eight seconds. For a copy that survives crashes, use `feeds`.
    */
@@ -224,6 +265,8 @@ export interface RoomsOptions<S = unknown, User = unknown>
 export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<RoomsOptions<S, User>, 'save'> {
   /**
    * Filters the changes of clients, after their permissions and the rules. Only `true` allows a change.
+   *
+   * The changes of `server.open` are not filtered.
    *
    * @see docs/security.md#filter-changes
    */
@@ -246,10 +289,20 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
    * earlier ones.
    *
    * Default: processes compare only their schemas, their feeds and the source text of their rules and actions.
+   *
+   * With an engine, a process asks for a room as soon as it has a client for it. The owner saves the room and hands it
+   * over if:
+   *
+   * - it checks less. Rules and actions count most, then `authorize`, hooks or feeds. So a job that only opens rooms
+   *   never checks the server's clients.
+   * - it checks as much, but started earlier with another schema, other rules, actions or feeds, or another `version`.
    */
   readonly version?: string
   /**
    * Actions from `actionsOf`, which clients call with `callsOf`.
+   *
+   * Rooms on one engine take turns, and each turn saves the waiting calls of one room together. Rooms with `storage` or
+   * `save` are paced one by one, even if they share a database.
    *
    * @see docs/actions.md
    */
@@ -260,6 +313,12 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   readonly rateLimits?: RateLimits
   /**
    * Exchanges weak values as datagrams with the clients that ask for it. Create it with `datagramServer`.
+   *
+   * No STUN or TURN server is used. The server takes no address from a client's offer. It only answers packets that
+   * have the password from that client's WebSocket, and forwards them to the owner of the room.
+   *
+   * - The last value is repeated in order once it has rested for 250 ms. A moving value is repeated once a second.
+   * - While packets are lost, each datagram is sent twice, with up to 16 KB of copies a second.
    *
    * @see docs/webrtc.md#datagrams-to-a-server
    */

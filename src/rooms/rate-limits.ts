@@ -12,7 +12,11 @@ import type { Clock } from '../store/platform'
 
 /** A sustained rate. One second's worth may arrive at once. */
 export interface RateLimit {
-  /** The messages per second, at least 5. A client that types sends about one per keystroke. */
+  /**
+   * The messages per second, at least 5. A client that types sends about one per keystroke.
+   *
+   * A piece of a long message counts as a sixteenth.
+   */
   readonly messages?: number
   /** The bytes per second, at least 16,384. */
   readonly bytes?: number

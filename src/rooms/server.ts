@@ -16,6 +16,17 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    * Opens a room on the server and resolves to its store. Closing that store ends its subscriptions, saves your
    * changes and releases the room.
    *
+   * If the changes are not saved within 15 s, `close` reports that to `onError` and resolves.
+   *
+   * With an engine, a job in another process can open rooms too:
+   *
+   * - The first request copies the room into its process. Later ones share that copy, and their cost does not depend on
+   *   the room's size.
+   * - A request sees all changes that the room had when it called `open`. That takes one round trip to the owner.
+   * - An open store follows the room to a new owner. Closing it withdraws its weak values.
+   * - The copy counts in the memory budget. It closes once its process has had no request or client of that room for
+   *   `idle`, or when memory is short. An owner in another process then starts its own `idle` time.
+   *
    * @example
    * ```ts
    * import { causal, text } from 'meldkit'
@@ -30,7 +41,13 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    */
   readonly open: (room: string) => Promise<Store<S>>
   /**
-   * Returns the named versions of a room.
+   * Returns the methods that save, list and restore named versions of a room.
+   *
+   * Each version is a full, compressed copy: 33 KB for 100,000 characters of English, or 32 KB for a map of 10,000
+   * numbers. Deleted text counts until the room is compacted.
+   *
+   * Versions neither slow the room nor block compaction. They are stored in a second room, such as `board-7~versions`,
+   * which `storage`, `load` and `save` also receive.
    *
    * @example
    * ```ts
@@ -47,7 +64,7 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    */
   readonly versions: (room: string) => RoomVersions<S>
   /**
-   * Makes the matching clients reconnect, so that `authorize` runs again. Default: all clients.
+   * Applies changed permissions: the matching clients reconnect, and `authorize` runs again. Default: all clients.
    *
    * @example
    * ```ts
@@ -160,7 +177,7 @@ export interface ManagedRoomServer<S> extends RoomServer<S> {
    */
   readonly copy: (from: string, to: string) => Promise<void>
   /**
-   * Resolves to the bytes of a room, for `restore`. Its clients stay connected.
+   * Backs up a room, and resolves to the bytes for `restore`. Its clients stay connected.
    *
    * @example
    * ```ts

@@ -50,7 +50,11 @@ export type RefusalCause = 'unauthorized' | 'unknown' | 'deleted' | 'memory' | '
  * @see docs/deployment.md#probe
  */
 export interface RoomsStatus {
-  /** False while the engine is down, and once the server closes. */
+  /**
+   * False while the engine is down, and once the server closes.
+   *
+   * A silent engine is noticed within about 15 s.
+   */
   readonly isReady: boolean
   /** The reason why it is not ready. */
   readonly problem: string | undefined
@@ -79,6 +83,8 @@ export type Around<What> = <T>(what: What, run: () => Promise<T>) => Promise<T>
 
 /**
  * Optional hooks for metrics and traces. Keep them fast, because the store waits for them.
+ *
+ * Errors in `operation` and `call` reach the caller. Errors in other hooks go to `onError`.
  *
  * @see docs/telemetry.md#write-an-observer
  */

@@ -13,7 +13,11 @@ export interface StoreStatus {
   readonly storage: StorageStatus
   /** The progress of catching up with the first peer. */
   readonly firstSync: FirstSync
-  /** The connection to the server, and the changes that wait for it. */
+  /**
+   * The connection to the server, and the changes that wait for it.
+   *
+   * Another tab does not count as a server, but one that reaches the server does.
+   */
   readonly server: ServerStatus
   /** Set while this store sends its server more than a few kilobytes, such as offline work. */
   readonly upload?: TransferProgress
@@ -38,9 +42,20 @@ export interface StoreStatus {
   readonly isRefusedForGood: boolean
   /** The `user` that the server's `authorize` returned for this store, if any. */
   readonly user: unknown
-  /** Set while the store stays offline because its credentials are those of another user. */
+  /**
+   * Set while the store stays offline because its credentials are those of another user.
+   *
+   * The store retries like any refused connection. It is also set if `permit` or `reauthorize` changes the user. Only
+   * the id counts, so a user's roles may change. A server without `authorize` has no users, and is never refused.
+   */
   readonly userMismatch?: UserMismatch
-  /** The fields that this store has no permission to change. The array keeps its identity until it changes. */
+  /**
+   * The fields that this store has no permission to change. The array keeps its identity until it changes.
+   *
+   * A change, transaction or import of such a field throws with the code `permission`. This also works offline, once
+   * the store has connected since opening. With several servers, a change throws only if all forbid it, but one server
+   * decides.
+   */
   readonly readOnly: readonly string[]
   /** The save and sync state of each eventual and causal field, by name. */
   readonly data: { readonly [name: string]: FieldStatus }
@@ -81,6 +96,13 @@ export interface FirstSync {
 
 /**
  * The progress of an upload or download. It continues after a reconnect.
+ *
+ * It keeps its values while the store reconnects, and is absent once the bytes have arrived. Use `synced()` or a
+ * receipt to learn that the server has accepted your changes.
+ *
+ * An interrupted transfer continues only for a client with the same name and the same permissions. A server keeps its
+ * progress in memory. After a slow transfer breaks, its room stays open for ten minutes, unless memory is short. A
+ * process keeps up to 128 MiB of received bytes for this, and drops the oldest first.
  *
  * @see docs/slow-connections.md#show-progress
  */

@@ -30,6 +30,21 @@ export type ActionValue<S> = {
 /**
  * The argument of `later`: an action to run after this one is saved.
  *
+ * A restored or copied room has the follow-ups that were open then. Those for itself run again. One for another room
+ * runs there only once, also at the end of a chain. Each copy gets the same result, so a failure runs its `orElse`.
+ *
+ * If the result cannot be known, neither the follow-up nor its `orElse` runs. `onError` reports an unknown outcome, so
+ * that you can compare the rooms. This happens in three cases:
+ *
+ * - It was due more than 30 days ago, and the other room has forgotten it.
+ * - A restored action schedules it again with other arguments, such as `now`, and it succeeded the first time.
+ * - It may have run before an upgrade, without a kept result.
+ *
+ * After `copy`, an action that schedules other arguments in each room makes two follow-ups.
+ *
+ * A restored or deleted room also forgets the follow-ups that it has received since. Restore their source rooms after
+ * it, and they send them again.
+ *
  * @see docs/actions.md#follow-ups
  */
 export interface FollowUp {

@@ -26,20 +26,64 @@ type Equalities<Row> = { readonly [Name in keyof Row]?: Extract<Row[Name], Scala
 /**
  * Selects rows of a map. A row must meet all conditions, so `{}` selects every row.
  *
+ * - An invalid filter throws. One that exceeds a limit fails alone: it has a `reason`, and loads once it fits. For an
+ *   eventual or causal map, `onError` receives that reason too.
+ * - A client can have 1,000 filters besides plain lists of `keys`, and 4 MiB of filters. The limits of its windows can
+ *   add up to 50,000. Tabs share these numbers, and so do the clients of an edge server with `onDemand`.
+ * - A store keeps the latest 2,000 filters without a subscriber. At most 100 of them have no `keys`, and 200 are on
+ *   strong maps. Their windows have about 20,000 rows in all.
+ * - Rows are not dropped while the client is offline. Rows with pending changes stay, and so do the last 1,000 that an
+ *   undo history may need.
+ * - The time of `keepRows` continues across reloads and tabs. Kept rows still sync, so they leave when the user may no
+ *   longer read them.
+ * - Without `onDemand`, the first call of `rows` in a browser may have to load code. Until then the rows are empty, and
+ *   an invalid filter goes to `onError`.
+ * - Tabs combine their rows when they meet offline. If their filters were loaded at different times, a window whose
+ *   order changes becomes incomplete. Until they reconnect, a plain filter can lack a row that has moved, and a child
+ *   can outlast its parent.
+ *
+ * On a strong map, each filter is a separate read, so prefer one filter with a list.
+ *
  * @see docs/rows.md#load-some-rows
  */
 export interface RowQuery<Row = unknown> extends Pick<RowFilter, 'keys' | 'prefix'> {
-  /** For each property: a value, a list of values, a range such as `{ $gte: 4 }`, or conditions on its properties. */
+  /**
+   * For each property: a value, a list of values, a range such as `{ $gte: 4 }`, or conditions on its properties.
+   *
+   * A value is a string, number, boolean or null. A range has `$gt`, `$gte`, `$lt` or `$lte`, with strings, numbers or
+   * dates. It matches only values of its own type. A nested condition looks like `{ position: { column: 'todo' } }`.
+   *
+   * A server indexes a property of `where` once a search exceeds 1,000 rows. It builds the index in slices, while only
+   * that filter waits. An index lasts until its room closes, and counts in the memory budget.
+   *
+   * Clients can cause four indexes per map, and `readRows` and `parent` any number. Further properties, a lone `prefix`
+   * and a lone `read` rule scan the map. `sortBy` needs no index, because a new window visits each match to count it.
+   * Later clients start from that count.
+   *
+   * The server tests `where` with its own schema. If its struct lacks a property, it ignores that and the limit, and so
+   * sends more rows. To convert the values of a property that you filter by, give it a new name.
+   *
+   * An older server sends all rows that meet the conditions that it knows, and the client does the rest.
+   */
   readonly where?: Where<ValueOfRow<Row>>
 }
 
 /**
  * Selects rows in an order, and counts them, if it has `sortBy` or `limit`.
  *
+ * Deleted rows never count. A write to a row that is not loaded may count twice until the server has accepted it.
+ *
  * @see docs/rows.md#windows
  */
 export interface WindowQuery<Row = unknown> extends RowQuery<Row> {
-  /** The property to sort by, such as `'position.rank'`. Default: the key. Ties ascend by key. */
+  /**
+   * The property to sort by, such as `'position.rank'`. Default: the key. Ties ascend by key.
+   *
+   * Values ascend as null, booleans, numbers, strings. A missing value counts as null, and a date as a number. Strings
+   * compare by UTF-16 code units.
+   *
+   * An `mvMap` cannot be sorted.
+   */
   readonly sortBy?: SortPath<Row>
   /** True to put the largest values first. */
   readonly descending?: boolean

@@ -17,6 +17,8 @@ import type { RoomClient, RoomClientStatus, RoomClientVerbs, RoomPath, UnsentRoo
 /**
  * Creates a client for all rooms of one user. It shares their stores, and sends unsent changes in the background.
  *
+ * For tests in Node, pass `memoryStorage`, a `transport` and optionally a `clock`, and close the client at the end.
+ *
  * @throws InvariantError `argument` if an option or a schema is invalid.
  *
  * @example

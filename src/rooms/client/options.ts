@@ -19,11 +19,24 @@ import type { RoomAddress } from './types'
 export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError' | 'clock' | 'random' | 'page'> {
   /** The address of the server, such as `wss://shop.example`. A room is at `url/path/room`. */
   readonly url: string
-  /** The id of the signed-in user, as in `user.id`. Each user has separate data. Default: none, for a guest. */
+  /**
+   * The id of the signed-in user, as in `user.id`. Each user has separate data. Default: none, for a guest.
+   *
+   * It may differ from the server's id. Each room then keeps the id of its first connection. Once a server has returned
+   * `user` itself as the id, new rooms accept no other. To require that from the start, also pass `user` in the options
+   * of each path. Use `discard` or `signOut` to delete work.
+   */
   readonly user?: string | undefined
   /** Returns the token for a connection. If it fails, the client retries. `onError` or the console gets the error. */
   readonly credentials?: string | ((request: CredentialsRequest) => string | Promise<string>)
-  /** Returns the storage with this name, such as `indexedDbStorage`. */
+  /**
+   * Returns the storage with this name, such as `indexedDbStorage`.
+   *
+   * The names are `rooms:user:path:room` for a room, `rooms:user` for the list of rooms, and `rooms-leaving` for
+   * unfinished sign-outs. If two applications share an origin, add a prefix to them.
+   *
+   * A room stays on the device until you discard it or sign out. A storage without `delete` is emptied instead.
+   */
   readonly storage: (name: string) => Storage
   /** The schema and the store options for each path of the server. */
   readonly paths: { readonly [Path in keyof Schemas]: PathOptions<Schemas[Path]> }
@@ -37,7 +50,11 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
 
 /** The argument of a client's `credentials` function. */
 export interface CredentialsRequest extends RoomAddress {
-  /** The name to issue the token for: `user:device`, with the user URL-encoded. All rooms and tabs share it. */
+  /**
+   * The name to issue the token for: `user:device`, with the user URL-encoded. All rooms and tabs share it.
+   *
+   * For a guest, the user is empty.
+   */
   readonly replica: string
   /** The reason why the server refused the last attempt. If it is set, fetch a new token. */
   readonly refusal: string | undefined

@@ -17,8 +17,17 @@ export interface RoomClientVerbs {
   /** Calls `listener` when the status changes. Returns an unsubscribe function. */
   readonly subscribeStatus: (listener: (status: RoomClientStatus) => void) => () => void
   /**
-   * Closes the user's stores in all tabs and deletes their data. Resolves to `failed` unless the servers have saved
-   * all work, for which it waits briefly.
+   * Signs the user out in all tabs, and deletes their data from this device. Resolves to `failed` unless the servers
+   * have saved all work, for which it waits briefly.
+   *
+   * - Work includes changes, calls, and strong and quorum operations. Each connected tab waits up to 5 s for it.
+   * - It also fails if a tab does not respond within 10 s. A frozen tab follows when it is visible again.
+   * - On a full disk it fails with the cause, unless you pass `discard`.
+   * - Other users keep their data.
+   * - No change is lost silently. While the tabs agree, their stores throw on changes and calls. That usually lasts
+   *   milliseconds.
+   * - An interrupted sign-out finishes later, in another tab or in the next client of any user. If a tab blocks the
+   *   deletion, the outcome is `failed` although `isSignedOut` is true.
    *
    * @see docs/room-client.md#sign-out
    */
@@ -67,9 +76,20 @@ export interface RoomAddress {
 
 /** A room with changes that its server has not saved. */
 export interface UnsentRoom extends RoomAddress {
-  /** The number of unsaved changes and queued calls. */
+  /**
+   * The number of unsaved changes and queued calls.
+   *
+   * An accepted change still counts, because the server can crash before its next write. Behind an edge server, it
+   * counts until the central server has saved it. A server without a storage reports changes as saved at once.
+   *
+   * Data that the client has imported, or returned after a data loss, counts as one change.
+   */
   readonly count: number
-  /** The reason why the last connection was refused, if it was. */
+  /**
+   * The reason why the last connection was refused, if it was.
+   *
+   * After a final refusal, the room is tried again every five minutes.
+   */
   readonly refusal: string | undefined
 }
 
@@ -79,6 +99,11 @@ export interface RoomClientStatus {
   readonly isReady: boolean
   /** True once any tab has signed the user out. The client then opens no more rooms. */
   readonly isSignedOut: boolean
-  /** The rooms with unsent changes, open or closed. The array keeps its identity until it changes. */
+  /**
+   * The rooms with unsent changes, open or closed. The array keeps its identity until it changes.
+   *
+   * It follows other tabs within a second. Each tab sends up to three closed rooms at a time. While the disk is full,
+   * the rooms of other tabs can be missing.
+   */
   readonly unsent: readonly UnsentRoom[]
 }

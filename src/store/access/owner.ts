@@ -127,6 +127,12 @@ export const deletionsOf = ({ records, damaged }: StorageSession): readonly Reco
 /**
  * Thrown by `open` when the storage has pending work of another user. Its `code` is `failed`.
  *
+ * A change counts as pending work until the server has saved it. `close()` waits up to 3 s for that.
+ *
+ * A second tab cannot read the storage, so it opens. If it later finds another user's work there, `onError` gets the
+ * error, and the tab continues in memory. Tabs of different users refuse each other. With `user`, so do clients that
+ * are connected through a port or a hub.
+ *
  * @example
  * ```ts
  * import { OtherUserError } from 'meldkit/store'

@@ -41,9 +41,15 @@ export interface CheckTokenOptions<Answer extends Admission = Admission> {
   /**
    * The names of this server. The claim `aud` must have one. Default: tokens with `aud` are refused, unless `admit`
    * reads it.
+   *
+   * `admit` then decides itself. Copying all claims counts as reading `aud`.
    */
   readonly audience?: string | readonly string[] | undefined
-  /** The accepted values of the claim `iss`. Default: any, or none. */
+  /**
+   * The accepted values of the claim `iss`. Default: any, or none.
+   *
+   * If it is set, a token without that claim is refused.
+   */
   readonly issuer?: string | readonly string[] | undefined
   /** Maps the claims of a valid token to the result, such as permissions. Default: full access. */
   readonly admit?: ((claims: TokenClaims) => Answer | Promise<Answer>) | undefined

@@ -150,13 +150,32 @@ export const includes = (fields: true | readonly string[], name: string): boolea
 /**
  * The permissions that `authorize` grants a peer. `{}` grants read-only access to all fields.
  *
+ * Lists name fields of the server's schema. For top-level fields of other schema versions, omit `read` and set
+ * `write: true`.
+ *
  * @see docs/security.md#permissions
  */
 export interface Permissions {
-  /** The fields that the peer can read. Default: all. */
+  /**
+   * The fields that the peer can read. Default: all.
+   *
+   * A strong `group` is read as one. If `read` omits one of its fields, the client can use the rest of the group until
+   * that field has data. In a group with a map or set, it can always use the rest.
+   *
+   * List a field of a group before anyone writes it, or keep it in another group.
+   */
   readonly read?: true | readonly string[]
   /**
    * False if the peer must not receive text and list items that were deleted before it connected. Default: true.
+   *
+   * Without the history:
+   *
+   * - `at` throws on such a client for versions before the deletions that it lacks.
+   * - Reconnecting costs more. A client that has missed changes receives each changed text in full.
+   * - The client fetches the data again when the permission changes, and after some repeated undos of one deletion. Its
+   *   pending changes are kept.
+   *
+   * Members and equal servers need the history. An edge server can do without it.
    *
    * @see docs/security.md#deleted-text
    */
@@ -186,6 +205,8 @@ export interface Permissions {
    *
    * While the peer is connected, no other user can connect under its name. Its `id`, or the value itself if it is a
    * string or a number, identifies the user that pending work belongs to.
+   *
+   * If `permit` changes the id of a client with the option `user` or a name like `ann:phone`, that client reconnects.
    */
   readonly user?: unknown
   /** Never set. It distinguishes permissions from a `Refusal`. */

@@ -38,6 +38,15 @@ export interface TelemetryOptions {
  * It counts each read and change, and records a duration and a span for each operation and engine call. It never
  * reports field values.
  *
+ * - `meldkit.outcome` is `ok`, `failed` or `unknown`. Unless it is `ok`, `error.type` is set; it names the error if
+ *   your function threw.
+ * - Rounds per operation measure contention. An uncontended update takes one or two.
+ * - Engine calls do not write `db.client.operation.duration`, so database instrumentation does not count them twice.
+ * - Gauges are read at collection time, for all open stores and servers that share a meter provider. The SDK's resource
+ *   identifies the process.
+ * - A gauge is 0 once the last of them has closed, and so is `meldkit.rooms.ready`. Counters keep the share of closed
+ *   servers.
+ *
  * @example
  * ```ts
  * import { eventual, pnCounter } from 'meldkit'
