@@ -33,6 +33,13 @@ export function reporting<R>(run: () => R, report?: ReadReport): R {
  *
  * Without `assume`, such a read logs a warning in development.
  *
+ * The warning covers strong `update` and `change`, and `store.update`, with or without an engine. It detects reads of
+ * `store.value`, and of `.value` on weak, eventual, causal and bounded fields, in any store of the process. It misses
+ * values that were read before the function, and those passed to a quorum `write`.
+ *
+ * Each call site warns once, up to 1,000 sites. There are no warnings if `NODE_ENV` is `'production'`, or in a page
+ * without a bundler.
+ *
  * @example
  * ```ts
  * import { assume, eventual, pnCounter, register, strong } from 'meldkit'
@@ -44,7 +51,7 @@ export function reporting<R>(run: () => R, report?: ReadReport): R {
  * shown.kind === 'ok' && shown.value // => 3
  * ```
  *
- * @see docs/guarantees/weaker-values.md
+ * @see docs/guarantees/strong.md#read-a-weaker-field-in-a-change
  */
 export function assume<T>(read: () => T): T
 /** @deprecated Returns the value unchanged. Pass a function instead: `assume(() => store.likes.value)`. */

@@ -152,7 +152,11 @@ export interface RecordChange {
 export interface StorageSession {
   /** The records at the time of opening, by key. The store reads them once. */
   readonly records: ReadonlyMap<string, Uint8Array>
-  /** The keys of damaged records, for example after a torn write. */
+  /**
+   * The keys of damaged records, for example after a torn write.
+   *
+   * If writes were lost and their keys are unknown, list `recovery/lost-writes` until the store deletes that key.
+   */
   readonly damaged: readonly string[]
   /**
    * A random id that survives reopening, but that no copy of the records has.

@@ -297,7 +297,12 @@ export function engineName(store: string, part: 'strong' | 'stream' | 'weak', na
   return key
 }
 
-/** Batching and snapshot options of a relay engine's stream. */
+/**
+ * Batching and snapshot options of a relay engine's stream.
+ *
+ * A single change is sent immediately, and further ones are batched. After a snapshot, the engine drops everything
+ * before the previous one. Stores do not read a change above 64 MiB unless their `limits` allow it.
+ */
 export interface RelayOptions {
   /**
    * The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond.

@@ -32,6 +32,9 @@ const [fullMs, fullWriteMs] = [2000, 500]
 /**
  * Creates an engine that keeps `strong` data in an etcd cluster. It connects on first use.
  *
+ * A watch always reaches the latest value, even after a compaction or a partition. It rereads its keys every 5 s and
+ * after each reconnect.
+ *
  * @example
  * ```ts
  * import { register, strong } from 'meldkit'

@@ -13,9 +13,17 @@ import { countdown, pendingRequests } from './requests'
 
 /** Connection options of `memcached`. */
 export interface MemcachedOptions {
-  /** The servers, such as `127.0.0.1:11211` or `[::1]:11211`. All stores must list the same ones, in any order. */
+  /**
+   * The servers, such as `127.0.0.1:11211` or `[::1]:11211`. All stores must list the same ones, in any order.
+   *
+   * Each key is on one server. Adding or removing a server moves only its share.
+   */
   readonly servers: readonly string[]
-  /** The SASL user name, if the servers require one. */
+  /**
+   * The SASL user name, if the servers require one.
+   *
+   * Credentials come from these options or the address, never from environment variables.
+   */
   readonly username?: string
   /** The SASL password. */
   readonly password?: string
@@ -31,6 +39,10 @@ const skipMs = 200
 // Cost: a get is one round trip. An update is a compare-and-set of two, plus two for each conflict.
 /**
  * Creates an engine that shares `weak` data through memcached. An unreachable server causes cache misses, never errors.
+ *
+ * - Concurrent updates are merged. Values expire unless their store refreshes them.
+ * - A value expires up to two seconds late, and after 30 days at most.
+ * - A value above 1,000,000 bytes or the server's `-I` limit is dropped, and the previous one stays.
  *
  * @throws InvariantError `argument` if `servers` is empty, or has a duplicate or an invalid address.
  *

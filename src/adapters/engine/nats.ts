@@ -18,6 +18,10 @@ const labelOf = ({ servers }: NatsOptions): string => `nats ${servers.map(public
 /**
  * Creates an engine that syncs `eventual` and `causal` data through a NATS JetStream stream.
  *
+ * A returning store continues from its position or from a snapshot. Snapshots of any size are sent in parts, each with
+ * its own timeout. If a part is lost, the previous snapshot is used. Stores check for a lost stream every 10 s and
+ * after each reconnect.
+ *
  * @example
  * ```ts
  * import { addWinsSet, eventual } from 'meldkit'

@@ -49,6 +49,9 @@ export interface PostgresOptions {
    * `local` waits for the primary's disk. `remote_write`, `on` and `remote_apply` also wait until the synchronous
    * standbys have received, flushed or applied the write. `off` is not offered, because it can lose acknowledged
    * writes.
+   *
+   * If the wait for standbys is cancelled, the outcome is `unknown`, although PostgreSQL reports success with a
+   * warning. `pg.native` does not report that, so its calls fail with any setting but `local`. Use `pg.Pool`.
    */
   readonly synchronousCommit?: 'local' | 'remote_write' | 'on' | 'remote_apply'
   /**

@@ -22,6 +22,12 @@ export interface ClassicLevelOptions {
    *
    * `rebuild` moves the files into a subfolder `damaged-…` and starts empty, so that the store gets its data from its
    * peers.
+   *
+   * LevelDB silently skips the damaged part of a log. Meldkit detects this with a digest of all records and the file
+   * `BATCHES`, and lists `recovery/lost-writes` in `status().damaged`.
+   *
+   * Some damage to a table would abort the process inside LevelDB. So if a table has a wrong checksum, a child process
+   * first reads a temporary copy of the folder.
    */
   readonly whenDamaged?: 'fail' | 'rebuild'
 }

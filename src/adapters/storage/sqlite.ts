@@ -15,6 +15,11 @@ import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstra
 /**
  * A database of `better-sqlite3`, `bun:sqlite`, `node:sqlite` or `expo-sqlite`, or the `ctx.storage` of a Durable
  * Object.
+ *
+ * `node:sqlite` needs Node 22.16 or 24; Node 23 is refused. `expo-sqlite` needs version 14, going by its source. Prefer
+ * 15.2.10 or later, which has fixes for closing a shared connection and for parallel statements.
+ *
+ * @see docs/runtimes.md
  */
 export type SqliteDatabase = SyncDatabase | ExpoDatabase | DurableStorage
 
@@ -55,6 +60,10 @@ interface DurableStorage {
 /**
  * Creates a storage in your SQLite database. Storages with different names share the database, and closing one leaves
  * it open.
+ *
+ * It uses the tables `meldkit_records` and `meldkit_storages`. A second store with the same name and database object
+ * rejects with the code `locked`. In `expo-sqlite`, all objects of one path share a connection and this lock, except
+ * those opened with `useNewConnection`.
  *
  * @param name Default: the empty string.
  * @throws InvariantError `argument` if the driver is not supported.

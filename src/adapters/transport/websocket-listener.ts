@@ -32,6 +32,9 @@ export interface WebSocketServerOptions {
    *
    * Default: any path. If `server` has other listeners, only requests for the subprotocol `meldkit.1` are then
    * accepted.
+   *
+   * If two stores have the same path, the newer one gets the connections. The stores of a server share one `upgrade`
+   * listener, which is removed with the last store.
    */
   readonly path?: string
   /** The origins whose pages may connect, such as `['https://app.example']`. Default: all origins. */

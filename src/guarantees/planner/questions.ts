@@ -19,7 +19,7 @@ export interface Question {
  * Object.keys(questions.offline.answers) // => ['yes', 'no']
  * ```
  *
- * @see docs/which-guarantee.md#the-questions
+ * @see docs/command-line.md#explain-and-recommend
  */
 export const questions = {
   kind: {

@@ -136,7 +136,7 @@ const order = /* @__PURE__ */ (() => (Object.keys(guarantees) as readonly Guaran
  * cart.kind === 'use' && cart.declaration // => 'eventual(addWinsSet<string>())'
  * ```
  *
- * @see docs/which-guarantee.md#the-questions
+ * @see docs/command-line.md#explain-and-recommend
  */
 export function recommend(answers: FieldAnswers): Advice {
   checkAnswers(answers)

@@ -34,7 +34,22 @@ export interface LiveRows<Shown> extends Rows<Shown> {
 /** The last known rows of a strong map, for a filter with `sortBy` or `limit`. */
 export interface LiveWindow<Shown> extends LiveRows<Shown>, Pick<RowWindow<Shown>, 'keys' | 'total'> {}
 
-/** The additional method of a strong map's handle. */
+/**
+ * The additional method of a strong map's handle.
+ *
+ * - A client can have 1,000 filters per field or group, including those with `keys`. Their limits can add up to 50,000.
+ *   Together they may select 10,000 rows, and each row of the map four times. A further filter stays `pending` with a
+ *   `reason`, and loads once there is room.
+ * - The `value` of the rows is always a map. While a longer window is `pending`, it shows the rows of the shorter one.
+ *   Other pending rows are empty. Saved rows and totals are `stale` after an offline reload.
+ * - A client that reconnects receives only the rows that differ, from any member. It loads a filter again if that has
+ *   fewer than 32 rows, or if it is large and has many changes. An interrupted download continues.
+ * - The first search in a large map waits for an index. That client's other calls on the group wait too. Other clients
+ *   go on.
+ * - Under a `parent` rule, the live values of parents and children change together, up to 300 at a time. Separate calls
+ *   of `read`, and values from another tab, may be of different versions.
+ * - A member loads the whole map and filters it locally. So does a store with a strong engine or without `onDemand`.
+ */
 export interface StrongRows<T extends AnyCrdt> {
   /**
    * Returns the rows that a filter selects, as a live value. In a field that loads on demand, a subscriber receives
@@ -51,7 +66,7 @@ export interface StrongRows<T extends AnyCrdt> {
    * unsubscribe()
    * ```
    *
-   * @see docs/guarantees/strong.md#some-rows
+   * @see docs/guarantees/strong.md#load-part-of-a-strong-map
    */
   readonly rows: <Sort, Limit>(
     filter: AnyQuery<RowOf<T>, Sort, Limit>,

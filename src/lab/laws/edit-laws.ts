@@ -98,6 +98,8 @@ function startsOf({ world, replicas }: Trial, id: string): readonly AnyReplica[]
  * Checks that a change which a server rejects has no effect, and that its author's later changes keep theirs. It is not
  * part of {@link laws}.
  *
+ * The law rejects each edit in turn, and compares the result with a replica that never made it.
+ *
  * @example
  * ```ts
  * import fc from 'fast-check'

@@ -27,6 +27,9 @@ import { type Program, type RowEdit, type VersionPair, versionPairs } from './ve
  * Checks that a type can be added to a schema, or removed from it, while other versions keep running. It is not part of
  * {@link laws}.
  *
+ * This law is optional because it reruns each history up to five times. Replicas without the field must keep the same
+ * bytes as replicas that always had it.
+ *
  * @example
  * ```ts
  * import fc from 'fast-check'

@@ -26,7 +26,14 @@ export interface NodeCapacity {
 /**
  * The limits of all nodes, as plain JSON.
  *
- * @see docs/simulate.md#finite-capacity
+ * Latency adds to the time of a transfer. Timers, a node's messages to itself and the links of clients have no limits.
+ * The report counts dropped messages in the notes `buffer full` and `inbox full`. `inboxMax` also applies during a
+ * pause.
+ *
+ * Limits still apply after the faults stop. A saved schedule includes them, and shrinking removes them if the failure
+ * does not need them.
+ *
+ * @see docs/simulate.md#simulate-overload
  */
 export interface Capacity extends NodeCapacity {
   /** Overrides limits for single nodes, such as `{ n3: { messageMs: 20 } }`. */

@@ -106,6 +106,14 @@ export interface GossipOptions<T extends AnyCrdt, Op> {
   /**
    * `fresh` uses a new replica id at every start. `kept` reuses the id unless a record is damaged, which is unsafe if a
    * disk loses data. Default: `fresh`.
+   *
+   * With `kept`, these can follow any of the `dataLossFaults`:
+   *
+   * - Old and new changes end at the same dot. The writer is rejected with a `ForkedReplicaError` (note `fork`).
+   * - Peers have more of the node's changes (note `own dots lost`). It recovers if it has not written since.
+   * - The new history outgrows the old one. Replicas diverge silently, and a text may even encode to unreadable bytes.
+   * - No peer had the lost changes. Replicas agree, but acknowledged edits are lost.
+   * - A new change equals the old one, including its stamp. They count as one change.
    */
   readonly incarnation?: 'fresh' | 'kept'
   /** Converts a view to plain data. Default: `plainOf`. */

@@ -10,7 +10,13 @@ import type { Action } from './schedule'
 /**
  * A period with a constant rate of calls.
  *
- * @see docs/simulate.md#offer-load
+ * Ordinary clients wait for each reply, so they slow down with the system. These calls start whether or not earlier
+ * ones have ended.
+ *
+ * A call is abandoned after `timeoutMs`. With the `retry` fault, it first retries up to twice, on any node. A schedule
+ * holds at most 100,000 calls, and timelines show them in the column `load`.
+ *
+ * @see docs/simulate.md#simulate-overload
  */
 export interface LoadPhase {
   /** The number of calls per second, to all nodes together. */

@@ -13,7 +13,13 @@ import type { Action, Schedule } from './schedule'
 /**
  * The least throughput that a protocol must keep while `workload.load` lasts.
  *
- * @see docs/simulate.md#check-progress
+ * The run fails at the first window of time with too few successes. The problem has the kind `check`, and its verdict
+ * has the guarantee `progress`. If the history also violates `check`, that is reported instead.
+ *
+ * A fault suspends the check. The note `progress checked` counts the windows. If faults leave few of them, lengthen the
+ * load or shorten the windows.
+ *
+ * @see docs/simulate.md#simulate-overload
  */
 export interface Progress {
   /** The length of a window, in whole milliseconds. */

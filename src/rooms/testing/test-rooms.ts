@@ -111,6 +111,9 @@ export interface TestRooms<S> extends AsyncDisposable {
   /**
    * Limits a client or a transport to so many bytes per second, also after a reconnect. `{}` removes the limits.
    *
+   * Each call replaces both limits, also for the bytes in flight. The limits last over `reload` and `restart`. A
+   * connection that closes loses its bytes in flight. Each store on a transport gets the full speed.
+   *
    * @example
    * ```ts
    * import { eventual, pnCounter } from 'meldkit'
@@ -156,6 +159,14 @@ export interface TestRooms<S> extends AsyncDisposable {
   readonly restart: () => Promise<void>
   /**
    * Moves the clock forward, and runs the timers that become due, in order. Fake timers move too.
+   *
+   * A day takes well under a second, or a few seconds while a client keeps renewing its presence.
+   *
+   * `vi.advanceTimersByTimeAsync` runs the app's timers too, but does not wait for hooks that take real time. After
+   * `vi.advanceTimersByTime`, the app catches up at the next `settle()`.
+   *
+   * A timer of the app also runs after its length in real time, so nothing waits longer than in production. The fake
+   * date stands still meanwhile, so follow-ups and `until` stay exact.
    *
    * @example
    * ```ts

@@ -29,6 +29,13 @@ export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise ex
   /**
    * The maximum age of a `fresh` read, such as `'5s'`. Such a read includes every write that any member had that long
    * ago.
+   *
+   * - The age counts from a poll, by the reader's clock. Drift stretches the limit, typically by 0.05 %.
+   * - Sleep or a clock change can make reads briefly stale. If the clock is set back during a longer sleep, the age is
+   *   too low by that amount.
+   * - A new member is polled once the reader learns of it.
+   * - With a relay engine, the store checks its age through the stream three times per `staleness`, and with the
+   *   members if there are any. Changes that another store has not sent yet do not count.
    */
   readonly staleness: Duration
   /** The maximum number of writes that may be known to be missing from a `fresh` read. Default: no limit. */

@@ -39,7 +39,7 @@ export interface QuorumOptions {
    * older. That takes a second round trip if members differ. Default: `'background'`.
    */
   readonly repair?: QuorumRepair
-  /** The behavior without a quorum: `fail` after a few seconds, or `queue` until the deadline. Default: `'fail'`. */
+  /** The behavior without a quorum: `fail` or `queue`, as for strong fields. Default: `'fail'`. */
   readonly otherwise?: Unreachable
 }
 

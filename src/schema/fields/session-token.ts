@@ -18,7 +18,12 @@ import type { Brand } from '../../core/base/brand'
 import { memoByIdentity } from '../../core/base/memo'
 import { keyHash } from '../../quorum/systems/key-hash'
 
-/** An opaque string that records what a session has seen. `read` and `change` of a session field return one. */
+/**
+ * An opaque string that records what a session has seen. `read` and `change` of a session field return one.
+ *
+ * It has a few dozen characters, and at most 256 for ten writers. On a member, it does not grow over time. Other stores
+ * add about 14 characters for each writer since their own last change.
+ */
 export type SessionToken = Brand<string, 'SessionToken'>
 
 /** For each writer, the hash of its id and the counter of the last change that the session has seen. */

@@ -19,7 +19,14 @@ export interface Strong<T extends AnyCrdt> {
 export interface StrongOptions {
   /** A name shared by fields that must change atomically: 1 to 64 characters, without `/`. Default: no group. */
   readonly group?: string
-  /** The behavior without a majority: `fail` after a few seconds, or `queue` until the deadline. Default: `'fail'`. */
+  /**
+   * The behavior without a majority. All fields of a group need the same one. Default: `'fail'`.
+   *
+   * - `fail`: an operation without a deadline fails as soon as connecting has failed. It waits 2.4 s if other members
+   *   may still dial this one, or if the transport reports no failures.
+   * - `queue`: operations wait in order while the store is open. A deadline or signal still ends the wait. The outcome
+   *   is then `failed` if no member was asked to store anything, and otherwise `unknown`.
+   */
   readonly otherwise?: Unreachable
 }
 

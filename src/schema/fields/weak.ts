@@ -29,7 +29,15 @@ export interface Weak<T extends WeakType> {
 
 /** Options of `weak`. */
 export interface WeakOptions {
-  /** The time a value stays visible after its writer last sent it. Default: `'30s'`. */
+  /**
+   * The time a value stays visible after its writer last sent it. Default: `'30s'`.
+   *
+   * The reader's clock measures it, and the transit time adds to it. Setting that clock forward expires values early,
+   * until they are resent. A value is forgotten after twice this time.
+   *
+   * In each such period, 20 idle and fully connected stores send 1,140 messages of 60 bytes. With a server, 20 clients
+   * cause 270 messages of 160 bytes, and 100 clients cause 1,600 of 600 bytes.
+   */
   readonly expire?: Duration
   /**
    * The minimum time between two messages to a peer. Only the latest value is sent. Default: 0, which batches one event
@@ -39,6 +47,9 @@ export interface WeakOptions {
   /**
    * True to resend the value while the store is open, and remove it on `close()`. With false, a value simply expires.
    * Default: true.
+   *
+   * The value is resent three or four times per `expire`, which also replaces a lost message. With false, only
+   * `leave()` removes an entry before it expires.
    */
   readonly repeat?: boolean
   /** The maximum number of writers that a replica keeps, which limits its memory. Default: 1,000. */

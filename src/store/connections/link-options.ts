@@ -27,7 +27,18 @@ export interface LinkLimits extends FrameLimits {
   readonly outboundBytesMax: number
 }
 
-/** The limits of a store's connections, in total and for each one. */
+/**
+ * The limits of a store's connections, in total and for each one.
+ *
+ * A connection that exceeds a limit of its own is closed. Senders split large messages into frames. A corrupt,
+ * truncated, repeated or reordered frame closes the connection, and `onRefused` receives the reason.
+ *
+ * A handshake has at most 16 KiB. A server holds 4 KB for each unauthorized peer, and longer credentials share 2 MiB.
+ * When that is full, some clients must reconnect. Oversized frames are never buffered. Nothing is compressed.
+ *
+ * If a peer connects more than once, a store sends on the newest connection and receives on up to four. It closes the
+ * older ones if the peer has restarted or its permissions have changed.
+ */
 export interface LinksLimits extends LinkLimits {
   /** The maximum number of open connections to authorized peers. Default: 1024. */
   readonly connectionsMax: number

@@ -41,7 +41,12 @@ export interface InvariantReport<S extends Schema = Schema> {
 export interface InvariantResult<S extends Schema = Schema> extends InvariantReport<S> {
   /** How often each operation changed something and how often it did nothing, by name. */
   readonly operations: { readonly [name: string]: InvariantCounts }
-  /** The gaps of the search that make `holds` weak evidence, each with a remedy. Empty after a violation. */
+  /**
+   * The gaps of the search that make `holds` weak evidence, each with a remedy. Empty after a violation.
+   *
+   * One such gap is an operation that changed something fewer than 20 times. Only an `untested` operation fails
+   * `assertInvariant`.
+   */
   readonly warnings: readonly string[]
 }
 

@@ -34,13 +34,31 @@ export interface InvariantContext {
 
 /** An action of your application, for {@link checkInvariant}. */
 export interface InvariantOperation<S extends Schema, Input = unknown> {
-  /** The fast-check arbitrary for the input. Different runs may get equal inputs. Default: no input. */
+  /**
+   * The fast-check arbitrary for the input. Different runs may get equal inputs. Default: no input.
+   *
+   * Inputs also mix the fields of earlier inputs, and reuse strings and numbers from the data. Your `map`, `filter` and
+   * `chain` still run, so every input is valid.
+   */
   readonly input?: Arbitrary<Input>
   /** Edits the fields synchronously. `values` is what the replica showed before. Throw an `Error` to refuse. */
   run(edits: InvariantEdits<S>, input: Input, values: InvariantValues<S>, context: InvariantContext): unknown
 }
 
-/** Options of {@link checkInvariant} and {@link assertInvariant}. */
+/**
+ * Options of {@link checkInvariant} and {@link assertInvariant}.
+ *
+ * The search delivers changes by the guarantee of their field. Edits under different items of this list never arrive
+ * together. Initial content is on every replica from the start.
+ *
+ * - `weak`: Each field travels alone. Values may be lost, arrive late or expire.
+ * - `eventual`, and `bounded` by default: An operation's edits arrive together. Operations arrive in any order.
+ * - `causal`, `session`, and `bounded` over causal: An operation's edits arrive together, after all causal edits that
+ *   its replica had seen.
+ * - `quorum`: A read includes all acknowledged writes, and perhaps some in flight. Concurrent writes all succeed.
+ * - `strong`: Every replica reads the latest value. Changes of one field, or of the registers of one group, run one at
+ *   a time.
+ */
 export interface InvariantOptions<S extends Schema, Inputs = { readonly [name: string]: unknown }> {
   /** The actions of your application, by name. */
   readonly operations: { readonly [Name in keyof Inputs]: InvariantOperation<S, Inputs[Name]> }
@@ -48,9 +66,17 @@ export interface InvariantOptions<S extends Schema, Inputs = { readonly [name: s
   readonly invariant: (values: InvariantValues<S>) => boolean
   /** The seed of the search, an integer of at least 0. Default: 1. */
   readonly seed?: number
-  /** The effort of the search, in histories per choice of guarantees. Default: 250 per operation, at least 1,000. */
+  /**
+   * The effort of the search, in histories per choice of guarantees. Default: 250 per operation, at least 1,000.
+   *
+   * About as many races follow these random histories.
+   */
   readonly histories?: number
-  /** The maximum number of replicas in a history, from 1 to 26. Default: 5. */
+  /**
+   * The maximum number of replicas in a history, from 1 to 26. Default: 5.
+   *
+   * Races at a limit or at a step of a workflow use at most three.
+   */
   readonly replicasMax?: number
   /** The maximum number of operations before the concurrent ones. By default, each repeats up to 12,000 times. */
   readonly prefixMax?: number
