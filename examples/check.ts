@@ -59,7 +59,6 @@ for (const [output, kind] of [
   assert.equal(checkLinearizable(seat, sales.history()).kind, kind)
 }
 
-// #region transactions
 import { isolationReport } from 'meldkit/check'
 
 // Write skew: two doctors are on call. Each sees that the other has not left, and leaves.
@@ -78,7 +77,6 @@ ward.ok(ben!, {
   ],
 })
 isolationReport(ward.history()) // => { holds: ['read committed', 'snapshot isolation'], anomalies: ['G2'] }
-// #endregion
 assert.match(
   verdictText(checkTransactions(ward.history(), 'serializable')),
   /^serializable: violated \(G2\). No valid order exists: ann \(1 to 3\) comes before ben \(2 to 4\), whose 1/,

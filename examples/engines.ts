@@ -40,10 +40,8 @@ engines.strong?.problem // => undefined
 
 server.stall() // applies requests, but drops the responses
 setTimeout(server.heal, 25)
-// #region unknown
 let outcome = await till.stock.update(sellOne, { deadline: 50 })
 if (outcome.kind === 'unknown') outcome = await till.stock.update(sellOne, { operation: outcome.operation })
-// #endregion
 outcome.kind === 'ok' && outcome.value // => 6
 
 // @ts-expect-error: a relay keeps no strong data
@@ -52,7 +50,5 @@ refused.code // => 'argument'
 
 await Promise.all([till.close(), other.close()])
 
-// #region laws
 const laws = engineLaws({ strong: server.strong, faults: server }) // each has `name` and `run`
-// #endregion
 for (const { name, run } of laws) if (name === 'strong: one wins') await run()

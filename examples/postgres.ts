@@ -24,13 +24,11 @@ await shop.close()
 await database.close()
 
 export function engineWithStandby() {
-  // #region pool
   const primary = new pg.Pool({ host: 'db-1', connectionTimeoutMillis: 5000, keepAlive: true })
   const standby = new pg.Pool({ host: 'db-2', connectionTimeoutMillis: 5000, keepAlive: true })
   const engine = {
     strong: postgresStrong(primary, { synchronousCommit: 'on', copies: [standby] }),
     relay: postgresRelay(primary, { synchronousCommit: 'on' }),
   }
-  // #endregion
   return engine
 }

@@ -1,7 +1,6 @@
 // A service that collapses in a rush, found by the simulator's check of progress, and the gate that fixes it.
 
 import assert from 'node:assert/strict'
-// #region rush
 import { failed, type OperationId, ok } from 'meldkit'
 import type { Protocol } from 'meldkit/quorum'
 import { type Scenario, simulate } from 'meldkit/simulate'
@@ -25,6 +24,7 @@ const service =
     },
   })
 
+// #region rush
 const rush: Scenario<number, OperationId, null, null> = {
   name: 'rush',
   protocol: service(Infinity),

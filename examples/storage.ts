@@ -51,7 +51,6 @@ reopened.import(phone.export())
 reopened.cart.value.has('bread') // => true
 await reopened.close()
 
-// #region crash
 import { memoryStorage } from 'meldkit/storage/memory'
 
 const disk = memoryStorage()
@@ -63,6 +62,5 @@ disk.crash()
 disk.release()
 const after = await open(schema, { storage: disk })
 after.cart.value.has('lost') // => false
-// #endregion
 after.cart.value.has('kept') // => true
 await after.close()

@@ -58,7 +58,6 @@ bob.likes.value // => 2
 
 // #endregion
 
-// #region throttle
 const dan = await app.client('jazz', { user: 'dan', credentials: 'dan', throttle: { down: 100 } })
 dan.likes.value // => 0
 
@@ -68,15 +67,11 @@ dan.likes.value // => 2
 
 await app.throttle(dan, {}) // no limit
 
-// #endregion
-
-// #region own
 import { open } from 'meldkit/store'
 
 const page = await open(schema, { peers: [app.transport('jazz')], clock: app.clock, user: 'cat', credentials: 'cat' })
 await app.settle()
 page.likes.value // => 2
 await page.close()
-// #endregion
 
 await app.close()

@@ -1,6 +1,5 @@
 // The code of docs/testing.md: testing an application's schema and functions with stores, then with a search.
 
-// #region app
 import { type AddWinsSetEdit, addWinsSet, eventual } from 'meldkit'
 
 const schema = { guests: eventual(addWinsSet<string>()) }
@@ -9,9 +8,6 @@ function book(guests: AddWinsSetEdit<string>, name: string) {
   if (guests.size < 2) guests.add(name) // only two seats
 }
 
-// #endregion
-
-// #region offline
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
@@ -32,18 +28,13 @@ desk.guests.value.has('Ann') // => false
 hub.heal('desk', 'phone')
 await receipt.reached('all', { deadline: '5s' })
 desk.guests.value.has('Ann') // => true
-// #endregion
 
-// #region restart
 await phone.close()
 await desk.close()
 const restarted = await start('desk', disk)
 restarted.guests.value.has('Ann') // => true
 await restarted.close()
 
-// #endregion
-
-// #region invariant
 import fc from 'fast-check'
 import { assertInvariant } from 'meldkit/laws'
 
@@ -54,8 +45,6 @@ function testSeats() {
   })
 }
 testSeats() // => throws InvariantError
-
-// #endregion
 
 import assert from 'node:assert/strict'
 import { lwwRegister } from 'meldkit'

@@ -71,14 +71,12 @@ hub.heal('left', 'right')
 // #endregion
 await until(() => right.cart.value.has('salt'))
 
-// #region hub-server
 const star = inProcessHub()
 const origin = await open(schema, { peers: [star.server('origin')] })
 const ann = await open(schema, { peers: [star.client('ann', 'origin')] })
 star.cut('ann', 'origin') // Ann now reaches nobody
 ann.cart.change(cart => cart.add('rice'))
 star.heal('ann', 'origin')
-// #endregion
 await until(() => origin.cart.value.has('rice'))
 
 await Promise.all([server, client, page, worker, left, right, origin, ann].map(store => store.close()))

@@ -1,12 +1,12 @@
 // Records which properties each engine has. `npm test -- --servers --write` saves the test results in
-// docs/engines/conformance.json, and scripts/tables.mjs turns them into the table of docs/engines.md.
+// test/engine/conformance.json, and scripts/tables.mjs turns them into a table in docs/internals/engine.md.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { importTs } from './run-ts.mjs'
 
-export const conformanceFile = 'docs/engines/conformance.json'
+export const conformanceFile = 'test/engine/conformance.json'
 
 /** The engines in the order of the table, by entry point; `files` are the tests that try them on real servers. */
 export const triedEngines = {

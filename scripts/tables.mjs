@@ -27,7 +27,7 @@ const regions = {
 
 /** Returns a function from a table's name and page to its lines, or to undefined for an unknown name. */
 export function tableMaker(root, meldkit) {
-  const { guarantees, questions } = meldkit
+  const { guarantees } = meldkit
   const each = row => Object.entries(guarantees).map(([name, facts]) => row(name, facts))
   const makers = {
     guarantees: link => [
@@ -35,14 +35,12 @@ export function tableMaker(root, meldkit) {
       ...each((name, { promise, price, partition }) => [link(name), promise, price, partition]),
     ],
     'guarantees-use': link => [
-      ['guarantee', 'read', 'write', 'types', 'mechanism'],
-      ...each((name, { read, write, accepts, mechanism }) => [
-        link(name),
-        reads[read],
-        writes[write],
-        accepts,
-        mechanism,
-      ]),
+      ['guarantee', 'read', 'write', 'types'],
+      ...each((name, { read, write, accepts }) => [link(name), reads[read], writes[write], accepts]),
+    ],
+    'guarantees-mechanisms': link => [
+      ['guarantee', 'mechanism'],
+      ...each((name, { mechanism }) => [link(name), mechanism]),
     ],
     'guarantees-costs': () => costs(meldkit),
     engines: () => conformanceRows(readConformance(root)),
@@ -63,13 +61,6 @@ export function tableMaker(root, meldkit) {
         engines.map(engine => triedEngines[engine].title).join(', '),
         promise,
       ]),
-    ],
-    questions: () => [
-      ['question', 'answers'],
-      ...Object.entries(questions).map(([name, { ask, answers }]) => {
-        const texts = Object.entries(answers).map(([answer, text]) => `\`${answer}\`: ${text}`)
-        return [`\`${name}\`: ${ask}`, texts.join('<br>')]
-      }),
     ],
   }
   return (name, page) => {

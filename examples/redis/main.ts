@@ -20,7 +20,6 @@ const recorder = historyRecorder()
 const outcomes = { ok: 0, failed: 0, unknown: 0 }
 let isOver = false
 
-// #region client
 async function client(name: string): Promise<void> {
   const kv = quorumKv<string>(backends, { read: 3, write: 3 })
   for (let count = 1; !isOver; count++) {
@@ -32,7 +31,6 @@ async function client(name: string): Promise<void> {
     outcomes[outcome.kind]++
   }
 }
-// #endregion
 
 const clients = Array.from({ length: 8 }, (_, at) => client(`client-${at + 1}`))
 for (const [action, done] of [

@@ -1,4 +1,4 @@
-// The table in docs/engines.md covers all engines and all their laws.
+// The table in docs/internals/engine.md covers all engines and all their laws.
 
 import { readFileSync } from 'node:fs'
 import { memoryEngine } from 'meldkit/engine/memory'

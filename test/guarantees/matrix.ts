@@ -1,5 +1,5 @@
 // The guarantee matrix: guarantee × fault × checker. A cell counts the schedules in which the fault took effect and the
-// checker passed. Results are saved in matrix.json, from which docs/guarantees/matrix.md is generated.
+// checker passed. Results are saved in matrix.json, from which docs/internals/matrix.md is generated.
 
 import { type Guarantee as DataGuarantee, guarantees } from 'meldkit'
 import type { FaultKind } from 'meldkit/simulate'

@@ -17,7 +17,6 @@ import {
 } from 'meldkit'
 import type { Store } from 'meldkit/store'
 
-// #region schema
 export const schema = {
   positions: weak(presence<readonly string[]>(), { expire: '1s' }), // the aircraft that each replica tracks
   departures: eventual(pnCounter()),
@@ -27,7 +26,6 @@ export const schema = {
   briefing: quorum(register('')),
   gate: strong(register('')), // the flight that holds it, or nothing
 }
-// #endregion
 
 /** An open store of these data. */
 export type DemoStore = Store<typeof schema>
