@@ -28,6 +28,28 @@ export type Plain<T> = 0 extends 1 & T
 /**
  * Returns a deep copy of a value with native maps, sets and arrays, for tests, `postMessage` and Server Components.
  *
+ * It takes the value of any type, or `store.value`. Dates and bytes are copied too. A tree becomes `{ roots }`, and the
+ * result of `sortBy` an array of entries.
+ *
+ * Without it, maps, sets and lists are views of the replicated data. Other tools treat them as follows:
+ *
+ * - `console.log` in Node: Shows the content, also of a store or a handle.
+ * - `JSON.stringify`: Writes a map as an object and a set as an array. Do not call `toPlain` first: a native map or set
+ *   becomes `{}`.
+ * - `union`, `isSubsetOf` and the other set methods: Work on every engine. New sets are native.
+ * - `toEqual`, `deepStrictEqual`, lodash's `isEqual`: Compare two views by content. To compare with a literal, use
+ *   `toPlain`.
+ * - lodash's `cloneDeep`: Returns native maps, sets and arrays. The copy of a tree has no `get`.
+ * - `structuredClone`, `postMessage`, IndexedDB: Throw a `DataCloneError`, so use `toPlain`. Text, presence and a rich
+ *   text of up to 10,000 spans need no copy.
+ * - Props from a Server Component: Use `toPlain`.
+ * - Immer, Redux Toolkit: Keep it as it is, since it is no `instanceof Map` or `Set`.
+ * - MobX: Copies a map or set, unless you use `observable.ref`.
+ * - `react-fast-compare`, `fast-deep-equal`: Compare maps and sets by identity.
+ * - es-toolkit's `cloneDeep`: Cannot copy a map or set. Use `toPlain`.
+ * - `shallowEqual`, Remeda's `isDeepEqual`, the argument of `toMatchObject`: Can call different maps or sets equal,
+ *   because they find no properties. Use `===`, or `toPlain` for a deep comparison.
+ *
  * @example
  * ```ts
  * import { addWinsSet, eventual, toPlain } from 'meldkit'
@@ -38,7 +60,7 @@ export type Plain<T> = 0 extends 1 & T
  * structuredClone(toPlain(store.value)).tags.has('red') // => true
  * ```
  *
- * @see docs/types/README.md#views-in-other-tools
+ * @see docs/types/README.md#convert-a-value-to-plain-objects
  */
 export function toPlain<T>(value: T): Plain<T> {
   return plainCopy(value) as Plain<T>

@@ -62,6 +62,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
   /**
    * Returns the steps that turn an earlier version of a text or rich text into the current one.
    *
+   * The steps of a rich text may have `marks`. The cost is the size of the changes.
+   *
    * @example
    * ```ts
    * import { causal, text } from 'meldkit'
@@ -78,6 +80,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
   readonly changesSince: (version: FieldVersion, options?: Pick<PositionOptions, 'path'>) => Changes
   /**
    * Returns the fields, keys and list elements that changed since a version.
+   *
+   * The cost is the size of the changed maps and lists.
    *
    * @example
    * ```ts
@@ -97,6 +101,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
    * Applies retain, insert and delete steps to a text or rich text. With `version`, the steps refer to that version,
    * and later changes are kept.
    *
+   * The steps of a rich text may have `marks`. The cost is the size of the changes.
+   *
    * @example
    * ```ts
    * import { causal, text } from 'meldkit'
@@ -113,6 +119,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
   readonly edit: (changes: Changes, options?: PositionOptions) => Receipt
   /**
    * Returns a stable position for an index in a text or list, as plain JSON.
+   *
+   * An invalid index or path throws an `InvariantError` with the code `argument`.
    *
    * @example
    * ```ts
@@ -131,6 +139,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
   readonly cursorAt: (index: number, options?: PositionOptions & CursorOptions) => Cursor
   /**
    * Returns the current index of a cursor, or undefined if its element has not arrived or was dropped by `compact`.
+   *
+   * An invalid cursor or path throws an `InvariantError` with the code `argument`.
    *
    * @example
    * ```ts

@@ -28,7 +28,22 @@ export interface UndoOptions {
   readonly groupMs?: number | undefined
   /** The number of steps to keep. Default: 100. */
   readonly groupsMax?: number | undefined
-  /** True to save the history in the store's storage. False also deletes a saved history. Default: true. */
+  /**
+   * True to save the history in the store's storage. False also deletes a saved history. Default: true.
+   *
+   * The first step saves a copy of its field, and each keystroke adds about 110 bytes. The copy is renewed whenever the
+   * history doubles. Pass `persist: false` for fields of many megabytes. Of a map with partial rows, only the changed
+   * rows are saved.
+   *
+   * Only the tab that holds the storage saves its history. A store that had to wait for the storage gets the saved
+   * steps when it takes over, and undoes them after its own. So closing and reopening a store keeps them, as in React's
+   * StrictMode. A tab that reloads beside another starts without steps.
+   *
+   * A field's saved steps are dropped if a record is damaged, its initial content changes, or read permission is lost.
+   * The data still opens.
+   *
+   * A reload may change the writer id. Undo then cannot use the old `presence` slot or `boundedCounter` quota.
+   */
   readonly persist?: boolean | undefined
 }
 
@@ -52,7 +67,11 @@ export interface UndoResult {
 
 /** An undo history over fields of a store. */
 export interface UndoHandle<Name extends string = string> {
-  /** The next undo and redo steps, for enabling buttons. It is the same object until they change. */
+  /**
+   * The next undo and redo steps, for enabling buttons. It is the same object until they change.
+   *
+   * `history.value` can report a step that other users have overwritten. `undo()` may then return the kind `nothing`.
+   */
   readonly value: UndoValue<Name>
   /**
    * Calls a listener when `value` changes. Returns an unsubscribe function.
@@ -69,6 +88,16 @@ export interface UndoHandle<Name extends string = string> {
   readonly subscribe: Subscribe<UndoValue<Name>>
   /**
    * Reverts the newest step that has a visible effect, but stops at a new row that another user has edited.
+   *
+   * Undo passes over steps that have no visible effect. It reverts them together with the next step, and redo restores
+   * them as one.
+   *
+   * A new row stays if another user or an action has edited it. If nothing else changed, the result has the kind
+   * `nothing`. The next undo reverts the step before it.
+   *
+   * A step with eventual and causal fields is two changes, which peers may see separately.
+   *
+   * A step with a read-only field is unavailable until the permission returns.
    *
    * @example
    * ```ts
@@ -179,6 +208,11 @@ export interface UndoHandle<Name extends string = string> {
  *
  * Recording starts with the first call. The same fields, in any order, return the same history. It includes the steps
  * of bound editors.
+ *
+ * A step ends after remote changes have interrupted it 256 times in one field.
+ *
+ * A history tracks at least the newest 16,384 restored dots. Steps that depend on older ones are skipped, and a step
+ * that an editor has partly reverted counts as whole again.
  *
  * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an
  * option is invalid.

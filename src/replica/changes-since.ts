@@ -272,6 +272,21 @@ function verifiedChanges<T extends AnyCrdt>(type: T, version: Delta<T>, missing:
  * Returns a full snapshot if neither the recent deltas nor the state show what is missing. Merge the `delta` in
  * either case.
  *
+ * It costs a log scan plus merges, or O(n log n) for n entries. In a text or list, it costs O(log n) per missing edit.
+ *
+ * Texts, lists of values and structs of only those keep their own history, so they return an exact delta for a peer of
+ * any age. They switch to a log after compaction, or after merging bytes without history. A peer with changes that are
+ * unknown here may still get a snapshot.
+ *
+ * Without a log, the size of the answer depends on the history:
+ *
+ * - If nothing was ever overwritten or removed, it has only the missing changes. This does not apply to a
+ *   `growOnlySet`, `causalLengthSet`, `boundedCounter`, lattice or custom type. It also excludes texts after an undo or
+ *   compaction, and edits of existing rows in a `movableList` or under `onConflict`.
+ * - If the peer lacks up to 8 changes that remove nothing, each the first of its writer, it has only those.
+ * - If something was overwritten or removed, it also has every change since that write. Deleted text does not count as
+ *   removed. A writer's repeated increments count only if the type also has a set, map or register.
+ *
  * @param recent Deltas that you saved with the data. They extend the log, which is empty after loading.
  * @throws InvariantError `argument` if `seen` is not the `seen` of a replica or delta.
  *

@@ -21,6 +21,34 @@ import { changeInScope } from './verbs'
  *
  * The visible value does not change, here or on replicas that receive the delta in causal order.
  *
+ * It costs O(n) for n entries, plus the removed data.
+ *
+ * It removes this stable data:
+ *
+ * - `lwwRegister`: Writes that lost to another stable write.
+ * - `lwwMap`: Writes and deletes that lost to a stable write, and deletes that are the only entry of their key.
+ * - `removeWinsSet`: Tombstones of elements whose entries are all stable.
+ * - `text`, `list`: History, deleted content and most tombstones.
+ * - `richText`: The same, and formatting that can no longer have an effect.
+ * - `tree`: Ineffective moves before the first unstable move. The moves of deleted nodes, and their content if it can
+ *   be removed completely.
+ * - `movableList`: Moves that lost to a stable move, and unused slots.
+ * - Containers: The removable data of their children. With `onConflict`, also the content of deleted rows.
+ *
+ * Other types have nothing to remove:
+ *
+ * - `addWinsSet`, `mvMap` and flags leave no tombstones. `register` keeps one write.
+ * - All values of an `mvRegister` are visible, as are `presence` slots until they are evicted.
+ * - `maxRegister` and `minRegister` keep weaker concurrent writes until the next stronger write.
+ * - Counters keep their rows and baselines.
+ * - `latticeRegister`, `growOnlySet`, `boundedCounter` and `causalLengthSet` only grow. In a `causalLengthSet`, a
+ *   forgotten length would lose against a remembered one.
+ *
+ * With nothing to remove, `compact` returns the same replica and an empty delta.
+ *
+ * A text or list keeps some tombstones. Of each range of tombstones, it keeps both ends and those that remaining
+ * elements depend on. A range that was typed in one go stays, and takes a few bytes.
+ *
  * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged
  * everything that each member wrote before seeing them.
  * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a

@@ -22,6 +22,9 @@ export type Path = readonly Scalar[]
  * The versions may be in any order, or on different branches. At one position, inserts come before deletes. A final
  * retain is omitted, so equal texts produce no steps.
  *
+ * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
+ * with gaps cost O(n).
+ *
  * @param path The path to a text inside a struct or map, such as `['notes']`.
  * @throws InvariantError `argument` if there is no text at the path.
  *
@@ -59,6 +62,8 @@ export interface CursorOptions {
  * Creates a cursor: a position in a text or list that follows edits. It is plain JSON, so you can save and send it.
  *
  * If its element is deleted, the cursor stays in the gap.
+ *
+ * It costs O(log n).
  *
  * @throws InvariantError `argument` if the index is not a whole number from 0 to the length, or there is no text or
  * list at the path.
@@ -98,6 +103,8 @@ export function checkedCursor(state: SequenceState, index: number, side: Cursor[
 
 /**
  * Returns the current index of a cursor, or `undefined` if its element has not arrived or was removed by compaction.
+ *
+ * It costs O(log n).
  *
  * @throws InvariantError `argument` if the cursor is invalid, or there is no text or list at the path.
  *

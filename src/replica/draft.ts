@@ -89,6 +89,27 @@ export type DraftResult<View> = Draftable<View> | View | undefined | void
  *
  * Only the differences are written, each by the rule of its type. For example, `likes += 1` is an increment.
  *
+ * Immer is installed with Meldkit. A bundler includes it only if you import `draft` or `editing`. Without a bundler,
+ * Node loads it with `meldkit` and `meldkit/edit`.
+ *
+ * Maps and sets iterate in their usual order, followed by the entries that you added.
+ *
+ * Meldkit copies assigned values and does not freeze them. Only a map, set or list that you move from the draft into
+ * your own object becomes read-only.
+ *
+ * A `Uint8Array` is copied when the recipe first reads it, and you can edit it in place. The whole value is then
+ * written. A `Date` stays read-only, so assign a new one.
+ *
+ * A register of type `Json` stays readonly. A narrower type, such as `{ x: number }`, is mutable.
+ *
+ * A draft copies no map, set or list, and `splice`, `shift` and `unshift` move no items. But the value of a
+ * `movableList` is a true array, so each version that you draft from costs one array copy.
+ *
+ * A draft cannot re-add an existing element or key so that it survives a concurrent removal. Use `change`.
+ *
+ * A draft cannot assign `__proto__` inside a register's object. Assign the whole object. As a map key, `__proto__`
+ * works normally.
+ *
  * @param recipe Mutates the draft or returns a replacement. It must be synchronous.
  * @throws InvariantError `value` if a type cannot hold an assigned value. The message includes the path.
  * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's

@@ -14,6 +14,8 @@ import type { Delta } from './replica'
 /**
  * Encodes a replica or delta as readable JSON, including its metadata. The result is safe for `JSON.stringify`.
  *
+ * It costs O(n log n) for n entries.
+ *
  * @example
  * ```ts
  * import { change, enableWinsFlag, replica, toJson } from 'meldkit'

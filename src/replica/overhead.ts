@@ -39,6 +39,8 @@ export interface Overhead {
  * Watch `metadataPerEntry` and `history` in a test to notice metadata that grows faster than the data. Replicas with
  * the same changes report the same numbers.
  *
+ * It costs O(n log n) for n entries.
+ *
  * @throws InvariantError `argument` if a custom type has no facets.
  *
  * @example

@@ -59,6 +59,21 @@ export interface ReconcileOptions extends ChangeOptions {
    * The key of each record when an array represents a map: a field name, or a function that returns the key.
    *
    * A named field is not stored in the entry, unless the entry's struct declares it.
+   *
+   * With a function, the struct must declare every field of the record. Keys must be unique strings, and a map does not
+   * keep the array's order.
+   *
+   * Without `key`, plain items are matched to the rows of a list by these rules, in order:
+   *
+   * - An equal item is the same row.
+   * - An item with the row's `id` field is the same row. Without an `id`, a string that only this row has counts, or
+   *   else such a number.
+   * - An item at the row's position edits it, unless it overwrites the `id`, or all the strings or numbers that
+   *   identify the row. Then the row is deleted and a new one is inserted.
+   *
+   * The last rule needs as many items as rows between the same neighbours. There, these always count as edits unless
+   * the `id` differs: a record that omits fields, any item for an empty row, and a value that is no record, such as a
+   * text.
    */
   readonly key?: string | ((record: unknown) => unknown)
 }
@@ -68,6 +83,28 @@ export interface ReconcileOptions extends ChangeOptions {
  * `change`.
  *
  * Omitted struct fields keep their value. Omitted map keys and set elements are removed.
+ *
+ * Each type applies the difference by its own rule, also in drafts and `setRow`:
+ *
+ * - A `struct` edits the fields that differ. Omitted or deleted fields keep their value, and undeclared ones throw.
+ * - An `orMap` creates new rows and edits existing ones. Assigning another row copies its value.
+ * - An `lwwMap` sets or deletes the keys that differ.
+ * - In an `mvRegister` or `mvMap`, `[value]` replaces all concurrent values. Changing to zero or several values throws,
+ *   but map keys can be deleted.
+ * - An `lwwRegister` or `register` writes the whole value once, unless it is equal JSON in any key order.
+ * - A `maxRegister` is raised, and a `minRegister` is lowered. The opposite direction throws.
+ * - A `latticeRegister` joins a greater state. Other states throw.
+ * - A flag is enabled or disabled.
+ * - A set adds and removes the elements that differ. Deleting from a `growOnlySet` throws.
+ * - A counter increments or decrements by the difference. A non-integer throws, and so does lowering a `gCounter`. To
+ *   reset a `resettableCounter`, use `change`.
+ * - A `boundedCounter` applies the difference in `value`, and ignores `rights`. Exceeding this replica's rights throws.
+ * - `presence` sets or leaves your own slot. Changing another replica's slot throws.
+ * - A `list` keeps equal values. It deletes and inserts a reordered element.
+ * - A `movableList` inserts, deletes and edits rows. Reordering moves as few as possible.
+ *
+ * Fields from other schema versions stay unchanged. One exception: a record that you read from Meldkit carries those
+ * fields invisibly, and passing it restores them.
  *
  * @param next A plain value, such as form data or an API response, or a view.
  * @throws InvariantError `value` if part of `next` does not fit its type. The message includes the path.
@@ -82,7 +119,7 @@ export interface ReconcileOptions extends ChangeOptions {
  * view(Todos, todos) // => { t1: { title: 'tea' } }
  * ```
  *
- * @see docs/drafts.md#reconcile
+ * @see docs/drafts.md#save-a-form-or-an-api-response
  */
 export function reconcile<T extends AnyCrdt>(
   type: T,

@@ -42,6 +42,9 @@ const streamVersion = 1
  *
  * The connection must be ordered and reliable. Start new streams at both ends after a reconnect.
  *
+ * It sends each id once and omits the checksum and predictable headers. Pasted text is compressed quickly, so a long
+ * paste takes up to 30 % more bytes than with `encode`.
+ *
  * @example
  * ```ts
  * import { change, decodeNext, deltaStream, encodeNext, replica, text, view } from 'meldkit'
@@ -62,6 +65,8 @@ export function deltaStream(): DeltaStream {
 // content.
 /**
  * Encodes a delta as the next message of a stream. Returns the bytes and the stream to use for the next call.
+ *
+ * It costs time in proportion to the delta.
  *
  * @example
  * ```ts
@@ -151,6 +156,8 @@ function after(
 
 /**
  * Decodes the next message of a stream. Returns the delta and the stream to use for the next call.
+ *
+ * It costs time in proportion to the delta.
  *
  * @param limits Limits for untrusted input, see {@link Limits}.
  * @throws DecodeError like `decode`, but there is no checksum. Reconnect and start a new stream.

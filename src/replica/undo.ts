@@ -102,6 +102,10 @@ export function undoHistory<T extends AnyCrdt>(
 /**
  * Adds a local change to an undo history, and clears the redo stack.
  *
+ * Each change is one step. To combine changes, pass `record` the same `group` name, or `now` timestamps within
+ * `groupMs` of each other. A change after an undo always starts a new step. Unrecorded changes are kept, even where
+ * they overwrote recorded ones.
+ *
  * @param before The replica before the change.
  * @param after The replica after the change, with nothing merged in between. If it equals `before`, the history is
  * unchanged.
@@ -206,6 +210,16 @@ export interface Undone<T extends AnyCrdt> {
  * Reverts the newest group of recorded changes, and keeps the edits of other replicas.
  *
  * The undo is one new change. If the group has no visible effect, the next group is undone too.
+ *
+ * A step keeps the states before and after it, which share unchanged data. An undo is O(d log n) for d keys, and O(w)
+ * for w writers. Repeated undo and redo of a value do not grow the history. Undoing a mark visits the marks on its
+ * range.
+ *
+ * Restoring 3,000,000 pasted characters takes about 20 ms, mostly to hash the delta, which contains them. Each restored
+ * range permanently adds a few bytes.
+ *
+ * Each row costs O(log n), plus the content that it restores or removes. In a tree, multiply by the depth and
+ * add a replay of later moves.
  *
  * @throws InvariantError `value` if a restored counter would exceed 2^53 - 1. Nothing is undone.
  * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.

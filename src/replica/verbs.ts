@@ -35,6 +35,8 @@ import { why as explainOriginal } from './why'
 /**
  * Returns true if `b` contains every change in `a`, so merging `a` into `b` would do nothing.
  *
+ * It costs O(w) for w writers.
+ *
  * @example
  * ```ts
  * import { change, leq, pnCounter, replica } from 'meldkit'
@@ -54,6 +56,8 @@ export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): bool
  * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are
  * ignored.
  *
+ * It costs O(w) for w writers.
+ *
  * @example
  * ```ts
  * import { change, equal, merge, pnCounter, replica } from 'meldkit'
@@ -71,7 +75,14 @@ export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boo
 /**
  * Returns the past version at a version vector. You can read and compare the result, but not edit it.
  *
- * Works for sequences, such as texts and rich texts, and for structs that contain only those.
+ * Works for `text`, `richDocument`, lists of plain values, and structs of only those.
+ *
+ * Any vector within the replica's past works, such as one that omits a writer. Text that depends on omitted text is
+ * omitted too.
+ *
+ * `at` is O(n) for n spans. Keep results that you read often.
+ *
+ * After history was dropped, it cannot go back before the last dropped deletion, which is called the floor.
  *
  * @throws InvariantError `argument` if the vector includes changes that the version has not seen.
  * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with
@@ -155,6 +166,8 @@ const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) 
 /**
  * Creates a replica: an independent copy of the data that you can edit and merge without a store.
  *
+ * It costs O(log w) for w writers.
+ *
  * @param id A unique writer id. After a restart, use a new incarnation from `replicaId`.
  * @param from Saved or received data to start from. Default: empty.
  * @throws InvariantError `replica-id` if `id` is invalid.
@@ -183,6 +196,8 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from?: Delta<T>)
  *
  * Always branch before you edit an old version. The branch keeps the delta log. Throws like {@link replica}.
  *
+ * It costs O(log w) for w writers.
+ *
  * @example
  * ```ts
  * import { addWinsSet, branch, change, merge, replica, view } from 'meldkit'
@@ -203,6 +218,8 @@ export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string)
  *
  * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the
  * error is rethrown.
+ *
+ * It costs O(log w) for w writers, plus the edits.
  *
  * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
  * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
@@ -254,6 +271,10 @@ export function changeInScope<T extends AnyCrdt>(
  *
  * Order and duplicates do not matter. A replica keeps its id, and two deltas merge into one larger delta.
  *
+ * It costs O(log w + d log n) for w writers, n entries and d entries that differ. That holds for versions that share
+ * structure, and for the deltas of changes in any order. Unrelated snapshots and diffs with gaps cost O(n). A merge
+ * also copies the writer's list of gaps, which shows from about 8,000 gaps on.
+ *
  * @throws ForkedReplicaError if the versions contain different changes under the same dot. Nothing is merged.
  *
  * @example
@@ -286,6 +307,9 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delt
  * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included
  * again.
  *
+ * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
+ * with gaps cost O(n).
+ *
  * @throws ForkedReplicaError if the versions contain different changes under the same dot.
  *
  * @example
@@ -306,6 +330,10 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
 
 /**
  * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
+ *
+ * The bytes omit the replica's own id and its log of recent deltas.
+ *
+ * It costs O(n log n) for n entries.
  *
  * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
  *

@@ -10,17 +10,17 @@ import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 /** The state of an `addWinsSet`: for each element, the dots (write ids) of the adds that have not been deleted. */
 export type AddWinsSetState<Element extends Scalar> = DotMap<Element, DotSet>
 
-/** The mutators of an `addWinsSet`. */
+/** The edit methods of an `addWinsSet`. */
 export interface AddWinsSetEdit<Element> {
   /** Adds an element. This is a new write even if the element exists, so it wins over concurrent deletes. */
   add(element: Element): void
   /** Deletes an element. Does nothing if it is absent. */
   delete(element: Element): void
-  /** An alias of `delete`. */
+  /** Removes an element from the set, exactly like `delete`. */
   remove(element: Element): void
   /** Deletes all elements that this replica has seen. */
   clear(): void
-  /** True if the element is in the set, including edits made earlier in this change. */
+  /** Returns true if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
   /** The number of elements. The first read is O(n). */
   readonly size: number
@@ -47,7 +47,7 @@ export interface AddWinsSet<Element extends Scalar>
  * store.tags.value.has('urgent') // => true
  * ```
  *
- * @see docs/types/add-wins-set.md
+ * @see docs/types/sets.md#addwinsset
  */
 export function addWinsSet<Element extends Scalar>(): AddWinsSet<Element> {
   const present = enableWinsFlag()

@@ -59,7 +59,7 @@ export interface BoundedCounterValue {
  */
 export type Spending = { readonly kind: 'ok' } | { readonly kind: 'short'; readonly rights: number }
 
-/** The mutators of a `boundedCounter`. Amounts are safe integers of at least 0. */
+/** The edit methods of a `boundedCounter`. Amounts are safe integers of at least 0. */
 export interface BoundedCounterEdit {
   /** Adds `by` to the count and to this replica's quota. Default: 1. */
   increment(by?: number): void
@@ -79,6 +79,14 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
  *
  * A quota belongs to a replica id, so a store usually loses its quota when it restarts.
  *
+ * Undo refunds a decrement and removes the unspent part of an increment. It cannot revert a transfer.
+ *
+ * The state never shrinks. It has one row per replica, of about 6 bytes plus 3 per recipient, not counting the ids. An
+ * edit takes longer with each replica that ever transferred rights. Reading `rights` visits all rows; reading `value`
+ * does not.
+ *
+ * The quotas add up to `value - min`. `why` lists no writes.
+ *
  * @param min The lower bound and initial value. All replicas must declare the same one. Default: 0.
  * @throws InvariantError `value` when `min` is not a safe integer, an amount is not a safe integer of at least 0, or a
  * replica's total would exceed 2^53 - 1.
@@ -95,7 +103,7 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
  * store.seats.value.value // => 2
  * ```
  *
- * @see docs/types/bounded-counter.md
+ * @see docs/types/counters.md#boundedcounter
  */
 export function boundedCounter(min = 0): BoundedCounter {
   invariant(Number.isSafeInteger(min), 'value', () => `The minimum must be a safe integer, got ${show(min)}.`)

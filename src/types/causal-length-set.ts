@@ -14,17 +14,17 @@ import { toggleSet } from './dot-map'
  */
 export type CausalLengthSetState<Element extends Scalar> = Champ<Element, number>
 
-/** The mutators of a `causalLengthSet`. */
+/** The edit methods of a `causalLengthSet`. */
 export interface CausalLengthSetEdit<Element> {
   /** Adds an element. Does nothing if it is present. */
   add(element: Element): void
   /** Deletes an element. Does nothing if it is absent. */
   delete(element: Element): void
-  /** An alias of `delete`. */
+  /** Removes an element from the set, exactly like `delete`. */
   remove(element: Element): void
   /** Deletes all elements. */
   clear(): void
-  /** True if the element is in the set, including edits made earlier in this change. */
+  /** Returns true if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
   /** The number of elements. The first read is O(n). */
   readonly size: number
@@ -40,6 +40,11 @@ export interface CausalLengthSet<Element extends Scalar>
  * Creates a compact set for marks such as "starred". In a conflict, the replica that toggled the element more often
  * wins.
  *
+ * It stores no authors, so `why` lists no writes. An element's count of toggles takes one byte up to 127.
+ *
+ * Undo skips an element that another replica has toggled since. It can miss that toggle if one struct has two of these
+ * sets with the same element.
+ *
  * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  * @throws InvariantError `counter-exhausted` when an element has been toggled 2^50 - 1 times.
  *
@@ -53,7 +58,7 @@ export interface CausalLengthSet<Element extends Scalar>
  * store.starred.value.has('mail-1') // => true
  * ```
  *
- * @see docs/types/causal-length-set.md
+ * @see docs/types/sets.md#causallengthset
  */
 export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Element> {
   const set = toggleSet<Element, number>('causalLengthSet', lengths, (length, isPresent) => {

@@ -64,9 +64,11 @@ export type Kind = 'causal' | 'lattice'
  * @see docs/write-a-type.md
  */
 export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejectable<State> {
-  /** The type's name. With `version` and the children, it forms the fingerprint that every message carries. */
+  /** The type's name, with your own prefix. With `version` and the children, it forms each message's fingerprint. */
   readonly tag: string
+  /** The version of the wire format. Raise it when the format changes. */
   readonly version: number
+  /** The literal `'causal'` if the state can be removed, otherwise `'lattice'`. */
   readonly kind: K
   /** The child types by name, in encoding order. Empty for leaf types. */
   readonly children: readonly (readonly [name: string, child: AnyCrdt])[]
@@ -119,7 +121,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    */
   join(a: State, b: State, seenByA: Seen, seenByB: Seen, owner: object | null): State
 
-  /** Returns the value that an application reads. It must return the same reference for the same state. */
+  /** Returns the value that an application reads: the same reference for the same state. Use `memoByIdentity`. */
   view(state: State): Value
 
   /**
@@ -128,7 +130,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    */
   edit(scope: Scope<State>): Edit
 
-  /** Returns the delta that removes all content of a causal state, or `bottom` if there is none. */
+  /** Returns the delta that removes all content of a causal state, or `bottom`. Concurrent writes must survive it. */
   clear(state: State): State
 
   /**
@@ -145,7 +147,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    */
   compact(state: State, horizon: CausalContext): State
 
-  /** Returns the smallest delta that brings a replica with `older` up to `newer`. See {@link Gap}. */
+  /** Returns the smallest delta from `older` to `newer`, with everything from `gap.claimed`. See {@link Gap}. */
   since(newer: State, older: State, gap: Gap): State
 
   /**
@@ -165,7 +167,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   /** Returns the state without the history that only `at` needs. It must not change the view. */
   withoutHistory?(state: State): State
 
-  /** Encodes a state. Equal states must make the same calls to `writer`. */
+  /** Encodes a state, as bytes or JSON. Equal states must make the same calls to `writer`. */
   write(writer: Writer, state: State): void
 
   /** Decodes a state. It must accept exactly what `write` produces, and call `reader.refuse` otherwise. */
@@ -173,6 +175,7 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
 
   /**
    * The functions for reconcile, undo and `why`. Built-in types keep theirs separately; use `facetsOf` to find them.
+   * The `reconcile` of a container must pass `keyOf` on to its children.
    */
   readonly facets?: Facets<State>
   /** Builds the facets of a type with children. For `why`, the children's facets have only `why` and `part`. */

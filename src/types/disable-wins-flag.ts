@@ -5,7 +5,7 @@ import { type DotSet, flagType, hasLive } from './dot-fun'
 /** The state of a `disableWinsFlag`: the ids of the disables that no enable has seen. */
 export type DisableWinsFlagState = DotSet
 
-/** The mutators of a `disableWinsFlag`. */
+/** The edit methods of a `disableWinsFlag`. */
 export interface DisableWinsFlagEdit {
   /** Sets the flag to true. Does nothing if it is already true. */
   enable(): void
@@ -21,6 +21,8 @@ export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, Dis
 /**
  * Creates a boolean that starts as true. `disable` wins over a concurrent `enable`.
  *
+ * An edit costs O(c) for c concurrent writes.
+ *
  * @example
  * ```ts
  * import { disableWinsFlag, eventual } from 'meldkit'
@@ -31,7 +33,7 @@ export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, Dis
  * store.sharing.value // => false
  * ```
  *
- * @see docs/types/disable-wins-flag.md
+ * @see docs/types/registers.md#flags
  */
 export function disableWinsFlag(): DisableWinsFlag {
   return flagType('disableWinsFlag', isOn, (disable, enable) => ({ enable, disable }))

@@ -5,7 +5,7 @@ import { type DotSet, flagType, hasLive } from './dot-fun'
 /** The state of an `enableWinsFlag`: the ids of the enables that no disable has seen. */
 export type EnableWinsFlagState = DotSet
 
-/** The mutators of an `enableWinsFlag`. */
+/** The edit methods of an `enableWinsFlag`. */
 export interface EnableWinsFlagEdit {
   /** Sets the flag to true. This is a new write even if it is already true, so it wins over concurrent disables. */
   enable(): void
@@ -19,6 +19,8 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
 /**
  * Creates a boolean that starts as false. `enable` wins over a concurrent `disable`.
  *
+ * An edit costs O(c) for c concurrent writes.
+ *
  * @example
  * ```ts
  * import { enableWinsFlag, eventual } from 'meldkit'
@@ -29,7 +31,7 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
  * store.alarm.value // => true
  * ```
  *
- * @see docs/types/enable-wins-flag.md
+ * @see docs/types/registers.md#flags
  */
 export function enableWinsFlag(): EnableWinsFlag {
   return flagType('enableWinsFlag', hasLive, (enable, disable) => ({ enable, disable }))

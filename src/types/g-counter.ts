@@ -5,9 +5,9 @@ import { addCount, type CounterState, checkStep, counterType } from './counter-r
 /** The state of a `gCounter`: one row for each replica that ever wrote. */
 export type GCounterState = CounterState
 
-/** The mutators of a `gCounter`. */
+/** The edit methods of a `gCounter`. */
 export interface GCounterEdit {
-  /** Adds `by`, a safe integer of at least 0. Default: 1. */
+  /** Increases the counter. `by` is a safe integer of at least 0. Default: 1. */
   increment(by?: number): void
 }
 
@@ -18,6 +18,8 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
 // counter can be the child of an `orMap`.
 /**
  * Creates a counter that only goes up. Concurrent increments all count, and cannot be undone.
+ *
+ * An edit costs O(log w) for w writers.
  *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
@@ -32,7 +34,7 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
  * store.visits.value // => 1
  * ```
  *
- * @see docs/types/g-counter.md
+ * @see docs/types/counters.md#gcounter
  */
 export function gCounter(): GCounter {
   return descriptor

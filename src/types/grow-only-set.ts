@@ -22,11 +22,11 @@ import { checkElement, withSize } from './dot-map'
 /** The state of a `growOnlySet`: its elements. */
 export type GrowOnlySetState<Element extends Scalar> = Champ<Element, true>
 
-/** The mutators of a `growOnlySet`. */
+/** The edit methods of a `growOnlySet`. */
 export interface GrowOnlySetEdit<Element> {
   /** Adds an element. Does nothing if it is present. */
   add(element: Element): void
-  /** True if the element is in the set, including edits made earlier in this change. */
+  /** Returns true if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
   /** The number of elements. */
   readonly size: number
@@ -51,7 +51,7 @@ export interface GrowOnlySet<Element extends Scalar>
  * store.handled.value.has('order-1') // => true
  * ```
  *
- * @see docs/types/grow-only-set.md
+ * @see docs/types/sets.md#growonlyset
  */
 export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
   const bottom = emptyChamp<Element, true>()

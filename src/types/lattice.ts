@@ -28,10 +28,12 @@ import { refuse, storedValue } from './plain'
 /**
  * A merge rule for JSON values that only grow: a join-semilattice with a least value, `bottom`.
  *
- * @see docs/types/lattices.md
+ * @see docs/types/registers.md#latticeregister
  */
 export interface Lattice<S extends Storable> {
+  /** The lattice's name, which is part of the wire format. */
   readonly name: string
+  /** The value before the first write. */
   readonly bottom: S
   /** Returns the least upper bound of two values. It must return `a` itself when `b` adds nothing. */
   join(a: S, b: S): S
@@ -181,7 +183,7 @@ export function recordLattice<S extends Storable>(of: Lattice<S>): Lattice<{ rea
   }
 }
 
-/** The mutators of a `latticeRegister`. */
+/** The edit methods of a `latticeRegister`. */
 export interface LatticeRegisterEdit<S> {
   /** Merges a value into the register. Does nothing if the value adds nothing. */
   join(state: S): void
@@ -192,6 +194,8 @@ export interface LatticeRegister<S extends Storable> extends Crdt<S, S, LatticeR
 
 /**
  * Creates a register that merges all writes with the `join` of a lattice, so its value only grows.
+ *
+ * Each write that grows a union or record copies it, in O(n). Use `addWinsSet` for a large set.
  *
  * @throws InvariantError `value` when a written value is not a canonical value of the lattice.
  *
@@ -207,7 +211,7 @@ export interface LatticeRegister<S extends Storable> extends Crdt<S, S, LatticeR
  * store.level.value // => 5
  * ```
  *
- * @see docs/types/lattices.md
+ * @see docs/types/registers.md#latticeregister
  */
 export function latticeRegister<S extends Storable>(lattice: Lattice<S>): LatticeRegister<S> {
   const bottom = canonical(lattice.bottom)

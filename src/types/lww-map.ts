@@ -86,7 +86,7 @@ function overwritten<T>(now: Cell<T>, written: Cell<T>): Cell<T> {
 /** The state of an `lwwMap`: for each key, the writes that no later write has seen. A delete writes undefined. */
 export type LwwMapState<T> = DotMap<string, DotFun<T | undefined>>
 
-/** The mutators of an `lwwMap`. */
+/** The edit methods of an `lwwMap`. */
 export interface LwwMapEdit<T> {
   /** Sets the value of a key. This is a new write even if the value is equal. */
   set(key: string, value: T): void
@@ -96,7 +96,7 @@ export interface LwwMapEdit<T> {
   clear(): void
   /** Returns the value of a key or undefined, including edits made earlier in this change. */
   get(key: string): T | undefined
-  /** True if the key exists, including edits made earlier in this change. */
+  /** Returns true if the key exists, including edits made earlier in this change. */
   has(key: string): boolean
   /** The number of keys. The first read is O(n). */
   readonly size: number
@@ -125,7 +125,7 @@ export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, 
  * store.settings.value.get('theme') // => 'dark'
  * ```
  *
- * @see docs/types/lww-map.md
+ * @see docs/types/maps.md#lwwmap
  */
 export function lwwMap<T extends Storable = Json>(): LwwMap<T>
 export function lwwMap<T>(options: SchemaOptions<T>): LwwMap<T>

@@ -10,7 +10,7 @@ import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRu
 /** The state of an `lwwRegister`: the writes that no later write has seen. */
 export type LwwRegisterState<T> = DotFun<T>
 
-/** The mutators of an `lwwRegister`. */
+/** The edit methods of an `lwwRegister`. */
 export interface LwwRegisterEdit<T> {
   /** Replaces the value. This is a new write even if the value is equal. */
   set(value: T): void
@@ -28,6 +28,8 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
  *
  * The value's type follows from `initial`. To narrow it, write `lwwRegister<'on' | 'off'>('off')`.
  *
+ * An edit costs O(c) for c concurrent writes.
+ *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
@@ -41,7 +43,7 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
  * store.title.value // => 'Groceries'
  * ```
  *
- * @see docs/types/lww-register.md
+ * @see docs/types/registers.md#lwwregister
  */
 export function lwwRegister(initial: string): LwwRegister<string>
 export function lwwRegister(initial: number): LwwRegister<number>

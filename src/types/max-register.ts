@@ -5,7 +5,7 @@ import { type OrderedRegisterState, orderedRegister } from './ordered-register'
 /** The state of a `maxRegister`: the writes that no larger write has seen. */
 export type MaxRegisterState = OrderedRegisterState
 
-/** The mutators of a `maxRegister`. */
+/** The edit methods of a `maxRegister`. */
 export interface MaxRegisterEdit {
   /** Writes a number if it is larger than the current value. Otherwise does nothing. */
   raise(value: number): void
@@ -16,6 +16,10 @@ export interface MaxRegister extends Crdt<MaxRegisterState, number | undefined, 
 
 /**
  * Creates a register that keeps the largest number written. Its value is undefined before the first write.
+ *
+ * An edit costs O(c) for c concurrent writes.
+ *
+ * `latticeRegister(maxLattice)` is smaller, but cannot be removed.
  *
  * @throws InvariantError `value` when a number is not finite.
  *
@@ -30,7 +34,7 @@ export interface MaxRegister extends Crdt<MaxRegisterState, number | undefined, 
  * store.highScore.value // => 45
  * ```
  *
- * @see docs/types/max-register.md
+ * @see docs/types/registers.md#maxregister-and-minregister
  */
 export function maxRegister(): MaxRegister {
   return orderedRegister('maxRegister', 1, raise => ({ raise }))

@@ -5,7 +5,7 @@ import { type OrderedRegisterState, orderedRegister } from './ordered-register'
 /** The state of a `minRegister`: the writes that no smaller write has seen. */
 export type MinRegisterState = OrderedRegisterState
 
-/** The mutators of a `minRegister`. */
+/** The edit methods of a `minRegister`. */
 export interface MinRegisterEdit {
   /** Writes a number if it is smaller than the current value. Otherwise does nothing. */
   lower(value: number): void
@@ -16,6 +16,10 @@ export interface MinRegister extends Crdt<MinRegisterState, number | undefined, 
 
 /**
  * Creates a register that keeps the smallest number written. Its value is undefined before the first write.
+ *
+ * An edit costs O(c) for c concurrent writes.
+ *
+ * `latticeRegister(minLattice)` is smaller, but cannot be removed.
  *
  * @throws InvariantError `value` when a number is not finite.
  *
@@ -30,7 +34,7 @@ export interface MinRegister extends Crdt<MinRegisterState, number | undefined, 
  * store.bestTime.value // => 12
  * ```
  *
- * @see docs/types/min-register.md
+ * @see docs/types/registers.md#maxregister-and-minregister
  */
 export function minRegister(): MinRegister {
   return orderedRegister('minRegister', -1, lower => ({ lower }))

@@ -12,7 +12,7 @@ import { type SchemaOptions, type StandardSchema, withSchema } from './schema'
 /** The state of an `mvMap`: for each key, the writes that no later write or delete has seen. */
 export type MvMapState<T> = DotMap<string, DotFun<T>>
 
-/** The mutators of an `mvMap`. */
+/** The edit methods of an `mvMap`. */
 export interface MvMapEdit<T> {
   /** Replaces all current values of a key with one value. */
   set(key: string, value: T): void
@@ -22,7 +22,7 @@ export interface MvMapEdit<T> {
   clear(): void
   /** Returns the values of a key or undefined, including edits made earlier in this change. */
   get(key: string): readonly T[] | undefined
-  /** True if the key exists, including edits made earlier in this change. */
+  /** Returns true if the key exists, including edits made earlier in this change. */
   has(key: string): boolean
   /** The number of keys. The first read is O(n). */
   readonly size: number
@@ -38,6 +38,8 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
  * Creates a map that keeps all concurrent writes of a key in an array, so that your application can resolve the
  * conflict.
  *
+ * The arrays are frozen, and keep their identity until their key changes.
+ *
  * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or
  * `options.schema` rejects it.
  *
@@ -51,7 +53,7 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
  * store.seats.value.get('12A') // => ['Ann']
  * ```
  *
- * @see docs/types/mv-map.md
+ * @see docs/types/maps.md#mvmap
  */
 export function mvMap<T extends Storable = Json>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>

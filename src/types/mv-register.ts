@@ -12,7 +12,7 @@ import { type SchemaOptions, type StandardSchema, valueRule, withSchema } from '
 /** The state of an `mvRegister`: the writes that no later write has seen. */
 export type MvRegisterState<T> = DotFun<T>
 
-/** The mutators of an `mvRegister`. */
+/** The edit methods of an `mvRegister`. */
 export interface MvRegisterEdit<T> {
   /** Replaces all current values with one value. */
   set(value: T): void
@@ -26,6 +26,8 @@ export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], Mv
 /**
  * Creates a register that keeps all concurrent writes in an array, so that your application can resolve the conflict.
  *
+ * An edit costs O(c) for c concurrent writes.
+ *
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
  * @example
@@ -38,7 +40,7 @@ export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], Mv
  * store.owner.value // => ['Ann']
  * ```
  *
- * @see docs/types/mv-register.md
+ * @see docs/types/registers.md#mvregister
  */
 export function mvRegister<T extends Storable = Json>(): MvRegister<T>
 export function mvRegister<T>(options: SchemaOptions<T>): MvRegister<T>

@@ -34,24 +34,24 @@ import {
 /** The state of an `orMap`: for each key, a pair of the writes that created it and the child's state. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
 
-/** The mutators of an `orMap`. */
+/** The edit methods of an `orMap`. */
 // biome-ignore lint/suspicious/noExplicitAny: without a second argument, it must fit the mutators of any such map
 export interface OrMapEdit<ChildEdit, Child = any> {
   /** The type of the rows, for `setRow`. It exists only in the types. */
   readonly '~row'?: Child
-  /** Returns the mutators of the child under `key`. The first edit creates the key. */
+  /** Returns the methods that update the row with this key. The first edit adds the row. */
   at(key: string): ChildEdit
-  /** Creates the key with an empty child if it is absent. Counts as an edit of the key even if it exists. */
+  /** Adds an empty row if the key has none. It counts as an edit even if the row exists. */
   create(key: string): void
-  /** Deletes a key and its child. Does nothing if the key is absent. */
+  /** Deletes a row with all its content. Does nothing if there is no such row. */
   delete(key: string): void
-  /** An alias of `delete`. */
+  /** Removes a row, exactly like `delete`. */
   remove(key: string): void
-  /** Deletes all keys that this replica has seen. */
+  /** Deletes all rows that this replica has seen. */
   clear(): void
-  /** True if the key exists, including edits made earlier in this change. */
+  /** Returns true if the row exists, including edits made earlier in this change. */
   has(key: string): boolean
-  /** The number of keys. The first read is O(n). */
+  /** The number of rows. The first read is O(n). */
   readonly size: number
 }
 
@@ -65,7 +65,7 @@ export type RowVisitor = (child: AnyCausalCrdt, scope: Scope<unknown>) => unknow
 // Unlike in Almeida, Shoker & Baquero (JPDC 2018), creating a key is a write of its own, and removing a counter records
 // the sums that were seen (`counter-rows.ts`).
 /**
- * Creates a map from strings to replicated children of one type, such as records by id.
+ * Creates a map of rows by key, such as records by id, in which edits of the same row merge.
  *
  * @param child The type of the values. It must be of kind `causal`, because a lattice cannot be removed.
  * @param options Set `onConflict` when the child is a `struct`. Without it, a row that is deleted during an edit keeps
@@ -83,7 +83,7 @@ export type RowVisitor = (child: AnyCausalCrdt, scope: Scope<unknown>) => unknow
  * store.votes.value.get('tea') // => 1
  * ```
  *
- * @see docs/types/or-map.md
+ * @see docs/types/maps.md#ormap
  */
 export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): OrMap<Child> {
   checkType('orMap', child, true)

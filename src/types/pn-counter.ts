@@ -5,11 +5,11 @@ import { addCount, type CounterState, checkStep, counterType } from './counter-r
 /** The state of a `pnCounter`: one row for each replica that ever wrote. */
 export type PnCounterState = CounterState
 
-/** The mutators of a `pnCounter`. */
+/** The edit methods of a `pnCounter`. */
 export interface PnCounterEdit {
-  /** Adds `by`, a safe integer of at least 0. Default: 1. */
+  /** Increases the counter. `by` is a safe integer of at least 0. Default: 1. */
   increment(by?: number): void
-  /** Subtracts `by`, a safe integer of at least 0. Default: 1. */
+  /** Decreases the counter. `by` is a safe integer of at least 0. Default: 1. */
   decrement(by?: number): void
 }
 
@@ -20,6 +20,8 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
 // only grow. See `counter-rows.ts`.
 /**
  * Creates a counter that goes up and down. Concurrent increments and decrements all count.
+ *
+ * An edit costs O(log w) for w writers.
  *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
@@ -35,7 +37,7 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
  * store.stock.value // => 7
  * ```
  *
- * @see docs/types/pn-counter.md
+ * @see docs/types/counters.md#pncounter
  */
 export function pnCounter(): PnCounter {
   return descriptor

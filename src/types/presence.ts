@@ -23,7 +23,7 @@ import {
 /** The state of `presence`: the filled slots, each with the timestamp of its last write. */
 export type PresenceState<T> = DotFun<T>
 
-/** The mutators of `presence`. */
+/** The edit methods of `presence`. */
 export interface PresenceEdit<T> {
   /** Sets this replica's value. An equal value renews the timestamp, so it works as a heartbeat. */
   set(value: T): void
@@ -40,6 +40,10 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
 // writer.
 /**
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
+ *
+ * An edit costs O(s) for s slots. The value is sorted by replica id.
+ *
+ * Undo and `reconcile` only change this replica's slot.
  *
  * @throws InvariantError `value` when a value is not JSON, bytes or a date.
  * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted`

@@ -16,7 +16,7 @@ import { type SchemaOptions, type StandardSchema, valueRule, withSchema } from '
 /** The state of a `register`: the winning write, if any. */
 export type RegisterState<T> = DotFun<T>
 
-/** The mutators of a `register`. */
+/** The edit methods of a `register`. */
 export interface RegisterEdit<T> {
   /** Replaces the value. This is a new write even if the value is equal. */
   set(value: T): void
@@ -35,6 +35,10 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
  *
  * The value's type follows from `initial`. To narrow it, write `register<'on' | 'off'>('off')`.
  *
+ * Undo writes the previous or initial value again, unless another replica has written since.
+ *
+ * It takes about 10 bytes plus the value. Writes and merges cost O(1).
+ *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
@@ -49,7 +53,7 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
  * await store.close()
  * ```
  *
- * @see docs/types/register.md
+ * @see docs/types/registers.md#register
  */
 export function register(initial: string): Register<string>
 export function register(initial: number): Register<number>

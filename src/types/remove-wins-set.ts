@@ -11,17 +11,17 @@ import { type DotMap, toggleSet } from './dot-map'
  */
 export type RemoveWinsSetState<Element extends Scalar> = DotMap<Element, DotFun<boolean>>
 
-/** The mutators of a `removeWinsSet`. */
+/** The edit methods of a `removeWinsSet`. */
 export interface RemoveWinsSetEdit<Element> {
   /** Adds an element, overriding the deletes that this replica has seen. */
   add(element: Element): void
   /** Deletes an element. This is a new write even if the element is absent, so it wins over concurrent adds. */
   delete(element: Element): void
-  /** An alias of `delete`. */
+  /** Removes an element from the set, exactly like `delete`. */
   remove(element: Element): void
   /** Deletes all elements that are present. Other elements that are added concurrently are kept. */
   clear(): void
-  /** True if the element is in the set, including edits made earlier in this change. */
+  /** Returns true if the element is in the set, including edits made earlier in this change. */
   has(element: Element): boolean
   /** The number of elements. The first read is O(n). */
   readonly size: number
@@ -36,6 +36,9 @@ export interface RemoveWinsSet<Element extends Scalar>
 /**
  * Creates a set of strings, numbers, booleans or null in which a delete wins over a concurrent add.
  *
+ * Deleting the set's map key also removes the tombstones that the replica has seen. Concurrent tombstones stay until
+ * compaction, but do not keep the key present.
+ *
  * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  *
  * @example
@@ -48,7 +51,7 @@ export interface RemoveWinsSet<Element extends Scalar>
  * store.admins.value.has('ann') // => true
  * ```
  *
- * @see docs/types/remove-wins-set.md
+ * @see docs/types/sets.md#removewinsset
  */
 export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> {
   const set = toggleSet<Element, DotFun<boolean>>('removeWinsSet', removeWinsFlag(), (cell, on) =>

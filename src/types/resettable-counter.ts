@@ -4,11 +4,11 @@ import { addCount, type CounterState, checkStep, counterType } from './counter-r
 /** The state of a `resettableCounter`: one row for each replica that ever wrote. */
 export type ResettableCounterState = CounterState
 
-/** The mutators of a `resettableCounter`. */
+/** The edit methods of a `resettableCounter`. */
 export interface ResettableCounterEdit {
-  /** Adds `by`, a safe integer of at least 0. Default: 1. */
+  /** Increases the counter. `by` is a safe integer of at least 0. Default: 1. */
   increment(by?: number): void
-  /** Subtracts `by`, a safe integer of at least 0. Default: 1. */
+  /** Decreases the counter. `by` is a safe integer of at least 0. Default: 1. */
   decrement(by?: number): void
   /** Sets the counter to zero. Concurrent increments and decrements still count. */
   reset(): void
@@ -21,6 +21,10 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
 // reset). The join keeps the later of each, so a reset needs no new row.
 /**
  * Creates a counter that can be reset to zero. A reset removes only the counts that it has seen.
+ *
+ * An edit costs O(log w) for w writers.
+ *
+ * A reset costs O(w), and about 4 bytes per writer.
  *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
@@ -36,7 +40,7 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
  * store.unread.value // => 0
  * ```
  *
- * @see docs/types/resettable-counter.md
+ * @see docs/types/counters.md#resettablecounter
  */
 export function resettableCounter(): ResettableCounter {
   return descriptor

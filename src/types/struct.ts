@@ -32,7 +32,7 @@ export interface Fields {
 
 /** The value of a `struct`: a plain object with the value of each field. */
 export type StructValue<F extends Fields> = { readonly [Name in keyof F]: Value<F[Name]> } & {}
-/** The mutators of a `struct`, by field. */
+/** The edit methods of a `struct`, by field. */
 export type StructEdit<F extends Fields> = { readonly [Name in keyof F]: Edit<F[Name]> } & {}
 /** The kind of a `struct`: `causal` if all its fields are causal, otherwise `lattice`. */
 export type StructKind<F extends Fields> = F extends { readonly [name: string]: AnyCausalCrdt } ? 'causal' : 'lattice'
@@ -42,6 +42,12 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
 
 /**
  * Creates a record with named fields. Each field merges by the rule of its own type.
+ *
+ * Its value is a frozen object, and unchanged fields keep their identity. It adds no bytes to its fields. An edit costs
+ * O(fields), plus the edit of the field itself.
+ *
+ * Without a store, `decode` rejects bytes with different fields (a `DecodeError` with the code `type`), unless you use
+ * `openStruct`.
  *
  * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
  *
@@ -55,7 +61,7 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
  * store.post.value // => { likes: 1, title: '' }
  * ```
  *
- * @see docs/types/struct.md
+ * @see docs/types/maps.md#struct
  */
 export function struct<const F extends Fields>(fields: F): Struct<F> {
   const parts = structParts(fields)

@@ -19,6 +19,10 @@ export type ChangedRow<Key, Value> =
  *
  * It costs O(log n) for each of those rows. If `before` is `undefined`, all rows count as added.
  *
+ * Values are compared by identity, and groups by their rows. A sorted row also counts as changed if its rank did.
+ *
+ * Results of two different views are compared row by row.
+ *
  * @example
  * ```ts
  * import { changedRows, lwwMap, reconcile, replica, view } from 'meldkit'

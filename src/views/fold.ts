@@ -23,6 +23,13 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
  *
  * `of` and `plus` must be pure, and `of` must not return `undefined`. Entries are combined in hash order.
  *
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(32 d log n) additions. The same
+ * holds for `sum`, `count`, `min`, `max` and `average`.
+ *
+ * `fold({ zero, of, plus })` accepts any associative `plus` whose identity is `zero`. It never subtracts, so rounding
+ * errors do not accumulate. Rows are combined in hash order, even if they are sorted. So floating-point sums are
+ * identical on replicas with equal content.
+ *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
@@ -102,7 +109,7 @@ export function count<Value, Key extends Scalar = string>(
  * average((price: number) => price)(view(Prices, prices)) // => 4
  * ```
  *
- * @see docs/views.md#reduce
+ * @see docs/views.md#count-and-sum-rows
  */
 export function average<Value, Key extends Scalar = string>(
   amountOf: (value: Value, key: Key) => number | bigint | null | undefined,
@@ -132,7 +139,7 @@ export function average<Value, Key extends Scalar = string>(
  * min((price: number) => price)(view(Prices, prices)) // => 2
  * ```
  *
- * @see docs/views.md#reduce
+ * @see docs/views.md#count-and-sum-rows
  */
 export function min<Value, R extends SortKey, Key extends Scalar = string>(
   rankOf: (value: Value, key: Key) => R,
@@ -154,7 +161,7 @@ export function min<Value, R extends SortKey, Key extends Scalar = string>(
  * max((price: number) => price)(view(Prices, prices)) // => 7
  * ```
  *
- * @see docs/views.md#reduce
+ * @see docs/views.md#count-and-sum-rows
  */
 export function max<Value, R extends SortKey, Key extends Scalar = string>(
   rankOf: (value: Value, key: Key) => R,

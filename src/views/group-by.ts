@@ -14,6 +14,11 @@ import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from
  *
  * `keyOf` must be pure. Each group is a map or set that other views accept, and an unchanged group keeps its identity.
  *
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
+ *
+ * To apply a view to each group, write `mapValues(total)(byCustomer(orders))`, or call the view with one group. A view
+ * keeps a cache for each group, so a changed row costs one callback there too. Empty groups disappear.
+ *
  * @throws InvariantError `argument` if the input is not a replicated map or set, or if `keyOf` does not return
  * a string, number, boolean or `null`.
  *
@@ -27,7 +32,7 @@ import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from
  * byRange(view(Prices, prices)) // => { cheap: { tea: 2, rye: 1 }, dear: { jam: 7 } }
  * ```
  *
- * @see docs/views.md#group
+ * @see docs/views.md#group-rows
  */
 export function groupBy<Value, GroupKey extends Scalar, Key extends Scalar = string>(
   keyOf: (value: Value, key: Key) => GroupKey,
@@ -41,6 +46,8 @@ export function groupBy<Value, GroupKey extends Scalar, Key extends Scalar = str
  *
  * A repeated key counts once, and a row without keys is in no group. Throws like {@link groupBy}.
  *
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
+ *
  * @example
  * ```ts
  * import { groupByEach, lwwMap, reconcile, replica, view } from 'meldkit'
@@ -51,7 +58,7 @@ export function groupBy<Value, GroupKey extends Scalar, Key extends Scalar = str
  * byTag(view(Tags, tags)).get('bug')?.size // => 2
  * ```
  *
- * @see docs/views.md#group
+ * @see docs/views.md#group-rows
  */
 export function groupByEach<Value, GroupKey extends Scalar, Key extends Scalar = string>(
   keysOf: (value: Value, key: Key) => (Iterable<GroupKey> & object) | null | undefined,

@@ -15,6 +15,15 @@ import { publish, type Table, tableOf, withRows } from './table'
  * The id `7` matches the key `'7'`.
  * A row is combined when it is first read, and again only if it or its match changed. Both callbacks must be pure.
  *
+ * The first call runs `keyOf` for every row, in O(n). After that, d changed rows among n cost O(d log n), counting each
+ * row whose match changed.
+ *
+ * A numeric id such as `7` or `7n` matches the key `'7'`, and `'7'` matches the group `7`. If both keys exist, the one
+ * of the same type wins.
+ *
+ * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
+ * get the error when you read that row.
+ *
  * @throws InvariantError `argument` if an input is not a replicated map or set, or if `keyOf` returns an object or NaN.
  *
  * @example
@@ -28,7 +37,7 @@ import { publish, type Table, tableOf, withRows } from './table'
  * named(owners, names) // => { t1: 'Ann', t2: 'unknown' }
  * ```
  *
- * @see docs/views.md#join
+ * @see docs/views.md#join-two-maps
  */
 export function join<Left, Right, Result, Key extends Scalar = string>(
   keyOf: (row: Left, key: Key) => Scalar | bigint | undefined,

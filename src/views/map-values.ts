@@ -10,6 +10,12 @@ import { newSeries, publish, rowOf, stepOf, type Table, tableOf, viewOf, withRow
  *
  * `compute` must be pure. If no result changed, the function returns the same map as before.
  *
+ * The first call takes O(n) time, but computes no row. After that, d changed rows among n cost O(d log n). A later view
+ * that needs every row computes them all.
+ *
+ * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
+ * get the error when you read that row.
+ *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
@@ -50,6 +56,8 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
  * Creates a function that filters a replicated map or set, and rechecks only changed entries.
  *
  * `keeps` must be pure. For a set, it receives the element as both value and key. A sorted input keeps its order.
+ *
+ * The first call checks every row, in O(n). After that, d changed rows among n cost O(d log n).
  *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *

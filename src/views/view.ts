@@ -12,6 +12,8 @@ import { shownState } from '../types/contract'
  * Maps and sets are a `ReadonlyMap` or `ReadonlySet`, structs are plain objects, and counters and registers are plain
  * values.
  *
+ * It costs O(1) per map or set.
+ *
  * @example
  * ```ts
  * import { change, lwwRegister, orMap, replica, struct, view } from 'meldkit'

@@ -76,6 +76,29 @@ export interface YjsImport {
  * importYjs(store, doc).imported // => ['note']
  * ```
  *
+ * @remarks
+ * Content fits these types, at any depth of a field:
+ *
+ * - `Y.XmlFragment` of y-prosemirror or y-tiptap: `richDocument()`. If you pass `names` to the binding
+ *   (docs/editors/prosemirror.md), pass it here too.
+ * - `Y.Text` of y-quill, with line formats and embeds: `richDocument()`. `video` becomes a block, and other embeds are
+ *   inline.
+ * - plain `Y.Text`: `text()`, `richDocument()`, or a string in a JSON value.
+ * - `Y.Map`, `Y.Array`: any type that can reconcile (docs/drafts.md#save-a-form-or-an-api-response) its JSON.
+ *
+ * Eventual and causal fields are saved as two changes, and both are checked first.
+ *
+ * **Limits**
+ *
+ * - An update may have 64 MiB, and a JSON value 64 levels. The limits of other imports
+ *   (docs/editors/importing.md#limits) apply to the documents of each field, and so do those of the store
+ *   (docs/limits.md). Beyond a limit, nothing is written.
+ * - The import throws for a text that embeds shared types, as in Lexical and Slate. Set Lexical's content in one editor
+ *   that is bound to Meldkit.
+ * - The import has no ProseMirror schema. It takes a custom node for a container, unless a node of its type holds text
+ *   or a known inline node. A node is known to be inline if one of its type is in a text block.
+ * - A line feed in the text of a paragraph starts a new paragraph.
+ *
  * @see docs/migrating/yjs.md
  */
 export function importYjs(

@@ -13,7 +13,12 @@ export interface KvBackend {
   readonly get: (key: string) => Promise<string | undefined>
   /** Atomically stores `next` if the key holds `expected`, and resolves to true once that is durable. */
   readonly compareAndSet: (key: string, expected: string | undefined, next: string) => Promise<boolean>
-  /** Resolves to a page of the keys that start with `prefix`, in any order. Only `list` and `repair()` need it. */
+  /**
+   * Resolves to a page of the keys that start with `prefix`, in any order. Only `list` and `repair()` need it.
+   *
+   * It resolves to `{ keys, cursor }`, without a cursor on the last page. The pages must include every key with that
+   * prefix that exists during the whole scan. Any order and duplicates are fine.
+   */
   readonly scanKeys?: (prefix: string, cursor?: string) => Promise<KvPage>
 }
 

@@ -32,7 +32,11 @@ export interface QuorumKvOptions {
   readonly n?: number
   /** The old names of servers that were replaced or renamed under an earlier release, if a failure asks for them. */
   readonly formerNames?: readonly string[]
-  /** The time limit of each call. Default: `'10s'`. */
+  /**
+   * The time limit of each call. Default: `'10s'`.
+   *
+   * For full throughput during overload, the deadline of writes should be at least 16 round trips.
+   */
   readonly deadline?: Duration
   /** Receives the numbers of waiting and refused calls. Pass `telemetry()` to export them as metrics. */
   readonly observer?: AdmissionObserver
@@ -52,11 +56,21 @@ export interface KvCallOptions {
   readonly deadline?: Duration
   /** Ends the call early, as `failed` or `unknown`. */
   readonly signal?: AbortSignalLike
-  /** The `operation` of an `unknown` outcome from this client. Resumes that call, without applying it twice. */
+  /**
+   * The `operation` of an `unknown` outcome from this client. Resumes that call, without applying it twice.
+   *
+   * Only the same `quorumKv` instance can resume a call, and it remembers its last 10,000 unknown calls. A key
+   * remembers the last 128 instances that wrote it. After more, the call stays `unknown` and is never applied again.
+   */
   readonly operation?: OperationId | undefined
 }
 
-/** A linearizable key-value store over several servers. Values are JSON, with `Uint8Array` at any depth. */
+/**
+ * A linearizable key-value store over several servers.
+ *
+ * A key is any well-formed string. A value is JSON, with `Uint8Array` and `Date` at any depth, and is returned frozen.
+ * An invalid argument rejects the call and changes nothing.
+ */
 export interface QuorumKv<Value = Json> {
   /** Reads a key, whose value is `undefined` if it has none. The outcome is never `unknown`. */
   readonly get: (key: string, options?: Omit<KvCallOptions, 'operation'>) => Promise<RunOutcome<Value | undefined>>
@@ -68,6 +82,8 @@ export interface QuorumKv<Value = Json> {
    * Atomically replaces a key's value with the result of a pure function, which may be called several times.
    *
    * The outcome has the new value. Return `undefined` to delete the key. If the function throws, it is `failed`.
+   *
+   * The function must be synchronous. If the outcome is `ok`, the change was applied exactly once.
    */
   readonly update: <Next extends Value | undefined>(
     key: string,
@@ -95,6 +111,16 @@ export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
   /**
    * Lists one page of the keys that have a value, in ascending order.
    *
+   * The order is that of JavaScript's `sort()`. Any client can continue with a cursor, or retry a failed page with it.
+   *
+   * A listing needs the same quorum as `get`. A key that has a value from the first page to the last appears exactly
+   * once. One that is created or deleted meanwhile may or may not appear.
+   *
+   * The deadline applies to each request and key; pass a `signal` to limit the total.
+   *
+   * One scan serves the pages of 50,000 keys, if the same instance requests each within a minute. An instance runs
+   * eight scans at a time, and keeps the results of eight.
+   *
    * @see docs/quorums.md#listing-keys
    */
   readonly list: (options?: KvListOptions) => Promise<RunOutcome<KvPage>>
@@ -102,6 +128,11 @@ export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
    * Copies all keys to the servers that were emptied or replaced. The outcome has their names.
    *
    * All servers must be up, and the deadline is per key. Pass the keys only if your backends have no `scanKeys`.
+   *
+   * It finds the keys itself, and copies 32 at a time, including deletions.
+   *
+   * If you read the keys from a server yourself, note how they are stored. A user's key that starts with `~` is stored
+   * with a second `~`. Other stored keys that start with `~` are internal.
    *
    * @see docs/quorums.md#a-server-that-lost-its-data
    */

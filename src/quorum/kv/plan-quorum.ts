@@ -64,6 +64,10 @@ interface Server {
 /**
  * Finds the fewest servers, and the fastest quorum sizes for them, with which `quorumKv` meets a latency target.
  *
+ * To choose among different servers, pass `latencies` such as `{ paris, oslo, lima }`, and read the choice from
+ * `servers`. The prediction simulates calls on existing keys, with all servers up, independent delays and no
+ * contention.
+ *
  * @throws InvariantError `argument` if a number or a latency is out of its range.
  *
  * @example

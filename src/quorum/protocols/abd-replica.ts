@@ -37,7 +37,11 @@ export interface AbdReplicaState<Value> {
 
 /** Options of `abdReplica`. */
 export interface AbdReplicaOptions {
-  /** The number of overwritten writes whose ids are remembered. Default: 16. */
+  /**
+   * The number of overwritten writes whose ids are remembered. Default: 16.
+   *
+   * A later retry is `unknown`, and is never applied twice.
+   */
   readonly pastMax?: number
 }
 

@@ -96,6 +96,8 @@ export function casDelete<Value>(): CasChange<Value, boolean> {
  *
  * If the function throws, the outcome is `failed`, or `unknown` if an earlier attempt may still be accepted.
  *
+ * There are no leases or leaders, so concurrent `casChange` calls on one key cause retries.
+ *
  * @param id Its replica is the writer. A writer must run its operations one at a time, with increasing numbers.
  *
  * @example

@@ -32,6 +32,9 @@ export interface CasRemoval<Value>
  * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after
  * `unknown`.
  *
+ * Late messages cannot restore a removed value, and its version keeps counting. Retries still find their result among
+ * the last 1,000 removed operations.
+ *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'

@@ -201,6 +201,8 @@ function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
 /**
  * Creates an operation that joins a value into a write quorum, in one round trip. After `unknown`, repeat it.
  *
+ * Lattice operations suit values that only grow, where no update may hide another.
+ *
  * @param value The value to add: a whole state or a delta.
  *
  * @example

@@ -74,6 +74,9 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
 /**
  * Validates a policy for `quorumRead` and `quorumWrite`, and fills in strict defaults. Create it once and reuse it.
  *
+ * A `quorumPlan` is strict by default: only durable writes on members count, and reads wait for read repair. A read
+ * waits for R of N replicas, and a write for W. N counts all configured replicas, reachable or not.
+ *
  * @throws InvariantError `argument` if `order` does not list each member once, or a stand-in is a member or a
  * duplicate.
  * @throws InvariantError `argument` if a duration or count is not a safe integer of at least 1.

@@ -31,6 +31,8 @@ export interface QuorumWriteOptions<V> {
  * outcome is `failed` only if no replica can have the write. After `unknown`, resume with the same id and the same
  * version.
  *
+ * Plain writes have no delete operation.
+ *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'

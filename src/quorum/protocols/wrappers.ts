@@ -115,6 +115,8 @@ export interface KeyedAsk<Ask> {
  *
  * For one epoch across all keys, use `fencedReplica(keyedReplica(…))`. The epoch of `abdReplica` is per key.
  *
+ * `keyedReplica` serves many keys, but no operation spans two.
+ *
  * @example
  * ```ts
  * import { keyedReplica, latticeReplica } from 'meldkit/quorum'

@@ -13,6 +13,10 @@ import type { InitialContent } from '../initial/with-initial'
 /**
  * Creates or updates a row of an `orMap` in one call, and writes only what differs. Omitted fields keep their value.
  *
+ * `setRow` is a function so that only its users bundle its code, about 6 KB gzipped.
+ *
+ * A bad value throws an error with its path. The change then writes nothing, unless your recipe catches that error.
+ *
  * @param rows The mutators of the map, as a recipe receives them.
  * @throws InvariantError `value` if a part of `row` does not fit its type. The message includes the path.
  * @throws InvariantError `argument` if `rows` are not the mutators of an `orMap`, or a custom type has no facets.
@@ -29,7 +33,7 @@ import type { InitialContent } from '../initial/with-initial'
  * store.todos.value.get('t1') // => { done: true, title: 'tea' }
  * ```
  *
- * @see docs/types/or-map.md#set-a-whole-row
+ * @see docs/types/maps.md#set-a-whole-row
  */
 export function setRow<Child extends AnyCausalCrdt>(
   rows: OrMapEdit<unknown, Child>,

@@ -27,6 +27,8 @@ const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: 
 /**
  * Creates a `quorumKv` backend from a pg `Pool` or `Client`, PGlite or postgres.js, and creates its table on first use.
  *
+ * PostgreSQL must be version 11 or newer, and the connection must not be inside a transaction.
+ *
  * @param options.table The table's name, taken literally and found through `search_path`. Default: `'meldkit_kv'`.
  *
  * @example

@@ -1,7 +1,8 @@
 /**
  * Matches the items of a new array with the elements of a list, so that concurrent edits stay on their rows.
  *
- * The rules are in docs/drafts.md#rows-of-a-list. An item without a match is inserted.
+ * The rules are in docs/drafts.md#rows-of-a-list and at `ReconcileOptions.key`.
+ * An item without a match is inserted.
  *
  * A *draft* is the mutable stand-in for a value that a callback (the *recipe*) edits, as in Immer.
  */

@@ -36,13 +36,13 @@ import { type Items, viewOfChildren } from './list-view'
 export interface ListOfEdit<ChildEdit> {
   /** The current number of elements. */
   readonly length: number
-  /** Inserts an empty element at `index`, and returns its edit methods. */
+  /** Inserts an empty item into the list at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
-  /** Appends an empty element, and returns its edit methods. */
+  /** Adds an empty item to the end of the list, and returns its edit methods. */
   push(): ChildEdit
   /** Returns the edit methods of the element at `index`. They stay bound to that element if its index changes. */
   at(index: number): ChildEdit
-  /** Deletes `count` elements, starting at `index`. Default count: 1. */
+  /** Deletes `count` items from the list, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
   /** Deletes all elements. */
   clear(): void

@@ -22,13 +22,13 @@ import { type Items, listView } from './list-view'
 export interface ListEdit<V> {
   /** The current number of elements. */
   readonly length: number
-  /** Inserts values at `index`. */
+  /** Inserts items into the list at `index`. */
   insert(index: number, ...values: V[]): void
-  /** Appends values. */
+  /** Adds items to the end of the list. */
   push(...values: V[]): void
-  /** Deletes `count` elements, starting at `index`. Default count: 1. */
+  /** Deletes `count` items from the list, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
-  /** Deletes the element at `index` and inserts a new one. Two concurrent calls leave both values in the list. */
+  /** Replaces the item at `index`. It deletes and inserts, so two concurrent calls leave both values in the list. */
   set(index: number, value: V): void
   /** Deletes all elements. */
   clear(): void

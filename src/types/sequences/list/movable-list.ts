@@ -125,9 +125,9 @@ function indexOfKey(state: MovableListState, key: string): number {
 export interface MovableEdit {
   /** The current number of elements. */
   readonly length: number
-  /** Moves the element at `from` so that its index becomes `to`. Does nothing if the two are equal. */
+  /** Reorders the list by moving the item at `from` to the index `to`. Does nothing if the two are equal. */
   move(from: number, to: number): void
-  /** Deletes `count` elements, starting at `index`. Default count: 1. */
+  /** Deletes `count` items from the list, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void
   /** Deletes all elements. Concurrent insertions are kept. */
   clear(): void
@@ -135,9 +135,9 @@ export interface MovableEdit {
 
 /** The methods that edit a movable list of plain values inside a change. */
 export interface MovableListEdit<V> extends MovableEdit {
-  /** Inserts values at `index`. */
+  /** Inserts items into the list at `index`. */
   insert(index: number, ...values: V[]): void
-  /** Appends values. */
+  /** Adds items to the end of the list. */
   push(...values: V[]): void
   /** Replaces the value of the element at `index`. Of two concurrent calls, the later one wins. */
   set(index: number, value: V): void
@@ -145,9 +145,9 @@ export interface MovableListEdit<V> extends MovableEdit {
 
 /** The methods that edit a movable list of a replicated type inside a change. */
 export interface MovableListOfEdit<ChildEdit> extends MovableEdit {
-  /** Inserts an empty element at `index`, and returns its edit methods. */
+  /** Inserts an empty item into the list at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
-  /** Appends an empty element, and returns its edit methods. */
+  /** Adds an empty item to the end of the list, and returns its edit methods. */
   push(): ChildEdit
   /** Returns the edit methods of the element at `index`. */
   at(index: number): ChildEdit
@@ -170,8 +170,17 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * `movableList()` holds JSON values. `movableList(child, { onConflict: 'delete' })` holds elements of a replicated
  * type whose `kind` is `causal`. Without `onConflict`, concurrent undos of a deletion double an element's counters.
  *
+ * An edit is O(log n) per element. Reading the value after it copies the previous array, which takes a few nanoseconds
+ * per element.
+ *
+ * An element has about 14 bytes of overhead. Each move or deletion leaves about 3 until compaction. Concurrent edits of
+ * a deleted element are kept, hidden, in case the deletion is undone.
+ *
+ * Undo restores an element's position or content. It keeps other users' later moves, and insertions that they moved or
+ * edited. With `onConflict: 'delete'`, it follows the rules of a `list`.
+ *
  * @throws InvariantError `argument` if the child has another kind, or an edit has an index or count out of range.
- * @throws InvariantError `value` if a value is not JSON or bytes.
+ * @throws InvariantError `value` if a value is not JSON, bytes or a date.
  *
  * @example
  * ```ts
@@ -184,7 +193,7 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * store.plan.value // => ['eat', 'shop', 'cook']
  * ```
  *
- * @see docs/types/movable-list.md
+ * @see docs/types/list.md#reorder-items
  */
 export function movableList<V = Json>(): MovableList<V>
 export function movableList<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): MovableListOf<Child>

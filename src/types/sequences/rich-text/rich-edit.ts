@@ -120,15 +120,16 @@ export interface RichTextEdit<Name extends string = string> extends TextEdit {
    * With `marks`, it has exactly those marks, plus the overlapping marks that surround it.
    */
   insert(index: number, text: string, marks?: { readonly [name in Name]?: Json }): void
-  /** Replaces `count` units at `index` with `text`. Marks work as in `insert`. */
+  /** Replaces a part of the text: `count` UTF-16 units at `index`. Marks work as in `insert`. */
   replace(index: number, count: number, text: string, marks?: { readonly [name in Name]?: Json }): void
   /**
-   * Marks the text from `from` up to, but not including, `to`. `value` defaults to true.
+   * Formats a range of text, for example as bold or as a link.
    *
-   * Returns the id of the mark, or null for an empty range.
+   * The range is from `from` up to, but not including, `to`. `value` defaults to true. Returns the id of the mark, or
+   * null for an empty range.
    */
   mark(from: number, to: number, name: Name, value?: Json): string | null
-  /** Removes a mark from a range. For overlapping marks, use `removeMark`. */
+  /** Removes a format, such as bold, from a range of text. For overlapping marks, use `removeMark`. */
   unmark(from: number, to: number, name: Name): void
   /** Returns the marks of the character at `index`, or no marks at the end of the text. */
   marksAt(index: number): Readonly<Record<string, Json>>

@@ -72,6 +72,26 @@ export const usualMarks = /* @__PURE__ */ checkValue({
  *
  * For editors, prefer {@link richDocument}.
  *
+ * The value is frozen and computed lazily. Unchanged spans keep their identity, and `quillOf` converts them to a Quill
+ * delta. With more than 10,000 spans, `spans` is a Proxy, so pass `toPlain(value)` to `structuredClone` or
+ * `postMessage`.
+ *
+ * On a replica, `cursorAt` and `textDelta` need the path `['text']`.
+ *
+ * Undo of a mark restores the previous formatting, except where another user has changed it since. Restored text has
+ * its old marks, or those applied there since.
+ *
+ * A mark operation is about 13 bytes. `insert` writes one for each mark that differs from the inherited ones.
+ * Compaction drops operations that have no effect, and keeps the tombstones at a mark's ends. Large texts sync in
+ * fragments.
+ *
+ * Edits are logarithmic, plus the mark boundaries that they touch. So are reading a span afterwards and `removeMark`;
+ * up to 10,000 spans are also copied into a new array. The first read and compaction are about O(n + m log m) for n
+ * runs and m operations.
+ *
+ * In 100 KB, a keystroke with its editor changes takes 0.03 ms, or 0.04 ms with 20,000 marks (`npm run bench -- marks`,
+ * Node 20, AMD EPYC, no store).
+ *
  * @param marks The allowed marks by name. All replicas must declare the same ones. Default: {@link usualMarks}.
  * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of
  * range.

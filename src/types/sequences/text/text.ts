@@ -133,9 +133,12 @@ export interface TextEdit {
    */
   insert(index: number, text: string): void
   // Takes one dot for each part of a run. O(log n + d) for d spans in the range.
-  /** Deletes `count` units, starting at `index`. Default count: 1. A surrogate pair is always deleted whole. */
+  /**
+   * Deletes text, starting at `index`. `count` is in UTF-16 units, and defaults to 1. A surrogate pair is always
+   * deleted whole.
+   */
   delete(index: number, count?: number): void
-  /** Replaces `count` units at `index` with `text`. Concurrent insertions into that range are kept. */
+  /** Replaces a part of the text: `count` UTF-16 units at `index`. Concurrent insertions into it are kept. */
   replace(index: number, count: number, text: string): void
   /**
    * Sets the whole text by editing only the parts that differ, so concurrent insertions are kept. Use it for form
@@ -155,6 +158,15 @@ export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
 // parent. Stable tombstones can be dropped. Surrogate pairs are kept whole. It is Fugue, not FugueMax.
 /**
  * Creates a plain text that several users can edit at the same time. Its value is a string.
+ *
+ * Text is compressed UTF-8, and deleted characters count too. A text of 1,000 characters takes about 0.6 bytes per
+ * character in English, and about 1.2 in Japanese. Shorter texts compress less: 200 characters take about 1 and 2 bytes
+ * each.
+ *
+ * For n spans (pieces typed or deleted in one go), an edit is O(log n). Merging d differing spans is O(d log n). Each
+ * version builds its string once.
+ *
+ * Columns and text of 64 bytes or more are compressed.
  *
  * @example
  * ```ts

@@ -45,7 +45,12 @@ export interface TreeEdit<ChildEdit> {
   move(id: NodeId, parent: NodeId | null, index?: number): void
   /** Deletes a node with its subtree. Does nothing if the node is unknown or already deleted. */
   delete(id: NodeId): void
-  /** Deletes all nodes that this replica has seen. */
+  /**
+   * Deletes all nodes that this replica has seen.
+   *
+   * `clear()`, or removing an enclosing map key, removes only the moves that it has seen. A concurrently created or
+   * moved node survives if its parent does. With `onConflict`, `clear()` deletes each root instead.
+   */
   clear(): void
 }
 
