@@ -1,4 +1,4 @@
-// The code of docs/types/add-wins-set.md.
+// The code of docs/types/sets.md#addwinsset.
 
 // #region use
 import { addWinsSet, eventual } from 'meldkit'

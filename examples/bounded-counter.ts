@@ -1,9 +1,9 @@
-// The code of docs/types/bounded-counter.md.
+// The code of docs/types/counters.md#boundedcounter.
 
-// #region use
 import { boundedCounter, eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
+// #region use
 const store = await open({ seats: eventual(boundedCounter()) })
 store.seats.change(seats => seats.increment(2))
 store.seats.change(seats => seats.decrement(3)) // exceeds the quota, so nothing changes

@@ -1,13 +1,11 @@
-// The code of docs/types/causal-length-set.md.
+// Checks the statements of docs/types/sets.md#causallengthset.
 
-// #region use
 import { causalLengthSet, eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ starred: eventual(causalLengthSet<string>()) })
 store.starred.change(starred => starred.add('mail-1'))
 store.starred.value.has('mail-1') // => true
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,4 +1,4 @@
-// Measures the wire sizes for the tables in docs/types/README.md.
+// Measures the wire sizes for the tables in docs/types/README.md and in the reference of `replicaId`.
 
 import {
   type AnyCrdt,

@@ -1,13 +1,11 @@
-// The code of docs/types/disable-wins-flag.md.
+// Checks the statements of docs/types/registers.md#flags.
 
-// #region use
 import { disableWinsFlag, eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ sharing: eventual(disableWinsFlag()) })
 store.sharing.change(sharing => sharing.disable())
 store.sharing.value // => false
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,13 +1,11 @@
-// The code of docs/types/enable-wins-flag.md.
+// Checks the statements of docs/types/registers.md#flags.
 
-// #region use
 import { enableWinsFlag, eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ alarm: eventual(enableWinsFlag()) })
 store.alarm.change(alarm => alarm.enable())
 store.alarm.value // => true
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

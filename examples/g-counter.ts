@@ -1,13 +1,11 @@
-// The code of docs/types/g-counter.md.
+// Checks the statements of docs/types/counters.md#gcounter.
 
-// #region use
 import { eventual, gCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ visits: eventual(gCounter()) })
 store.visits.change(visits => visits.increment())
 store.visits.value // => 1
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,13 +1,11 @@
-// The code of docs/types/grow-only-set.md.
+// Checks the statements of docs/types/sets.md#growonlyset.
 
-// #region use
 import { eventual, growOnlySet } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ handled: eventual(growOnlySet<string>()) })
 store.handled.change(handled => handled.add('m1'))
 store.handled.value.has('m1') // => true
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -49,11 +49,9 @@ done.value.keys // => ['c1', 'c2']
 done.value.total // => 2
 // #endregion
 
-// #region ranks
 rankBetween(undefined, undefined) // => 'i'
 rankBetween('i', undefined) // => 'j'
 rankBetween('i', 'j') // => 'ii'
-// #endregion
 
 unsubscribe()
 await app.close()

@@ -1,6 +1,5 @@
-// The code of docs/types/lattices.md.
+// The code of docs/types/registers.md#latticeregister.
 
-// #region use
 import { eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 import { latticeRegister, unionLattice } from 'meldkit/types'
@@ -9,7 +8,6 @@ const store = await open({ features: eventual(latticeRegister(unionLattice<strin
 store.features.change(features => features.join(['video']))
 store.features.change(features => features.join(['chat']))
 store.features.value // => ['chat', 'video']
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

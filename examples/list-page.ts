@@ -1,13 +1,14 @@
 // The code of the list page in docs/views.md.
 
-// #region issues
 import { changedRows, eventual, lwwMap, query } from 'meldkit'
 import { open } from 'meldkit/store'
 
 type Issue = { priority: number; due?: Date; tags: readonly string[] }
 const schema = { issues: eventual(lwwMap<Issue>()) }
 const issues = query(schema.issues)
+// #region issues
 const byUrgency = issues.sortBy(issue => [issue.priority, issue.due], { descending: [true, false], missing: 'last' })
+// #endregion
 
 const tracker = await open(schema)
 tracker.issues.change(all => {
@@ -16,7 +17,6 @@ tracker.issues.change(all => {
   all.set('c', { priority: 4, due: new Date('2030-06-01'), tags: [] })
 })
 Array.from(byUrgency(tracker.issues.value), ([key]) => key) // => ['c', 'b', 'a']
-// #endregion
 
 // #region pages
 const firstPage = byUrgency.limit(2)
@@ -29,13 +29,11 @@ byUrgency(tracker.issues.value).limit(2, 2).at(0)?.[0] // => 'a'
 byUrgency(tracker.issues.value).range([4], [4], { inclusive: true }).length // => 2
 // #endregion
 
-// #region tags
 const meanByTag = issues.groupByEach(
   issue => issue.tags,
   group => group.average(issue => issue.priority),
 )
 meanByTag(tracker.issues.value) // => { bug: 2.5, ui: 1 }
-// #endregion
 
 // #region changes
 const before = firstPage(tracker.issues.value)

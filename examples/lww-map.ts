@@ -1,9 +1,9 @@
-// The code of docs/types/lww-map.md.
+// The code of docs/types/maps.md#lwwmap.
 
-// #region use
 import { eventual, lwwMap } from 'meldkit'
 import { open } from 'meldkit/store'
 
+// #region use
 const store = await open({ settings: eventual(lwwMap<string>()) })
 store.settings.change(settings => settings.set('theme', 'dark'))
 store.settings.value.get('theme') // => 'dark'
@@ -47,11 +47,9 @@ JSON.stringify(album.photos.value) // => '{"tea":{"$bytes":"_9j_"}}'
 // #endregion
 await album.close()
 
-// #region dates
 const plan = await open({ events: eventual(lwwMap<{ title: string; at: Date }>()) })
 plan.events.change(events => events.set('e1', { title: 'Tea', at: new Date('2030-05-06T16:00Z') }))
 plan.events.value.get('e1')?.at.getUTCHours() // => 16
-// #endregion
 await plan.close()
 
 const Photos = lwwMap<Uint8Array>()

@@ -1,4 +1,4 @@
-// The code of docs/types/lww-register.md.
+// The code of docs/types/registers.md#lwwregister.
 
 // #region use
 import { eventual, lwwRegister } from 'meldkit'

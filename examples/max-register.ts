@@ -1,6 +1,5 @@
-// The code of docs/types/max-register.md.
+// Checks the statements of docs/types/registers.md#maxregister-and-minregister.
 
-// #region use
 import { eventual, maxRegister } from 'meldkit'
 import { open } from 'meldkit/store'
 
@@ -8,7 +7,6 @@ const store = await open({ score: eventual(maxRegister()) })
 store.score.change(score => score.raise(45))
 store.score.change(score => score.raise(12))
 store.score.value // => 45
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,6 +1,5 @@
-// The code of docs/types/min-register.md.
+// Checks the statements of docs/types/registers.md#maxregister-and-minregister.
 
-// #region use
 import { eventual, minRegister } from 'meldkit'
 import { open } from 'meldkit/store'
 
@@ -8,7 +7,6 @@ const store = await open({ bid: eventual(minRegister()) })
 store.bid.change(bid => bid.lower(12))
 store.bid.change(bid => bid.lower(45))
 store.bid.value // => 12
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

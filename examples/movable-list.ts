@@ -1,9 +1,9 @@
-// The code of docs/types/movable-list.md.
+// The code of docs/types/list.md#reorder-items.
 
-// #region store
 import { causal, movableList } from 'meldkit'
 import { open } from 'meldkit/store'
 
+// #region store
 const store = await open({ plan: causal(movableList<string>()) })
 store.plan.change(plan => plan.push('shop', 'cook', 'eat'))
 store.plan.change(plan => plan.move(2, 0))

@@ -1,13 +1,11 @@
-// The code of docs/types/mv-map.md.
+// Checks the statements of docs/types/maps.md#mvmap.
 
-// #region use
 import { eventual, mvMap } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ seats: eventual(mvMap<string>()) })
 store.seats.change(seats => seats.set('12A', 'Ann'))
 store.seats.value.get('12A') // => ['Ann']
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,13 +1,11 @@
-// The code of docs/types/mv-register.md.
+// Checks the statements of docs/types/registers.md#mvregister.
 
-// #region use
 import { eventual, mvRegister } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ owner: eventual(mvRegister<string>()) })
 store.owner.change(owner => owner.set('Ann'))
 store.owner.value // => ['Ann']
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,4 +1,4 @@
-// The code of docs/types/or-map.md.
+// The code of docs/types/maps.md#ormap.
 
 // #region use
 import { eventual, lwwRegister, orMap, struct } from 'meldkit'

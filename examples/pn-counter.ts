@@ -1,4 +1,4 @@
-// The code of docs/types/pn-counter.md.
+// The code of docs/types/counters.md#pncounter.
 
 // #region use
 import { eventual, pnCounter } from 'meldkit'

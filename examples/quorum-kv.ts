@@ -19,7 +19,6 @@ if (outcome.kind === 'unknown') outcome = await kv.update('visits', add, { opera
 // #endregion
 outcome.kind === 'ok' && outcome.value // => 43
 
-// #region list
 for (const name of ['ann', 'bob', 'eve']) await kv.put(`score:${name}`, 0)
 
 const keys: string[] = []
@@ -31,10 +30,7 @@ do {
   cursor = page.value.cursor
 } while (cursor !== undefined)
 keys // => ['score:ann', 'score:bob', 'score:eve']
-// #endregion
 
-// #region repair
 const repaired = await kv.repair()
 // The value has the names of the restored servers.
 repaired.kind === 'ok' && repaired.value // => []
-// #endregion

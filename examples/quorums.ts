@@ -30,7 +30,6 @@ import {
   staleness,
 } from 'meldkit/quorum'
 
-// #region setup
 const members = ['a', 'b', 'c', 'd', 'e']
 const system = majorities(members)
 const platform = {
@@ -52,7 +51,6 @@ function inMemory<State, Ask, Answer>(replica: ReplicaFunction<State, Ask, Answe
   }
   return { ...platform, ask }
 }
-// #endregion
 
 // #region register
 const door = inMemory(abdReplica('shut'))
@@ -83,11 +81,9 @@ const planned = planQuorum({ latencies: roundTrip, survive: 1, p99: '25ms' })
 planned.kind === 'found' && [planned.n, planned.read, planned.write] // => [3, 2, 2]
 // #endregion
 
-// #region level
 const result = levelOf({ system, versioning: 'client stamp', repair: 'awaited' })
 result.level // => 'monotonic'
 result.missing // => 'A slow clock can order a write before an earlier one. Use versioning `query phase`.'
-// #endregion
 assert.equal(levelOf({ system, versioning: 'query phase', repair: 'awaited' }).level, 'linearizable')
 assert.equal(levelOf({ system, versioning: 'query phase', repair: 'background' }).level, 'regular')
 assert.equal(levelOf({ system, versioning: 'query phase', repair: 'awaited', counting: 'sloppy' }).level, 'stale')

@@ -1,13 +1,11 @@
-// The code of docs/types/register.md.
+// Checks the statements of docs/types/registers.md#register.
 
-// #region use
 import { register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ seats: strong(register(10)) })
 const sale = await store.seats.update(seats => seats - 1)
 sale.kind === 'ok' && sale.value // => 9
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,13 +1,11 @@
-// The code of docs/types/remove-wins-set.md.
+// Checks the statements of docs/types/sets.md#removewinsset.
 
-// #region use
 import { eventual, removeWinsSet } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ admins: eventual(removeWinsSet<string>()) })
 store.admins.change(admins => admins.add('ann'))
 store.admins.value.has('ann') // => true
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

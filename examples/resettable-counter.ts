@@ -1,6 +1,5 @@
-// The code of docs/types/resettable-counter.md.
+// Checks the statements of docs/types/counters.md#resettablecounter.
 
-// #region use
 import { eventual, resettableCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 
@@ -8,7 +7,6 @@ const store = await open({ unread: eventual(resettableCounter()) })
 store.unread.change(unread => unread.increment(5))
 store.unread.change(unread => unread.reset())
 store.unread.value // => 0
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -1,13 +1,11 @@
-// The code of docs/types/struct.md.
+// Checks the statements of docs/types/maps.md#struct.
 
-// #region use
 import { eventual, lwwRegister, pnCounter, struct } from 'meldkit'
 import { open } from 'meldkit/store'
 
 const store = await open({ post: eventual(struct({ title: lwwRegister(''), likes: pnCounter() })) })
 store.post.change(post => post.likes.increment())
 store.post.value // => { likes: 1, title: '' }
-// #endregion
 await store.close()
 
 // The rest checks the page's statements about conflicts, limits and state.

@@ -2,28 +2,8 @@
 
 import { strict as assert } from 'node:assert'
 
-// #region first
-import { change, lwwMap, query, replica, view } from 'meldkit'
-
-const Todos = lwwMap<{ title: string; hours: number; done: boolean }>()
-const openHours = query(Todos)
-  .filter(todo => !todo.done)
-  .sum(todo => todo.hours)
-
-const [monday] = change(Todos, replica(Todos, 'alice'), todos => {
-  todos.set('t1', { title: 'Plan', hours: 2, done: false })
-  todos.set('t2', { title: 'Build', hours: 5, done: false })
-})
-const [tuesday] = change(Todos, monday, todos => todos.set('t1', { title: 'Plan', hours: 2, done: true }))
-
-console.log(openHours(view(Todos, monday))) // 7
-console.log(openHours(view(Todos, tuesday))) // 5, and only t1 was checked again
-// #endregion
-openHours(view(Todos, monday)) // => 7
-openHours(view(Todos, tuesday)) // => 5
-
 // #region store
-import { eventual } from 'meldkit'
+import { eventual, lwwMap, query } from 'meldkit'
 import { open } from 'meldkit/store'
 
 type Order = { customer: string; cents: number }
@@ -40,13 +20,11 @@ large(shop.orders.value).size // => 2
 
 // #endregion
 
-// #region functions
 import { filter, sum } from 'meldkit'
 
 const small = filter((order: Order) => order.cents < 500)
 const total = sum((order: Order) => order.cents)
 total(small(shop.orders.value)) // => 300
-// #endregion
 
 // #region sort
 const byPrice = query(shop.orders).sortBy(order => order.cents)
@@ -74,7 +52,6 @@ labels(shop.value).get('o3') // => 'Unknown: 500'
 
 // #endregion
 
-// #region derive
 import { derive } from 'meldkit'
 
 const summary = derive((orders: ReadonlyMap<string, Order>) => ({
@@ -82,7 +59,6 @@ const summary = derive((orders: ReadonlyMap<string, Order>) => ({
   cheapest: byPrice(orders).at(0)?.[0],
 }))
 summary(shop.orders.value) // => { cents: 1500, cheapest: 'o2' }
-// #endregion
 const cached = summary(shop.orders.value)
 summary(shop.orders.value) === cached // => true
 
@@ -105,3 +81,22 @@ orders.fold({ zero: 0, of: order => order.cents, plus: Math.max })(shop.orders.v
 assert.throws(() => total(new Map()), { code: 'argument' })
 
 await shop.close()
+
+// The same on replicas.
+import { change, replica, view } from 'meldkit'
+
+const Todos = lwwMap<{ title: string; hours: number; done: boolean }>()
+const openHours = query(Todos)
+  .filter(todo => !todo.done)
+  .sum(todo => todo.hours)
+
+const [monday] = change(Todos, replica(Todos, 'alice'), todos => {
+  todos.set('t1', { title: 'Plan', hours: 2, done: false })
+  todos.set('t2', { title: 'Build', hours: 5, done: false })
+})
+const [tuesday] = change(Todos, monday, todos => todos.set('t1', { title: 'Plan', hours: 2, done: true }))
+
+console.log(openHours(view(Todos, monday))) // 7
+console.log(openHours(view(Todos, tuesday))) // 5, and only t1 was checked again
+openHours(view(Todos, monday)) // => 7
+openHours(view(Todos, tuesday)) // => 5

@@ -41,7 +41,6 @@ const Doors = orMap(unanimousFlag())
 const [front] = change(Doors, replica(Doors, 'carol'), doors => doors.at('front').set(true))
 view(Doors, front) // => { front: true }
 
-// #region ballot-state
 import { emptyReplicaMap, type ReplicaMap } from 'meldkit/clocks'
 
 /** The latest vote of one replica. */
@@ -67,9 +66,6 @@ function counts(vote: Vote): boolean {
   return vote.at > vote.cleared
 }
 
-// #endregion
-
-// #region ballot-join
 import { joinReplicaMaps, mapReplicas } from 'meldkit/clocks'
 
 /** Keeps the later vote and the later removal. Only one replica writes a row's votes, so `at` orders them. */
@@ -85,9 +81,6 @@ const joinBallots = (a: BallotState, b: BallotState): BallotState => joinReplica
 const clearBallot = (state: BallotState): BallotState =>
   mapReplicas(state, vote => (counts(vote) ? makeVote(0, '', vote.at) : undefined))
 
-// #endregion
-
-// #region ballot-mutators
 import { InvariantError } from 'meldkit'
 import { getOf } from 'meldkit/clocks'
 import { checkValue, type Scope } from 'meldkit/types'
@@ -99,6 +92,7 @@ interface BallotEdit {
   withdraw(): void
 }
 
+// #region ballot-mutators
 const ownVote = (scope: Scope<BallotState>): Vote => getOf(scope.peek(), scope.writer) ?? noVote
 
 const emitVote = (scope: Scope<BallotState>, vote: Vote): void => scope.emit({ ids: [scope.writer], values: [vote] })

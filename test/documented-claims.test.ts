@@ -24,7 +24,7 @@ import { systemClock } from '../src/store/platform'
 import { slow } from './support/depth'
 import { root } from './support/source'
 
-describe('docs/types/README.md: bytes per character', () => {
+describe('the reference of text: bytes per character', () => {
   const Note = text()
   function bytesPerCharacter(content: string): number {
     const [note] = change(Note, replica(Note, 'alice'), edit => edit.insert(0, content))
@@ -81,7 +81,7 @@ describe.each([
   })
 })
 
-test('docs/drafts.md: a bundle includes Immer only for draft and editing', slow, async () => {
+test('the reference of draft: a bundle includes Immer only for draft and editing', slow, async () => {
   async function hasImmer(contents: string): Promise<boolean> {
     const stdin = { contents, resolveDir: root }
     const { metafile } = await build({ stdin, bundle: true, format: 'esm', write: false, metafile: true })

@@ -1,11 +1,11 @@
 // The HTTP recipe of docs/containers.md. Tested in test/replica/containers.test.ts.
 
-// #region save
 import { addWinsSet, type Delta, decode, encode, merge, type Replica, replica } from 'meldkit'
 
 export const Cart = addWinsSet<string>()
 type Cart = typeof Cart
 
+// #region save
 export const table = 'create table carts (id text primary key, version int, state bytea, recent bytea[])'
 
 /** A `pg` pool or PGlite. */
@@ -41,7 +41,6 @@ export async function update<Result>(
 
 // #endregion
 
-// #region handler
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { changesSince, DecodeError, fromJson, InvariantError, toJson } from 'meldkit'
 
@@ -80,9 +79,7 @@ export const handler = (database: Database) => async (request: IncomingMessage, 
     return response.writeHead(500).end()
   }
 }
-// #endregion
 
-// #region client
 /** Sends the merged deltas that the server has not confirmed. Returns a delta to merge. Safe to retry. */
 export async function exchange(url: string, cart: Replica<Cart>, unsent: Delta<Cart>): Promise<Delta<Cart>> {
   const body = JSON.stringify({ seen: cart.seen, delta: toJson(Cart, unsent) })
@@ -91,11 +88,7 @@ export async function exchange(url: string, cart: Replica<Cart>, unsent: Delta<C
   return fromJson(Cart, await response.json())
 }
 
-// #endregion
-
-// #region edit
 import { change } from 'meldkit'
 
 export const removeItem = (database: Database, id: string, item: string) =>
   update(database, id, cart => [change(Cart, cart, items => items.remove(item))[1], undefined])
-// #endregion
