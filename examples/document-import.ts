@@ -15,7 +15,6 @@ getHtml(store.page) // => '<p>Pay by <strong>Friday</strong></p>'
 dropped // => [{ kind: 'video', line: 2, column: 1 }]
 // #endregion
 
-// #region refuse
 function refuseMedia({ kind, line }: Dropped): void {
   if (kind === 'video' || kind === 'audio') throw new Error(`Remove the ${kind} in line ${line}.`)
 }
@@ -25,5 +24,4 @@ try {
 } catch (error) {
   String(error) // => 'Error: Remove the audio in line 1.'
 }
-// #endregion
 await store.close()

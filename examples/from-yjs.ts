@@ -35,7 +35,6 @@ importYjs(store, update, { fields: { default: 'page' } }).imported // => []
 await store.close()
 
 const board = await open({ shapes: eventual(lwwMap<Json>()) })
-// #region dropped
 const drawing = new Y.Doc()
 drawing.getMap('shapes').set('line', [1, undefined, 3])
 
@@ -43,5 +42,4 @@ const report: string[] = []
 importYjs(board, drawing, { onDropped: ({ kind, path }) => report.push(`${kind} at ${path.join('.')}`) })
 report // => ['undefined at shapes.line.1']
 board.shapes.value.get('line') // => [1, null, 3]
-// #endregion
 await board.close()

@@ -1,6 +1,5 @@
-// The code of docs/store.md: a shop with three tills, in one process.
+// A shop with three tills, in one process: members, receipts, retries and backups.
 
-// #region open
 import { addWinsSet, eventual, pnCounter, register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
 
@@ -9,10 +8,7 @@ const store = await open(schema)
 store.cart.change(cart => cart.add('milk'))
 store.cart.value.has('milk') // => true
 
-// #endregion
-
 import { strict as assert } from 'node:assert'
-// #region options
 import { memoryStorage } from 'meldkit/storage/memory'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
@@ -23,53 +19,42 @@ const shop = await open(schema, {
   peers: [hub.transport('till-1')], // in a browser: webSocket(url)
   members: ['till-1', 'till-2', 'till-3'],
 })
-// #endregion
 
 const members = ['till-1', 'till-2', 'till-3']
 const openTill = (replica: string) =>
   open(schema, { replica, members, peers: [hub.transport(replica)], storage: memoryStorage() })
 const [other, third] = [await openTill('till-2'), await openTill('till-3')]
 
-// #region receipt
 const receipt = shop.cart.change(cart => cart.add('milk'))
 const saved = await receipt.reached('majority', { deadline: '5s' })
 saved.kind // => 'ok'
-// #endregion
 assert(receipt.operation !== undefined && shop.receipt(receipt.operation).state().isSaved)
 
 const values: number[] = []
 const render = (visits: number) => values.push(visits)
-// #region subscribe
 const unsubscribe = shop.visits.subscribe(visits => render(visits))
-// #endregion
 for (let i = 0; i < 3; i++) shop.visits.change(visits => visits.increment())
 await Promise.resolve()
 assert.deepEqual(values, [3])
 unsubscribe()
 
-// #region transaction
 shop.transaction('eventual', ({ cart, visits }) => {
   cart.remove('milk')
   visits.increment()
 })
-// #endregion
 shop.value.visits // => 4
 
-// #region strong
 const sellOne = (left: number) => {
   if (left === 0) throw new Error('sold out')
   return left - 1
 }
 const sold = await shop.stock.update(sellOne, { deadline: '5s' })
 sold.kind === 'ok' && sold.value // => 9
-// #endregion
 
 const label = await new Promise<string>(render => {
-  // #region live
   shop.stock.subscribe(stock => {
     if (stock.kind === 'current') render(`${stock.value} left`)
   })
-  // #endregion
 })
 assert.equal(label, '9 left')
 
@@ -83,10 +68,8 @@ hub.heal('till-1', 'till-3')
 const retried = await shop.stock.update(sellOne, { operation: early.operation, deadline: '5s' })
 retried.kind === 'ok' && retried.value // => 8
 
-// #region status
 await shop.synced({ deadline: '5s' })
 shop.status().storage.kind // => 'open'
-// #endregion
 
 // A new client catches up, and removes a member.
 const phone = await open(schema, { peers: [hub.transport('phone')] })

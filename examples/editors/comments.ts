@@ -47,11 +47,9 @@ const highlights: Plugin<DecorationSet> = new Plugin({
 editor.registerPlugin(highlights)
 
 function card(id: string, { anchor, by, text }: Comment): HTMLElement {
-  // #region authors
   const parts = authorsOf(store.page, anchor) ?? []
   const quote = parts.map(part => part.text).join('')
   const isMine = parts.every(part => part.author === store.status().replica)
-  // #endregion
   const resolve = element('button', 'Resolve')
   resolve.onclick = () => store.comments.change(all => all.delete(id))
   const origin = quote ? (isMine ? 'Your text' : 'Text by others') : 'The text was deleted'

@@ -1,6 +1,5 @@
 // A component that uses the store from shop.tsx.
 
-// #region cart
 'use client'
 
 import { useField } from 'meldkit/react'
@@ -15,4 +14,3 @@ export function Cart() {
     </button>
   )
 }
-// #endregion

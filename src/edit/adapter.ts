@@ -24,11 +24,18 @@ export type TextHandle = Pick<LocalHandle<AnyCrdt>, 'subscribe' | 'why'>
 
 /** The basic options of an editor binding. Every binding accepts the wider {@link EditorOptions}. */
 export interface BindingOptions {
-  /** The path to a text inside the field, such as `['todo-1', 'title']`. Default: the field itself. */
+  /**
+   * The path to a text inside the field, such as `['todo-1', 'title']`. Default: the field itself.
+   *
+   * A list index selects another row after an insertion, so prefer map keys.
+   */
   readonly path?: Path | undefined
   /**
    * A field declared as `weak(carets())`. With it, users see each other's carets. One field serves all editors of a
    * store.
+   *
+   * A selection moves with its characters. Peers see it while the editor has the focus, until the tab closes. Carets
+   * take no room in the layout.
    */
   readonly carets?: CaretsHandle | undefined
   /** The name and color that other users see on this user's caret. */
@@ -43,10 +50,20 @@ export interface BindingOptions {
 
 /** The options of every editor binding. */
 export interface EditorOptions extends Omit<BindingOptions, 'user'> {
-  /** The name and color that other users see on this user's caret. */
+  /**
+   * The name and color that other users see on this user's caret.
+   *
+   * Only `name` and `color` are shared, and both are optional. Each is cut to 200 characters.
+   */
   readonly user?: UserLabel | null | undefined
   /**
    * Returns the element that marks another user's caret. It is positioned absolutely, relative to the caret.
+   *
+   * The function receives a peer's `id`, `name` and `color`, and returns a new element. It replaces the line and the
+   * label. Return nothing to keep those.
+   *
+   * The element never moves the text. Its parent has no width and the height of the text: `bottom: 100%` puts a label
+   * above it. Set the name with `textContent`, never as HTML. To react to the mouse, set `pointer-events: auto`.
    *
    * @example
    * ```ts
@@ -57,7 +74,7 @@ export interface EditorOptions extends Omit<BindingOptions, 'user'> {
    * }
    * ```
    *
-   * @see docs/editors.md#draw-your-own-carets
+   * @see docs/editors.md#show-other-users-carets
    */
   readonly renderCaret?: CaretRenderer | undefined
   /**
@@ -112,6 +129,14 @@ export interface EditorBinding<Position = number> extends Binding, BindingContro
 export interface Binding {
   /**
    * Undoes this user's last step in the editor's text. Returns false if there is none.
+   *
+   * Undo does nothing while the editor is read-only, also by its own setting.
+   *
+   * Undo restores the selection before the step, and redo the one after it. That also holds for `undoOf` and `useUndo`.
+   * Quill and Lexical take the focus then.
+   *
+   * An input or an editor inside the document keeps its own undo keys. Those events do not bubble up to the bound
+   * editor or the page.
    *
    * @example
    * ```ts

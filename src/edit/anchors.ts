@@ -13,7 +13,11 @@ import type { PositionOptions } from './editing'
 import { classState, fieldOf, partAt } from './field'
 import { isText, textOf } from './text-model'
 
-/** A range of a text as two stable cursors, in plain JSON. It means the same in every editor and on a server. */
+/**
+ * A range of a text as two stable cursors, in plain JSON. It means the same in every editor and on a server.
+ *
+ * Its `from` and `to` are cursors (docs/cursors.md), so a server can use them too.
+ */
 export type Anchor = { readonly from: Cursor; readonly to: Cursor }
 
 /** Consecutive characters that one replica wrote. */
@@ -41,6 +45,18 @@ export interface AuthoredText {
  * anchorAt(binding, 6, 9)?.from.side // => 'before'
  * await store.close()
  * ```
+ *
+ * @remarks
+ * | editor | a position is |
+ * |---|---|
+ * | textarea, CodeMirror | an offset |
+ * | Monaco | an offset, from `model.getOffsetAt` |
+ * | ProseMirror, Tiptap | a document position |
+ * | Quill | an index |
+ * | Lexical | a point `{ key, offset, type }`, such as `selection.anchor` |
+ *
+ * - **A block without text has an empty anchor.** A rule is an example.
+ * - **An extension in several views** converts the positions of the newest one.
  *
  * @see docs/editors/comments.md
  */
@@ -115,6 +131,13 @@ export function rangeOfAnchor<Position>(
  * authorsOf(note, { from: note.cursorAt(6), to: note.cursorAt(9) }) // => [{ author: 'ann', text: 'tea' }]
  * await store.close()
  * ```
+ *
+ * @remarks
+ * `author` is the `replica` name of the store that inserted the characters. All tabs and sessions with one `replica`
+ * option are one author. It is undefined for initial content (docs/initial-content.md). Formatting and undo keep the
+ * author; pasted text belongs to the user who pasted it.
+ *
+ * `authorsOf` scans the whole text, so call it only for the comments that you display.
  *
  * @see docs/editors/comments.md#authors
  */

@@ -40,6 +40,18 @@ const labelMax = 200
  * await store.close()
  * ```
  *
+ * @remarks
+ * It handles undo, carets, input methods and permissions. Your binding only translates:
+ *
+ * 1. Fill the editor from the result's `content`.
+ * 2. Report edits with `edit`, the selection with `select`, and compositions with `compose`.
+ * 3. Apply updates in `adapter.show`, without reporting them as edits.
+ * 4. Route undo commands to `undo` and `redo`. If the editor has a read-only setting, report it in
+ *    `adapter.isEditable`.
+ *
+ * For marks and blocks, set `adapter.model` to `richModel(…)`. Its first update may repair lines
+ * (docs/editors/format.md#concurrent-edits) of `content`.
+ *
  * @see docs/editors.md#write-a-binding
  */
 export function editable(

@@ -43,6 +43,11 @@ export type { Live, Sources, ValuesOf, WithClientStatus, WithStatus } from './li
  * await page.close()
  * ```
  *
+ * @remarks
+ * A strong or quorum field holds a live value (docs/store.md#live-values). For session fields, call `read()`.
+ *
+ * On a server, `renderToString` renders the current values, and strong fields are `pending`. Streaming is untested.
+ *
  * @see docs/frameworks/solid.md
  */
 export function createField<V>(field: Live<V> | (() => Live<V>)): () => V {

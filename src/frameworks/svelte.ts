@@ -46,6 +46,11 @@ export interface SvelteReadable<V> {
  * await page.close()
  * ```
  *
+ * @remarks
+ * A strong or quorum field holds a live value (docs/store.md#live-values). For session fields, call `read()`.
+ *
+ * On a server, components render the current values, and strong fields are `pending`.
+ *
  * @see docs/frameworks/svelte.md
  */
 export function readableField<V>(field: Live<V>): SvelteReadable<V> {

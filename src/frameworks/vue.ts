@@ -46,6 +46,11 @@ export type { Live, Sources, ValuesOf, WithClientStatus, WithStatus } from './li
  * await page.close()
  * ```
  *
+ * @remarks
+ * A strong or quorum field holds a live value (docs/store.md#live-values). For session fields, call `read()`.
+ *
+ * On a server, the refs hold the values at the time of the call, and strong fields are `pending`.
+ *
  * @see docs/frameworks/vue.md
  */
 export function useField<V>(field: MaybeRefOrGetter<Live<V>>): ComputedRef<V> {

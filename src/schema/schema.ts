@@ -3,7 +3,20 @@
 import type { AnyCrdt } from '../types/contract'
 import type { Guarantee, Guaranteed } from './catalog'
 
-/** The fields of a store by name, each with a guarantee and a data type. */
+/**
+ * The fields of a store by name, each with a guarantee and a data type.
+ *
+ * A store keeps and forwards the fields of other schema versions, within these limits:
+ *
+ * - Only members that declare a field compact it.
+ * - Unknown fields can nest 32 structs deep, with names of up to 1,024 characters. Beyond 1,024 distinct nested types
+ *   per schema, they behave like missing custom types.
+ * - A store keeps up to 2,000 unknown eventual fields outside containers, and 2,000 causal ones.
+ * - A store forwards up to 64 unknown weak fields with 4,096 values in total, each for up to an hour.
+ * - An old member serves an unknown quorum field only to other members, and only if `read` is at most a majority.
+ * - Browsers load the code (docs/imports.md#code-that-loads-later) for unknown fields on demand. An `import` may then
+ *   finish later and report errors to `onError`.
+ */
 export interface Schema {
   readonly [name: string]: Guaranteed
 }

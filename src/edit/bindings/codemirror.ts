@@ -91,6 +91,19 @@ const shows = /* @__PURE__ */ StateEffect.define<EditorUpdate>()
  * }
  * ```
  *
+ * @remarks
+ * With `basicSetup` or `history()`, CodeMirror's history records nothing. Its `undo` and `redo` commands use the
+ * store's history, through internals of `@codemirror/commands` (tested with 6.11). `undoDepth` and `redoDepth` return 0
+ * or 1. `undoSelection`, `isolateHistory` and `invertedEffects` do nothing.
+ *
+ * - Each transaction is one change of the store. With `Transaction.addToHistory.of(false)`, it syncs but is never
+ *   undone.
+ * - Changes from the store have the annotation `Transaction.remote`, and bypass your filters.
+ * - Listeners may dispatch transactions.
+ * - Any `lineSeparator` works.
+ * - A state without a view catches up when it is displayed again.
+ * - **Only the main selection** is shared and restored by undo. Remote selections do not extend to the right edge.
+ *
  * @see docs/editors/codemirror.md
  */
 export function codeMirror(

@@ -55,6 +55,36 @@ const ownTag = 'meldkit'
  * binding.destroy() // when you remove the editor
  * ```
  *
+ * @remarks
+ * It imports only `lexical`. The root element is optional, and can be set or replaced later.
+ *
+ * Headings, quotes, code, lists, check lists, links, line breaks, rules and tables use the names of the document format
+ * (docs/editors/format.md). So does an `image` node with `src` and `altText`. Custom nodes are stored by type, with
+ * `exportJSON` as their attributes:
+ *
+ * - A block element or decorator becomes a block, or a parent if it contains blocks.
+ * - An inline decorator becomes an embed.
+ * - An inline element becomes a mark named after its type. A `MarkNode` becomes one item for each id, so concurrent
+ *   comments all stay.
+ * - A `TextNode` subclass becomes the mark `textNode`.
+ *
+ * **Updates and undo**
+ *
+ * - Changes from the store have the tag `meldkit`. Unchanged nodes keep their keys, unless their parent is replaced.
+ * - Transforms run only for local edits, and their result is sent. So code from another editor is highlighted only once
+ *   edited.
+ * - The undo and redo commands, including `CAN_UNDO_COMMAND`, use the store's history. They run after the current
+ *   update. Those of a nested editor are left to that editor.
+ * - Undo restores selected decorators that share a parent. It restores selected table cells as a range.
+ * - Updates tagged `historic` sync but are never undone.
+ *
+ * **Limits**
+ *
+ * - **List items hold only text and lists.** Other blocks appear as items. A quoted list or heading appears without its
+ *   quote.
+ * - **Adjacent text nodes or inline elements merge** if their attributes are equal.
+ * - **Enter rereads the whole list, table or `text()`.** Typing reads one line.
+ *
  * @see docs/editors/lexical.md
  */
 export function bindLexical(

@@ -180,6 +180,18 @@ const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
  * }
  * ```
  *
+ * @remarks
+ * - Undo keys, commands and model methods use the store's history. `pushUndoStop` does nothing.
+ * - A keystroke with several cursors is one change.
+ * - `setValue` is an undoable edit that writes only the differences. If it makes many changes and alters the line
+ *   count, it may replace a whole passage. Concurrent typing then moves to that passage's start.
+ * - The model always uses `\n`. To export `\r\n`, call `model.getValue(EndOfLinePreference.CRLF)`.
+ * - Input methods work with and without `editContext`.
+ * - **Only the primary selection** is shared and restored by undo.
+ * - **Firefox's Edit menu cannot undo** after a remote change. The keys and Monaco's commands work.
+ * - **Each edit copies the text**, which the binding keeps for comparison.
+ * - **Only Monaco 0.52 and 0.58 are tested.**
+ *
  * @see docs/editors/monaco.md
  */
 export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, options: EditorOptions = {}): EditorBinding {

@@ -39,6 +39,38 @@ const bound = /* @__PURE__ */ new WeakSet<Quill>()
  * }
  * ```
  *
+ * @remarks
+ * | Quill | stored as (docs/editors/format.md) |
+ * |---|---|
+ * | inline formats | marks of the same name |
+ * | `header`, `code-block` | `heading`, `codeBlock` |
+ * | `blockquote`, `table` | paragraphs with those parents |
+ * | `list` with `indent` | nested lists |
+ * | line attributes | attributes; `align` becomes `textAlign` |
+ * | `image`, `video` | an embed, a block; both with `src` |
+ * | custom embeds and line blots | embeds or blocks with the attribute `value` |
+ *
+ * Content outside `formats` is kept and appears as plain text. The binding registers two blots, which you can style by
+ * class name: `meldkit-embed` for line breaks and unknown inline objects, and `meldkit-block` for rules and block
+ * images.
+ *
+ * **Events and undo**
+ *
+ * - Edits of every source are sent. With `history.userOnly`, only `user` edits can be undone.
+ * - Changes from the store emit `text-change` with the source `api`.
+ * - `quill.history.undo()` and `redo()` use the store's history. `stack`, `cutoff`, `delay` and `maxStack` are unused.
+ *
+ * **Limits**
+ *
+ * - **A line has one kind.** A heading in a list appears as an item. Extra paragraphs of an item or cell appear as
+ *   items or cells.
+ * - **Table rows can differ in length**, with merged cells or after concurrent additions. Quill pads them at the next
+ *   table edit.
+ * - **A remote change of over 2,000 characters or 200 lines rerenders the editor**, which reloads its videos. A change
+ *   of inline formats alone never does.
+ * - **A keystroke visits every line**, as in Quill itself.
+ * - **The binding uses internals** such as `quill.editor`, tested with 2.0.3.
+ *
  * @see docs/editors/quill.md
  */
 export function bindQuill(handle: TextHandle, quill: Quill, options: EditorOptions = {}): EditorBinding {

@@ -28,6 +28,12 @@ import { listen } from './listen'
  * }
  * ```
  *
+ * @remarks
+ * - **An `input` displays line breaks as spaces**, but keeps them. Types without a selection, such as `number` and
+ *   `email`, throw.
+ * - **Carets are drawn in an element after the textarea.** That code loads only with the `carets` option.
+ * - **Firefox's menu bar disables Undo and Redo** after a remote change or an undo. The keys and the context menu work.
+ *
  * @see docs/editors/textarea.md
  */
 export function bindTextarea(

@@ -28,6 +28,13 @@ import { bindingPlugin } from './prosemirror-plugin'
  * await store.close()
  * ```
  *
+ * @remarks
+ * - **The empty paragraph from `TrailingNode` is local** until a user types in it.
+ * - **Other extensions see a collaborative editor.** The binding adds an empty extension named `collaboration`, and its
+ *   transactions have the meta `y-sync$`. So the `delete` event fires only for local edits, and not for undo.
+ * - **`UniqueID` writes nothing when a page opens.** A stored block without an id gets one when it is edited.
+ * - In Tiptap 2 and 3.0, the stored content appears just after `new Editor` returns.
+ *
  * @see docs/editors/tiptap.md
  */
 export function tiptap(

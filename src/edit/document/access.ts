@@ -23,7 +23,33 @@ import { hasMarks } from '../text-model'
 import type { Difference } from './difference'
 import { changed, rebased } from './rebase'
 
-/** The options that select a document and one of its versions. */
+/**
+ * The options that select a document and one of its versions.
+ *
+ * Setting HTML, Markdown or ProseMirror JSON beyond one of these limits throws, and changes nothing:
+ *
+ * - Input: 64 million characters, a million lines, and a million elements.
+ * - Lines and table cells: 500,000.
+ * - One image, link or block's attributes: 16 million characters.
+ * - Nesting: 100 levels; a list takes two, and a table three.
+ * - Levels, summed over all lines: 250,000, plus 4 per input character.
+ * - Links and attributes beyond their first 100 characters, counted for each line or span that has them: 4 million
+ *   characters, plus 16 per input character; at most 68 million.
+ * - Unclosed tags such as `<b>`, counted for each block that reopens them: 10,000, plus 1 per input character.
+ * - Rows times columns, in all tables: 5 million.
+ * - Gaps between the merged cells of a table: 1,000, plus 8 per cell and row.
+ * - Cells that the rows of Markdown tables omit: 65,000.
+ * - CSS variables that refer to the next: 100.
+ * - Steps of matching style rules to elements: 5 million, plus 10 per input character.
+ *
+ * Large documents have these costs:
+ *
+ * - Each call reads the whole document, so its time grows with the size.
+ * - A comparison looks for up to 1,500 differences in one list, table or run of rewritten blocks. With more, it
+ *   replaces the text between the first and the last.
+ * - Among many new blocks, an edited block may need a word of its own to be recognized.
+ * - Each line stores all its containers, so changing them costs the lines times their depth.
+ */
 export interface DocumentOptions {
   /** The path to a document inside the field, such as `['page-1', 'body']`. Default: the field itself. */
   readonly path?: Path | undefined

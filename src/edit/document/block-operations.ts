@@ -30,6 +30,8 @@ export interface DocumentBlock {
 /**
  * A block to insert. A string is its text, and gets the type that fits: a paragraph, an item or a cell. An array is a
  * table row.
+ *
+ * An object has `type` and `attrs`, with either `text` or `children`. Pass an existing block to copy it with its marks.
  */
 export type NewBlock =
   | string

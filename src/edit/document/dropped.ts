@@ -7,7 +7,29 @@ import { countLeading } from '../../core/collections/arrays'
 import { refusePromise } from '../../store/context'
 import type { DocumentOptions } from './access'
 
-/** Content of an HTML or Markdown source that the document cannot hold. */
+/**
+ * Content of an HTML or Markdown source that the document cannot hold.
+ *
+ * Each `kind` names what is lost:
+ *
+ * - `video`, `audio`, `iframe`, `frame`, `object`, `embed`, `applet`, `canvas`, `svg`, `map`, `script`: the element,
+ *   with its fallback content.
+ * - `input`, `select`, `textarea`, `meter`, `progress`: the control, with its value.
+ * - `comment`: an HTML comment, or a reviewer's comment from Word.
+ * - `hidden`: hidden content, as `setHtml` defines it.
+ * - `image`, `link`: an image without `src`; an image or a link's target inside a code block.
+ * - `math`, `button`, `abbr`: the layout, control or title; the text stays.
+ * - `numbering`: labels such as `b.`, `IV.` or `1.2`, which become plain numbers.
+ * - `color`, `background`, `align`, `direction`: a format other than black on white, left to right.
+ * - `font`, `size`: a font or size that differs from most of the text.
+ * - `stylesheet`: a linked style sheet, or an unsupported rule that could hide content.
+ * - `definition`: in Markdown, a link definition that no link uses, such as `[//]: # (note)`.
+ * - `cell`: in Markdown, the cells of a row beyond those of the header.
+ *
+ * Expect new kinds in later versions. Metadata, conditional comments, clipboard markers and the colour of links are not
+ * reported. Nor are other attributes and styles, such as ids, margins, borders and image sizes. Unknown elements keep
+ * their content.
+ */
 export interface Dropped {
   /** The kind of content, such as `'video'`, `'comment'` or `'hidden'`. */
   readonly kind: string

@@ -127,6 +127,15 @@ function showParagraphs({ tokens }: StateCore): void {
  * getMarkdown(store.page) // => '**Boots**\n'
  * ```
  *
+ * @remarks
+ * The extensions are stored as text that every editor shows.
+ *
+ * - The mark `markdown` is `math`, `footnoteReference` or `alert`. It covers source text, such as `$a$`, `[^1]` or
+ *   `[!NOTE]`. On other text, it has no effect.
+ * - A `codeBlock` has the attribute `fence` if it is front matter (`---`, `+++`) or display math (`$$`). Its `language`
+ *   is then `yaml`, `toml` or `math`.
+ * - Its attribute `info` holds the text after the opening fence, if that is more than the language.
+ *
  * @see docs/editors/markdown.md
  */
 export function getMarkdown(handle: TextHandle, options?: DocumentOptions): string {
@@ -149,6 +158,45 @@ export function getMarkdown(handle: TextHandle, options?: DocumentOptions): stri
  * setMarkdown(store.page, '**Boots**')
  * store.page.value.spans[0] // => { text: 'Boots', marks: { bold: true } }
  * ```
+ *
+ * @remarks
+ * **Extensions**
+ *
+ * - Front matter: YAML in `---`, TOML in `+++`. Editors show a code block, and `getHtml` returns `<pre data-fence>`.
+ * - Display math: lines between `$$`. Editors show a code block, and `getHtml` returns `<pre data-fence="$$">`.
+ * - Inline math: `$a$`, `$$a$$`, ``$`a`$``. Editors show its source, and `getHtml` returns its source in
+ *   `<span data-markdown="math">`.
+ * - A reference: `[^name]`. Editors show its source, and `getHtml` returns a link in
+ *   `<sup data-markdown="footnoteReference">`.
+ * - A footnote: `[^name]: text`. Editors show its blocks, without the name, and `getHtml` returns
+ *   `<div data-markdown="footnoteDefinition">`.
+ * - An alert: `> [!NOTE]`, also with a title. Editors show a quote that starts with the marker, and `getHtml` returns a
+ *   quote that starts with `<strong data-markdown="alert">`.
+ * - `<details>`. Editors show its summary and blocks, and `getHtml` returns `<details>`.
+ *
+ * `setHtml` reads these elements too.
+ *
+ * - **Front matter** must be the first block, and start with a key. Otherwise its dashes are rules. If an edit breaks
+ *   this condition, it is written as a code block.
+ * - **Footnotes** stay in place, even without a reference. A reference without a footnote is text.
+ * - **Inline math** has no space next to the inside of a single `$`. Prices and variables, such as `$5-$10` and
+ *   `$HOME/$USER`, stay text.
+ * - **Bare URLs and email addresses** stay text, as in CommonMark. They are written without backslashes, so GitHub
+ *   links them.
+ * - **Text after a fence**, such as `js title="a.js"`, is kept until the language changes.
+ * - **A line that starts with `:::`** stays on its own line, for site generators.
+ *
+ * Text that only looks like syntax is escaped. So a formula that a user types in an editor is written as `\$a\$`. Other
+ * dialects are text too, such as `[[wiki links]]`, `^[inline notes]` and `~single tildes~`. In `\(a\)`, the backslashes
+ * are escapes.
+ *
+ * A table column has the alignment of its header.
+ *
+ * **HTML in Markdown**
+ *
+ * `getMarkdown` uses HTML where Markdown has no syntax, as for superscripts or merged cells. `setMarkdown` reads HTML
+ * like `setHtml`. Inside a paragraph, tags without an end stay text, as in `List<T>`. So do unknown tags without
+ * `class`, `style` or `hidden`. A hidden element without an end hides the rest of its paragraph.
  *
  * @see docs/editors/markdown.md
  */

@@ -3,9 +3,32 @@
 import { invariant, pathText } from '../../core/base/error'
 import type { Counter } from './limits'
 
-/** Content of a Yjs document that `importYjs` leaves out or replaces. */
+/**
+ * Content of a Yjs document that `importYjs` leaves out or replaces.
+ *
+ * These are the kinds:
+ *
+ * - `undefined`, `function`, `symbol`: such a value, at any depth. Result: left out.
+ * - `nan`: `NaN` or an invalid date. Result: `null`.
+ * - `infinity`: an infinite number. Result: `null`. Without `onDropped`, the import throws.
+ * - `bigint`: a safe integer. Result: a number.
+ * - `bigint`: a larger integer. Result: its digits as a string. Without `onDropped`, the import throws.
+ * - `class`: a `Set` or another class instance. Result: a plain object of its own properties.
+ * - `subdocument`: a nested `Y.Doc`. Result: left out; import it into its own store. Without `onDropped`, the import
+ *   throws.
+ * - `node`: a `Y.XmlHook` or another unknown node. Result: left out. Without `onDropped`, the import throws.
+ * - `embed`: an embed in a fragment, or one without a type. Result: left out. Without `onDropped`, the import throws.
+ * - `attribute`: an attribute of a whole text or document; a second key of an embed. Result: left out.
+ * - `mark`: a mark named `block` or `embed`, or like a property of all objects. Result: left out.
+ * - `format`: a Quill line of several kinds, such as heading and list. Result: the last kind stays, as in Quill.
+ * - `custom-format`: a custom line format of Quill. Result: a block attribute; Quill shows attributors, but not blots.
+ * - `table-layout`: a very sparse table, or columns without a cell. Result: spans are adjusted; all text stays.
+ *
+ * An array item that is left out keeps its position. It becomes `null`, or an empty row in a list of a replicated type.
+ * Bytes and `null` attributes are kept, and `-0` becomes `0`.
+ */
 export interface YjsDropped {
-  /** The kind of content, such as `'undefined'` or `'subdocument'`. docs/migrating/yjs.md lists them. */
+  /** The kind of content, such as `'undefined'` or `'subdocument'`. */
   readonly kind: string
   /** The name of the top-level Yjs type, followed by keys, indices, offsets in a text and names of attributes. */
   readonly path: readonly (string | number)[]

@@ -18,7 +18,13 @@ import { type OpenStruct, openStruct, type Struct, struct } from '../../types/st
 import { seeding } from './seeding'
 
 // `AnyCrdt` matches every container, so the check of `bottom` ends the recursion.
-/** The plain value that {@link withInitial} accepts for a type. */
+/**
+ * The plain value that {@link withInitial} accepts for a type.
+ *
+ * Texts accept a string, and rich texts also spans such as `[{ text: 'Title', marks: { bold: true } }]`. Trees accept
+ * `[{ value, children }]`, and structs any subset of their fields. Lists accept an array, sets an array or a `Set`, and
+ * maps an object or a `Map`. Invalid content fails with the code `value`.
+ */
 export type InitialContent<T> = T extends AnyCrdt
   ? unknown extends T['bottom']
     ? unknown
@@ -66,6 +72,23 @@ interface InitialNode<Content> {
  * const store = await open({ note: causal(withInitial(text(), 'Agenda: ')) })
  * store.note.value // => 'Agenda: '
  * ```
+ *
+ * @remarks
+ * The first edit of a field saves and sends its initial content. Each struct field counts separately.
+ *
+ * - Opening writes nothing, so read-only clients see the content too. Clients without read access see only the initial
+ *   content.
+ * - Permissions and `canApply` treat it as part of the first edit. If that edit is rejected, the initial content
+ *   reappears.
+ * - A store that declares the content refuses clients that forge it.
+ *
+ * **Limits**
+ *
+ * - Declare content on the container, not on its elements: `orMap(withInitial(…))` throws.
+ * - Call `withInitial` before `evolve` or `upcast`.
+ * - `presence`, `boundedCounter` and most custom types are unsupported. Every guarantee is supported, and so are plain
+ *   replicas (docs/verbs.md).
+ * - A set or map that was emptied before it had initial content may count as unedited.
  *
  * @see docs/initial-content.md
  */

@@ -105,7 +105,12 @@ type Holding<T extends AnyCrdt, V> =
 
 type InClass<Field, Class> = [ClassOf<Field>] extends [Class] ? Field : Omit<Field, 'over'> & { readonly over: Class }
 
-/** A pair of pure functions that convert values in both directions. */
+/**
+ * A pair of pure functions that convert values in both directions.
+ *
+ * If `to` throws or returns an invalid value, the field reads as its initial value, and edits throw with the code
+ * `value`. The stored value is kept. Weak fields omit such values.
+ */
 export interface Conversion<Old, New> {
   /** Converts a stored value to the new form. */
   readonly to: (value: Old) => New
@@ -185,6 +190,10 @@ export type Step = Added | Removed | Renamed | Mapped | Retyped | WithGuarantee 
  * })
  * Object.keys(second) // => ['name', 'nick']
  * ```
+ *
+ * @remarks
+ * The sources of a default must be in the same struct, and readable by the client. Top-level sources and the new field
+ * must all be stored as eventual, or all as causal. If `initial` throws, the type's own initial value applies.
  */
 export function added<F, Field extends { readonly type: AnyCrdt } | AnyCrdt, From extends keyof F & string = never>(
   field: Field,
@@ -209,6 +218,10 @@ export function added<F, Field extends { readonly type: AnyCrdt } | AnyCrdt, Fro
  * const second = evolve(first, { name: removed() })
  * Object.keys(second) // => []
  * ```
+ *
+ * @remarks
+ * To let old clients use a removed field, list its last name in their permissions. If that name was reused, list its
+ * original name with a suffix: `'likes (removed)'`.
  */
 export function removed(): Removed {
   return { kind: 'removed' }
@@ -264,6 +277,10 @@ export function mapped<F, From extends keyof F & string, New>(
  * Object.keys(second) // => ['name']
  * ```
  *
+ * @remarks
+ * By default, arrays become sets and objects become maps as needed. Trees, presence, bounded counters, grow-only types
+ * and weak fields cannot be retyped.
+ *
  * @see docs/migrations.md#changing-a-type
  */
 export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
@@ -286,6 +303,17 @@ export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
  * const second = evolve(first, { name: withGuarantee('name', type => causal(type)) })
  * second.name.guarantee // => 'causal'
  * ```
+ *
+ * @remarks
+ * - `causal` and `session` can become `eventual`, `causal`, `session`, `bounded`.
+ * - `eventual` can become `bounded`; also `causal`, if all causal fields began as eventual.
+ * - `quorum` can get other options, and sizes at which each version's reads overlap the other's writes; larger sizes
+ *   always work.
+ * - `strong` can get another `otherwise`, in the same group.
+ * - `weak` can get other options.
+ *
+ * A `bounded` field counts as the guarantee in its `over` option. For any other change, add a field and copy the value.
+ * A field that became causal still belongs to `transaction('eventual', …)`.
  *
  * @see docs/migrations.md#changing-a-guarantee
  */
