@@ -34,7 +34,7 @@ export default {
   excludeInternal: true,
   sortEntryPoints: false,
   useFirstParagraphOfCommentAsSummary: true,
-  kindSortOrder: ['Function'],
+  sort: ['source-order'],
   visibilityFilters: {},
   highlightLanguages: ['sql', 'ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],
   treatWarningsAsErrors: true,

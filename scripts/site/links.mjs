@@ -1,11 +1,12 @@
 // A TypeDoc plugin: links comments to the guides that they name, and guides to the names that they mention.
 
 import { Converter, ReflectionKind } from 'typedoc'
-import { entryOf } from './reference.mjs'
+import { entryOf, exportNamed } from './reference.mjs'
 
 export function linkGuidesAndNames(app) {
   app.converter.on(Converter.EVENT_RESOLVE_END, ({ project }) => {
     for (const guide of project.documents) guide.name = titleOf(guide)
+    linkEssentials(project)
     const names = linkableNames(project)
     for (const reflection of Object.values(project.reflections)) {
       if (reflection.isDocument()) reflection.content = linkNames(reflection.content, names)
@@ -18,10 +19,31 @@ export function linkGuidesAndNames(app) {
   })
 }
 
+export const essentialsOf = project => project.documents.find(({ name }) => name === 'Essentials')
+
+/** The types of the objects whose methods the page of essentials names. */
+const owners = { store: ['Store'], field: ['LocalHandle', 'LocalRows'] }
+
+/** Links the name in each row of the essentials. Its entry point follows it, unless it is a method. */
+function linkEssentials(project) {
+  const page = essentialsOf(project)
+  page.content = page.content.map((part, at, parts) => {
+    if (part.kind !== 'code' || !parts[at - 1].text.endsWith('\n| ')) return part
+    const text = part.text.slice(1, -1)
+    const [name, method] = text.split('.')
+    const target =
+      method === undefined
+        ? exportNamed(project, name, /<small>(.*?)</.exec(parts[at + 1].text)?.[1] ?? 'meldkit')
+        : owners[name].map(owner => exportNamed(project, owner).getChildByName(method)).find(Boolean)
+    if (target === undefined) throw new Error(`docs/essentials.md names ${text}, which its entry point lacks.`)
+    return { kind: 'inline-tag', tag: '@linkcode', text, target }
+  })
+}
+
 const titleOf = ({ content }) => /^# (.*)/m.exec(content.map(({ text }) => text).join(''))[1].replaceAll('`', '')
 
 /**
- * Turns each path such as `docs/store.md#receipts` into a link with the title of the page. TypeDoc checks the anchor.
+ * Turns each path such as `docs/store.md#wait-until-a-change-is-saved` into a link with the title of the page. TypeDoc checks the anchor.
  */
 function linkGuides(part, project) {
   if (part.kind !== 'text') return [part]

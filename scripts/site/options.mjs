@@ -1,10 +1,13 @@
 // Lists the options of a function below its parameter. TypeDoc would only link the name of their interface.
 
-import { Converter, JSX, ReflectionKind } from 'typedoc'
+import { Converter, ReflectionKind } from 'typedoc'
+import { commonFirst, describedBy, describedType } from './members.mjs'
 
-/** A TypeDoc plugin: names destructured parameters, and requires a text for each option. */
+/** A TypeDoc plugin: orders members, names destructured parameters, and requires a text for each option. */
 export function documentOptions(app) {
   app.converter.on(Converter.EVENT_END, ({ project }) => {
+    for (const type of project.getReflectionsByKind(ReflectionKind.Interface))
+      for (const list of [type, ...(type.groups ?? [])]) list.children &&= commonFirst(list.children)
     const problems = new Set()
     for (const parameter of project.getReflectionsByKind(ReflectionKind.Parameter)) {
       if (parameter.name === '__namedParameters') parameter.name = nameFor(parameter.type)
@@ -30,7 +33,7 @@ export function optionsOf(parameter) {
   if (!parameter.kindOf(ReflectionKind.Parameter)) return []
   const properties = propertiesOf(parameter.type, parameter.name === 'options')
   const distinct = properties.filter((one, index) => properties.findIndex(({ name }) => name === one.name) === index)
-  return distinct.sort((a, b) => a.flags.isOptional - b.flags.isOptional)
+  return commonFirst(distinct)
 }
 
 /** Types that callers write as object literals, whatever the parameter is called. */
@@ -58,31 +61,4 @@ function propertiesOfNamed({ name, reflection, typeArguments: [first, keys] = []
   }
   if (!isOptions && !literalTypes.test(name)) return []
   return reflection.children ?? propertiesOf(reflection.type, true)
-}
-
-/** Returns the reflection that has the option's comment. For a function, that may be its signature. */
-const describedBy = option =>
-  [option, ...(option.signatures ?? option.type?.declaration?.signatures ?? [])].find(({ comment }) => comment)
-
-/** Returns the named type of an option, such as `OperationId`. Its summary stands in for a missing comment. */
-const describedType = ({ type }) => (type?.reflection?.kindOf(ReflectionKind.SomeExport) ? type.reflection : undefined)
-
-/** Renders each option with its type and text. */
-export function optionList(context, options) {
-  const element = JSX.createElement
-  const items = options.map(option => {
-    const name = element('span', { class: 'tsd-kind-property' }, option.name)
-    const type = option.type
-      ? context.type(option.type)
-      : context.memberSignatureTitle(option.signatures[0], { hideName: true })
-    const described = describedBy(option)
-    const text = described
-      ? [context.commentSummary(described), context.commentTags(described)]
-      : describedType(option) && context.commentShortSummary(describedType(option))
-    return [
-      element('dt', null, name, option.flags.isOptional && '?', option.type && ': ', type),
-      element('dd', null, text),
-    ]
-  })
-  return element('dl', { class: 'options' }, items)
 }

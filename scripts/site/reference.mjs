@@ -8,6 +8,23 @@ import { areas, deprecated, topicOf } from './topics.mjs'
 /** The entry point of each exported name, by its reflection. */
 export const entryOf = new WeakMap()
 
+const topicOfSection = new WeakMap()
+
+/** Returns true for the names under "Start here" of their topic. */
+export const isCommon = name => topicOfSection.get(name.parent)?.first?.includes(name.name) === true
+
+/** Returns true for the names that only authors of protocols, adapters and data types need. */
+export function isLowLevel(name) {
+  const topic = topicOfSection.get(name.parent)
+  return areas.Advanced.includes(topic) || topic.lowLevel?.test(subtopicOf(topic, name)) === true
+}
+
+/** Finds an exported name. `entry` is needed only if several entry points have it. */
+export const exportNamed = (project, wanted, entry) =>
+  project.children
+    .flatMap(({ children }) => children ?? [])
+    .find(name => name.name === wanted && (entry === undefined || entryOf.get(name) === entry))
+
 /** A longer list needs subtopics. */
 const listMax = 40
 
@@ -27,6 +44,8 @@ export function groupByTopic(app) {
     const sectionsOf = topics => topics.map(topic => sections.get(topic))
     project.groups = Object.entries(areas).map(([title, topics]) => groupOf(project, title, sectionsOf(topics)))
     for (const [topic, section] of sections) {
+      for (const name of section.children?.filter(name => subtopicOf(topic, name) === undefined) ?? [])
+        app.logger.warn(`${topic.title}: "${originOf(name)}" has no subtopic in scripts/site/topics.mjs.`)
       section.groups = groupsOf(topic, section)
       for (const { title } of section.groups.filter(({ children }) => children.length > listMax))
         app.logger.warn(`${topic.title}: "${title}" has over ${listMax} names. Split it in scripts/site/topics.mjs.`)
@@ -39,6 +58,7 @@ function moveToSections(project, logger) {
   const entryModules = [...project.children]
   const topics = Object.values(areas).flat()
   const sections = new Map(topics.map(topic => [topic, addSection(project, topic)]))
+  for (const [topic, section] of sections) topicOfSection.set(section, topic)
   for (const module of entryModules) {
     const entry = Object.keys(entries).find(name => entries[name] === sourceOf(module))
     for (const name of module.children?.filter(child => !child.isReference()) ?? []) {
@@ -58,17 +78,33 @@ function moveToSections(project, logger) {
 }
 
 /** The subtopics of a short topic. */
-const byKind = { Functions: / [a-z]\w*$/, Types: /./ }
+const single = { Functions: /./ }
 
-/** Returns the lists of a topic's page. */
-function groupsOf({ first = [], subtopics = byKind }, section) {
-  const names = section.children ?? []
-  const subtopicOf = name => Object.keys(subtopics).find(title => subtopics[title].test(originOf(name))) ?? 'Other'
-  const namesIn = title => names.filter(name => subtopicOf(name) === title)
+const subtopicOf = ({ subtopics = single }, name) =>
+  Object.keys(subtopics).find(title => subtopics[title].test(originOf(name)))
+
+/** Returns the lists of a topic's page: the common names, the other functions, and then the types. */
+function groupsOf(topic, section) {
+  const { first = [], subtopics = single, lowLevel } = topic
+  const names = (section.children ?? []).toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+  const isType = name => name.kindOf(ReflectionKind.Interface | ReflectionKind.TypeAlias)
+  const namesIn = title => names.filter(name => subtopicOf(topic, name) === title)
+  const usual = Object.keys(subtopics).filter(title => !lowLevel?.test(title))
+  const rare = Object.keys(subtopics).filter(title => lowLevel?.test(title))
   const firstNames = first.flatMap(wanted => names.filter(({ name }) => name === wanted))
   return [
     groupOf(section, 'Start here', firstNames),
-    ...[...Object.keys(subtopics), 'Other'].map(title => groupOf(section, title, namesIn(title))),
+    ...usual.map(title =>
+      groupOf(
+        section,
+        title,
+        namesIn(title).filter(name => !isType(name)),
+      ),
+    ),
+    ...usual.map(title =>
+      groupOf(section, subtopics === single ? 'Types' : `Types: ${title}`, namesIn(title).filter(isType)),
+    ),
+    ...rare.map(title => groupOf(section, `Low level: ${title}`, namesIn(title))),
   ].filter(({ children }) => children.length > 0)
 }
 

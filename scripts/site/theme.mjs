@@ -2,9 +2,12 @@
 
 import { readFileSync } from 'node:fs'
 import { posix, relative } from 'node:path'
-import { DefaultTheme, DefaultThemeRenderContext, JSX, KindRouter, ReflectionKind } from 'typedoc'
-import { optionList, optionsOf } from './options.mjs'
-import { entryOf } from './reference.mjs'
+import { Comment, DefaultTheme, DefaultThemeRenderContext, JSX, KindRouter, PageEvent, ReflectionKind } from 'typedoc'
+import { essentialsOf } from './links.mjs'
+import { memberList, optionList } from './members.mjs'
+import { heading, listsOf, listsOfGuide, renderLists } from './methods.mjs'
+import { optionsOf } from './options.mjs'
+import { entryOf, isCommon } from './reference.mjs'
 
 export function siteTheme({ renderer }) {
   renderer.defineRouter('site', SiteRouter)
@@ -13,6 +16,14 @@ export function siteTheme({ renderer }) {
     'content.end',
     context => context.page.url === 'index.html' && context.moduleReflection(context.model),
   )
+  renderer.hooks.on('content.end', context => {
+    const { model } = context
+    return model.isDocument() && renderLists(context, listsOfGuide(model, pathOf(model)))
+  })
+  // TypeDoc opens every list of a topic.
+  renderer.on(PageEvent.END, page => {
+    page.contents = page.contents.replace(/ open(?=><summary [^>]*data-key="section-(Types|Low level)\b)/g, '')
+  })
 }
 
 /**
@@ -54,7 +65,8 @@ class SiteTheme extends DefaultTheme {
       text: title,
       children: children.map(topic => itemOf(topic)),
     }))
-    return [...sections, { text: 'API reference', path: this.router.getFullUrl(project), children: reference }]
+    const [start, ...rest] = sections
+    return [start, { text: 'API reference', path: this.router.getFullUrl(project), children: reference }, ...rest]
   }
 }
 
@@ -79,7 +91,39 @@ function guideSections(paths) {
 class SiteContext extends DefaultThemeRenderContext {
   constructor(...parts) {
     super(...parts)
-    const { header, typeDetailsIfUseful } = this
+    const {
+      commentSummary,
+      header,
+      index,
+      memberSignatures,
+      moduleReflection,
+      reflectionPreview,
+      typeDetailsIfUseful,
+    } = this
+    const lists = entryOf.has(this.model) ? listsOf(this.model) : []
+    // A function with lists starts with its summary, so its overloads do not repeat that.
+    const lead = lists.length > 0 ? this.model.signatures?.[0] : undefined
+    const textOf = ({ comment }) => Comment.combineDisplayParts(comment?.summary)
+    this.commentSummary = owner => (lead && textOf(owner) === textOf(lead) ? undefined : commentSummary(owner))
+    this.memberSignatures = owner => [
+      lead?.parent === owner && [
+        commentSummary(lead),
+        renderLists(this, lists),
+        heading(this, 'Parameters and options'),
+      ],
+      memberSignatures(owner),
+    ]
+    // An interface with many members is easier to read as a list with summaries than as a declaration and an index.
+    const hasOverview = isCommon(this.model) && this.model.children !== undefined
+    this.reflectionPreview = owner => {
+      if (hasOverview) return JSX.createElement('aside', { class: 'methods' }, memberList(this, owner.children))
+      return (lead === undefined && renderLists(this, lists)) || reflectionPreview(owner)
+    }
+    this.index = owner => (hasOverview ? undefined : index(owner))
+    this.moduleReflection = owner => [
+      this.page.url === 'modules.html' && this.displayParts(essentialsOf(owner).content),
+      moduleReflection(owner),
+    ]
     this.typeDetailsIfUseful = (owner, type) => {
       const options = optionsOf(owner)
       return options.length > 0 ? optionList(this, options) : typeDetailsIfUseful(owner, type)
@@ -94,9 +138,8 @@ class SiteContext extends DefaultThemeRenderContext {
   }
 
   /** Returns the title of a page that TypeDoc would name after the project or call a module. Guides have their own. */
-  titleOf({ model, url }) {
-    if (model.isDocument() || url === 'index.html') return ''
-    if (model.isProject()) return JSX.createElement('h1', null, 'API reference')
+  titleOf({ model }) {
+    if (model.isDocument() || model.isProject()) return ''
     return model.kindOf(ReflectionKind.Module) ? JSX.createElement('h1', null, model.name) : undefined
   }
 

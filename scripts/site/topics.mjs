@@ -2,7 +2,7 @@
 //
 // A name belongs to the first topic whose `pattern` matches. A `fallback` topic takes only names that no other topic
 // matches. `first` lists the names to repeat at the top. A long topic has `subtopics`: the first one that matches takes
-// the name.
+// the name. The subtopics whose titles match `lowLevel` come last, on the page and in the search.
 
 const primitives = [
   {
@@ -30,12 +30,13 @@ const primitives = [
     pattern: /^meldkit /,
     fallback: true,
     subtopics: {
-      'Create, change and merge': /\/(replica\/(replica|change|merge)|views\/view)\.ts| (equal|leq)$/,
-      'Encode and decode': /\/codec\/|\/(encode|stream)\.ts|json/,
-      'Deltas and sync': /\/node\/sync\/|\/(diff|chain)\.ts/,
+      'Create, change and merge':
+        /\/(replica\/(replica|change|merge)|views\/view)\.ts| (replica|branch|change|merge|equal|leq)$/,
+      'Encode and decode': /\/codec\/|\/(encode|stream)\.ts|json| (encode|EncodeOptions)$/,
+      'Deltas and sync': /\/node\/sync\/|\/(diff|chain)\.ts| (diff|changesSince|presentSince)$/,
       'Drafts and plain values': /\/(draft|reconcile)/,
       'Undo, history and cursors': /\/(undo|cursors)\.ts| at$/,
-      'Inspect and compact': /\/(why|overhead|compact)\.ts/,
+      'Inspect and compact': /\/(why[\w-]*|overhead|compact)\.ts| why$/,
     },
   },
   {
@@ -43,6 +44,7 @@ const primitives = [
     summary: 'Order events with vector clocks, version vectors, and Lamport, hybrid and interval tree clocks.',
     guide: 'docs/clocks.md',
     first: ['vectorClock', 'vectorClockTick', 'vectorClockReceive', 'compareVectorClocks', 'hlcTick'],
+    lowLevel: /^Dots/,
     pattern: /^meldkit\/clocks |src\/clocks\/|dotted-values/,
     subtopics: {
       'Vector clocks': /vectorClock|VectorLike/i,
@@ -61,6 +63,7 @@ const primitives = [
     summary: 'Read and write on several servers of your own, with quorum systems, ABD and CASPaxos.',
     guide: 'docs/quorums.md',
     first: ['quorumKv', 'memoryBackend', 'redisBackend', 'postgresBackend', 'planQuorum', 'majorities', 'runOperation'],
+    lowLevel: /^(?!Key-value|Planning|Quorum systems)/,
     pattern: /^meldkit\/quorum\b/,
     subtopics: {
       'Key-value store and backends': /\/kv\/(?!.* \w*plan\w*$)/i,
@@ -73,7 +76,8 @@ const primitives = [
       CASPaxos: /\/(cas-|acceptor|ballot)/,
       'Lattice reads': /\/lattice/,
       'Latency and hedged reads': /\/(latency|hedge)/,
-      'Running operations': /\/(run-operation|operation|rounds|serve|wrappers|protocol)\b/,
+      'Running operations':
+        /\/(run-operation|operation|rounds|serve|wrappers|protocol)\b| (AdmissionObserver|CallKind)$/,
       'Seeded random numbers': /\/random\.ts/,
     },
   },
@@ -103,10 +107,23 @@ const store = [
     title: 'Open a store',
     summary: 'Open a store, change and read its fields, and follow its status.',
     guide: 'docs/store.md',
-    first: ['open', 'Store', 'StoreVerbs', 'StoreOptions', 'LocalHandle', 'StrongRegisterHandle', 'Outcome'],
+    first: [
+      'open',
+      'Store',
+      'StoreOptions',
+      'LocalHandle',
+      'StrongRegisterHandle',
+      'Receipt',
+      'Outcome',
+      'StoreStatus',
+    ],
     pattern: /^meldkit\/store |^meldkit src\/core\/base\/(duration|error|outcome|operation-id)/,
     fallback: true,
     subtopics: {
+      Actions: /\/actions\/|\/action-types\.ts| PendingCall$/,
+      Rules: /\/(rules|rule-types)\.ts/,
+      Rows: /rows\.ts|\/selection\//,
+      'Pending changes': /\/(pending|unsaved)-work\.ts| [pP]endingChanges?$/,
       'The store': /\/(open|store|checked-schema|exported|node-message)\.ts/,
       Options: /\/(options|node-state|page-events|platform|duration)\.ts/,
       Handles: /\/(handle|watchers)\.ts/,
@@ -126,6 +143,7 @@ const store = [
     summary: 'Bind text editors, show carets, and undo changes.',
     guide: 'docs/editors.md',
     first: ['undoOf', 'editing', 'carets'],
+    lowLevel: /^Bind/,
     pattern: /^meldkit\/(edit|editor\/\w+) /,
     subtopics: {
       Editors: /^meldkit\/editor\//,
@@ -153,6 +171,7 @@ const store = [
     summary: 'Sync over WebSockets or WebRTC, between tabs and workers, or in one process.',
     guide: 'docs/transports.md',
     first: ['webSocket', 'webSocketServer', 'broadcastChannel', 'messagePort', 'inProcessHub'],
+    lowLevel: /^Write/,
     pattern: /^meldkit\/transport\/|src\/store\/(adapter|connections\/(?!\S+ (Grant|Permissions|Refusal)$))/,
     subtopics: {
       WebSockets: /^meldkit\/transport\/websocket/,
@@ -180,6 +199,7 @@ const store = [
     title: 'Use a database or broker',
     summary: 'Put fields in PostgreSQL, Redis, NATS, etcd or memcached.',
     guide: 'docs/engines.md',
+    lowLevel: /^Write/,
     pattern: /^meldkit\/engine\/|^meldkit\/store \S*\/engine-/,
     subtopics: {
       PostgreSQL: /^meldkit\/engine\/postgres /,
@@ -234,7 +254,7 @@ const testing = [
     first: ['historyRecorder', 'checkLinearizable', 'checkCausal', 'checkConvergence'],
     pattern: /^meldkit\/check /,
     subtopics: {
-      'Histories and verdicts': /\/(history|recorder|verdict)/,
+      'Histories and verdicts': /\/(history|recorder|verdict)| splitKeys$/,
       'Linearizability and registers': /\/(linearizable|sequential|register(?!.*Weak))/,
       Models: /models?\.ts/,
       'Causal order and sessions': /\/(causal|session)/,
@@ -273,7 +293,7 @@ const extending = [
 export const deprecated = {
   title: 'Deprecated',
   summary: 'These names still work, but new code should not use them.',
-  guide: 'docs/upgrading.md#deprecated-names',
+  guide: 'docs/upgrading.md',
 }
 
 /** The topics in order, below the headings of the navigation. */

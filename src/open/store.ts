@@ -33,10 +33,14 @@ import type { List } from '../types/sequences/list/list-values'
 import type { Text } from '../types/sequences/text/text'
 
 /**
- * An open store, with one handle per field and the methods of `StoreVerbs`. `open` rejects a field named like one of
- * these methods.
+ * An open store. It has one handle per field, such as `store.cart`, and methods for all fields together.
+ *
+ * A field's guarantee decides its handle: {@link LocalHandle} for eventual and causal fields, {@link WeakHandle},
+ * {@link SessionHandle}, {@link BoundedHandle}, {@link QuorumHandle} or {@link StrongHandle}. `open` rejects a field
+ * that is named like one of the store's methods.
  *
  * @see docs/store.md
+ * @interface
  */
 export type Store<S> = Handles<S> & StoreVerbs<S>
 
@@ -91,7 +95,7 @@ export interface StoreVerbs<S> {
    */
   readonly value: StoreValue<S>
   /**
-   * Calls `listener` after each batch of changes to any eventual or causal field. Returns an unsubscribe function.
+   * Listens for changes to any eventual, causal, session or bounded field. Returns an unsubscribe function.
    *
    * @example
    * ```ts
@@ -103,11 +107,13 @@ export interface StoreVerbs<S> {
    * unsubscribe()
    * ```
    *
-   * @see docs/store.md#subscribing
+   * @see docs/store.md#listen-for-changes
    */
   readonly subscribe: Subscribe<StoreValue<S>>
   /**
-   * Changes several eventual fields, or several causal fields, atomically. If the recipe throws, nothing changes.
+   * Changes two or more fields atomically. If the recipe throws, nothing changes.
+   *
+   * The fields must all be eventual, or all be causal.
    *
    * @example
    * ```ts
@@ -122,7 +128,7 @@ export interface StoreVerbs<S> {
    * store.value // => { todo: -1, done: 1 }
    * ```
    *
-   * @see docs/store.md#transactions
+   * @see docs/store.md#change-several-fields-atomically
    */
   readonly transaction: <G extends 'eventual' | 'causal'>(of: G, recipe: (edit: ClassEdit<S, G>) => unknown) => Receipt
   /**
@@ -161,11 +167,13 @@ export interface StoreVerbs<S> {
    * if (operation) await store.receipt(operation).reached('saved')
    * ```
    *
-   * @see docs/store.md#receipts
+   * @see docs/store.md#wait-until-a-change-is-saved
    */
   readonly receipt: (operation: OperationId) => Receipt
   /**
-   * Returns the state of the storage, connections and sync. The result keeps its identity until something changes.
+   * Returns whether the store is online or offline, and the state of its storage, connections and sync.
+   *
+   * The result keeps its identity until something changes.
    *
    * @example
    * ```ts
@@ -176,7 +184,7 @@ export interface StoreVerbs<S> {
    * store.status().storage.kind // => 'memory'
    * ```
    *
-   * @see docs/store.md#status
+   * @see docs/store.md#show-the-connection-status
    */
   readonly status: () => StoreStatus
   /**
@@ -194,10 +202,10 @@ export interface StoreVerbs<S> {
    */
   readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
   /**
-   * Waits until the store has all data that its first peer had on connecting.
+   * Waits for the first sync, until the store has loaded all data that its server had on connecting.
    *
-   * It also waits up to 2 s for that peer to acknowledge earlier local changes. To be sure that a change arrived, use
-   * its receipt.
+   * It also waits until the server has decided about earlier local changes. A store without a server waits for its
+   * first peer, which has 2 s to acknowledge those changes. To be sure that a change arrived, use its receipt.
    *
    * Resolves immediately without peers. Resolves to `failed` with the reason at the deadline. Without a deadline or
    * signal, it fails as soon as all connections are refused.
@@ -212,7 +220,7 @@ export interface StoreVerbs<S> {
    * outcome.kind // => 'ok'
    * ```
    *
-   * @see docs/store.md#status
+   * @see docs/store.md#wait-for-the-first-sync
    */
   readonly synced: (options?: ReachedOptions) => Promise<Outcome<StoreStatus>>
   /**
@@ -266,6 +274,7 @@ export interface StoreVerbs<S> {
    * Recovers the export of a removed member, by rewriting the data that only it had as new local changes.
    *
    * Use it instead of `import`, which could restore data that has since been compacted. Wait for `synced()` first.
+   * In a browser, the first call loads code and finishes later. `synced()` and `close()` wait for it.
    *
    * @example
    * ```ts
@@ -281,7 +290,7 @@ export interface StoreVerbs<S> {
    */
   readonly offer: (bytes: Uint8Array) => void
   /**
-   * Writes all eventual and causal data into an empty storage, which you can later pass to `open`.
+   * Makes a backup of all eventual and causal data in an empty storage. To restore it, pass that storage to `open`.
    *
    * @example
    * ```ts
@@ -316,9 +325,9 @@ export interface StoreVerbs<S> {
    */
   readonly permit: (peer: string, permissions: Permissions | boolean) => void
   /**
-   * Saves pending changes, closes all connections and releases the storage. A second call waits for the first.
+   * Closes the store: saves pending changes, disconnects, and releases the storage.
    *
-   * It always resolves. If changes could not be saved, `onError` receives an error.
+   * It always resolves. If changes could not be saved, `onError` receives an error. A second call waits for the first.
    *
    * @example
    * ```ts
@@ -330,7 +339,7 @@ export interface StoreVerbs<S> {
    * store.likes.change(likes => likes.increment()) // => throws closed
    * ```
    *
-   * @see docs/store.md#closing
+   * @see docs/store.md#close-a-store
    */
   readonly close: () => Promise<void>
 }

@@ -32,10 +32,10 @@ export const rowsCode = /* @__PURE__ */ lazy('rows', () => import('../../store/r
  * @see docs/guarantees/eventual.md
  */
 export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual' | 'causal'> {
-  /** The current value. It keeps the same reference until it changes. */
+  /** Reads the field's current value. It keeps the same reference until it changes. */
   readonly value: Value<T>
   /**
-   * Applies a change locally, syncs it in the background, and returns its receipt. If `recipe` throws, nothing changes.
+   * Updates the field immediately, syncs in the background, and returns a receipt. If `recipe` throws, nothing changes.
    *
    * @example
    * ```ts
@@ -49,8 +49,7 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
    */
   readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
   /**
-   * Calls `listener` after each batch of local or remote changes that alters the value. Returns an unsubscribe
-   * function.
+   * Listens for local and remote changes of the field's value, once per batch. Returns an unsubscribe function.
    *
    * @example
    * ```ts
@@ -82,7 +81,7 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
 /** The additional method of an eventual or causal map. */
 export interface LocalRows<T extends AnyCrdt> {
   /**
-   * Returns the rows that a filter selects. In a field that loads on demand, subscribing to them loads them.
+   * Filters, sorts and paginates the rows of a map. In a field that loads on demand, subscribing to them loads them.
    *
    * @example
    * ```ts
