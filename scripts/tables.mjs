@@ -25,6 +25,24 @@ const regions = {
   links: [{ between: ['frankfurt', 'amsterdam'], latency: 4 }],
 }
 
+/** The rows of the benchmark summary that the README repeats, each with a title that stands on its own. */
+const headlines = {
+  'The long text, stored': 'Store a text with its 260,000 keystrokes',
+  'Type them and encode each': 'Type those keystrokes and encode each',
+  'Write 100,000 entries at once': 'Write 100,000 entries into a map',
+  'The same: p99 latency': 'Send a keystroke to 700 clients: p99 latency',
+}
+
+function headlineFigures(root) {
+  const lines = readFileSync(join(root, 'docs/benchmarks.md'), 'utf8').split('\n')
+  const rows = Object.entries(headlines).map(([name, title]) => {
+    const line = lines.find(line => line.startsWith(`| ${name} |`))
+    if (line === undefined) throw new Error(`docs/benchmarks.md has no row "${name}".`)
+    return [title, ...line.split(/ ?\| ?/).slice(2, -1)]
+  })
+  return [['job', 'Meldkit', 'other library', 'Meldkit is'], ...rows]
+}
+
 /** Returns a function from a table's name and page to its lines, or to undefined for an unknown name. */
 export function tableMaker(root, meldkit) {
   const { guarantees } = meldkit
@@ -42,6 +60,7 @@ export function tableMaker(root, meldkit) {
       ['guarantee', 'mechanism'],
       ...each((name, { mechanism }) => [link(name), mechanism]),
     ],
+    figures: () => headlineFigures(root),
     'guarantees-costs': () => costs(meldkit),
     engines: () => conformanceRows(readConformance(root)),
     telemetry: () => [
