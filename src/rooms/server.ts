@@ -60,7 +60,7 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    * await server.close()
    * ```
    *
-   * @see docs/rooms.md#versions
+   * @see docs/rooms.md#save-and-restore-versions
    */
   readonly versions: (room: string) => RoomVersions<S>
   /**

@@ -93,7 +93,7 @@ export interface RoomVersion {
  * await server.close()
  * ```
  *
- * @see docs/rooms.md#versions
+ * @see docs/rooms.md#save-and-restore-versions
  */
 export interface RoomVersions<S> {
   /** Saves the current state of the room: `await versions.save('Before the review')`. */

@@ -47,7 +47,7 @@ export type RefusalCause = 'unauthorized' | 'unknown' | 'deleted' | 'memory' | '
 /**
  * The health and the load of one process of a room server.
  *
- * @see docs/deployment.md#probe
+ * @see docs/deployment.md#health-checks
  */
 export interface RoomsStatus {
   /**

@@ -22,7 +22,7 @@ export type { StoreLimits }
 /**
  * Options of `open`. All are optional. `Values` maps field names to their values, for `canApply`.
  *
- * @see docs/store.md#options
+ * @see docs/store.md
  */
 export interface StoreOptions<Values = IncomingChange['value']> {
   /**
@@ -68,7 +68,7 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   /**
    * A string, such as a token, for the server's `authorize`. Pass a function to renew it for each connection.
    *
-   * @see docs/security.md#tokens
+   * @see docs/security.md#authenticate-users-with-tokens
    */
   readonly credentials?: string | CredentialsSource
   /**
@@ -130,7 +130,7 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    * Called when a server rejects a local change, which is then undone. Default: logs each reason to the console once.
    * It also receives the queued calls that fail.
    *
-   * @see docs/security.md#rejected-changes
+   * @see docs/pending-changes.md#handle-a-rejected-change
    */
   readonly onRejected?: (rejection: Rejection) => void
   /**

@@ -15,7 +15,7 @@ export interface ReachedOptions {
 /**
  * Tracks where a local change has been saved. `change` and `transaction` return one.
  *
- * @see docs/store.md#receipts
+ * @see docs/store.md#wait-until-a-change-is-saved
  */
 export interface Receipt {
   /** The id of the change, for `store.receipt(operation)`. Undefined if nothing changed. */

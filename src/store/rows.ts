@@ -43,7 +43,7 @@ export interface Rows<Value> {
 /**
  * The first rows of a filter with `sortBy` or `limit`.
  *
- * @see docs/rows.md#windows
+ * @see docs/rows.md#sort-and-paginate-rows
  */
 export interface RowWindow<Value> extends Rows<Value> {
   /** The keys of `value`, in order. */

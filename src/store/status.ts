@@ -4,7 +4,7 @@ import type { SchemaStatus } from '../node/schema/status'
 /**
  * A snapshot of a store's storage, connections and sync progress. It keeps its identity until something changes.
  *
- * @see docs/store.md#status
+ * @see docs/store.md#show-the-connection-status
  */
 export interface StoreStatus {
   /** The current replica name of this store. */

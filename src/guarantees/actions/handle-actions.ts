@@ -45,7 +45,7 @@ export type ActionValue<S> = {
  * A restored or deleted room also forgets the follow-ups that it has received since. Restore their source rooms after
  * it, and they send them again.
  *
- * @see docs/actions.md#follow-ups
+ * @see docs/actions.md#schedule-an-action-for-later
  */
 export interface FollowUp {
   readonly action: string

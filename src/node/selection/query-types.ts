@@ -73,7 +73,7 @@ export interface RowQuery<Row = unknown> extends Pick<RowFilter, 'keys' | 'prefi
  *
  * Deleted rows never count. A write to a row that is not loaded may count twice until the server has accepted it.
  *
- * @see docs/rows.md#windows
+ * @see docs/rows.md#sort-and-paginate-rows
  */
 export interface WindowQuery<Row = unknown> extends RowQuery<Row> {
   /**

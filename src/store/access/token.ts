@@ -80,7 +80,7 @@ const aheadS = 5
  * await checkToken(secret, { name: 'ann:phone', credentials: token }) // => true
  * ```
  *
- * @see docs/security.md#tokens
+ * @see docs/security.md#authenticate-users-with-tokens
  */
 export async function issueToken(
   secret: string | Uint8Array,
@@ -132,7 +132,7 @@ export async function issueToken(
  * }
  * ```
  *
- * @see docs/security.md#tokens
+ * @see docs/security.md#authenticate-users-with-tokens
  */
 export async function checkToken<Answer extends Admission = Admission>(
   secret: string | Uint8Array,
