@@ -11,7 +11,7 @@ export default {
     'test/processes/*.test.ts',
     'test/processes/writer.ts',
     'test/processes/support/{built-in-websocket,feed-server,photos,presence-page,race-server}.ts',
-    'test/processes/support/{measure-shapes,room-server,small-server,soak,typing-after-gc,worker}.ts',
+    'test/processes/support/{measure-shapes,room-server,small-server,soak,typing-after-gc,webhook-server,worker}.ts',
     'examples/*.{ts,tsx}',
     'examples/*/main.ts',
     'examples/editors/*.{ts,tsx}',
