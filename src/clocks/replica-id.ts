@@ -22,15 +22,6 @@ const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
 /**
  * Creates a replica id from a name and an incarnation, or validates an existing id.
  *
- * The length of an id matters, because each encoded state or delta names its writers. A delta stream sends each id only
- * once.
- *
- * | replica id | a writer of a counter | the delta of one increment |
- * |---|---:|---:|
- * | 4 characters | 29 bytes | 50 bytes |
- * | a store's default, about 30 characters | about 55 bytes | about 76 bytes |
- * | a UUID | 61 bytes | 82 bytes |
- *
  * @param name 1 to 128 well-formed UTF-16 code units without `@` or `#`, or a complete id.
  * @param incarnation A safe integer of at least 0. Use a new one at each start. Default: 0, which adds no suffix.
  * @throws InvariantError `replica-id` if either argument is invalid.
@@ -43,6 +34,16 @@ const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
  * replicaId('till-1', 7) // => 'till-1#7'
  * replicaId('till-1#7') // => 'till-1#7'
  * ```
+ *
+ * @remarks
+ * The length of an id matters, because each encoded state or delta names its writers. A delta stream sends each id only
+ * once.
+ *
+ * | replica id | a writer of a counter | the delta of one increment |
+ * |---|---:|---:|
+ * | 4 characters | 29 bytes | 50 bytes |
+ * | a store's default, about 30 characters | about 55 bytes | about 76 bytes |
+ * | a UUID | 61 bytes | 82 bytes |
  *
  * @see docs/verbs.md#save-and-restore
  */

@@ -31,7 +31,18 @@ export type Plain<T> = 0 extends 1 & T
  * It takes the value of any type, or `store.value`. Dates and bytes are copied too. A tree becomes `{ roots }`, and the
  * result of `sortBy` an array of entries.
  *
- * Without it, maps, sets and lists are views of the replicated data. Other tools treat them as follows:
+ * @example
+ * ```ts
+ * import { addWinsSet, eventual, toPlain } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ tags: eventual(addWinsSet<string>()) })
+ * store.tags.change(tags => tags.add('red'))
+ * structuredClone(toPlain(store.value)).tags.has('red') // => true
+ * ```
+ *
+ * @remarks
+ * Without `toPlain`, maps, sets and lists are views of the replicated data. Other tools treat them as follows:
  *
  * - `console.log` in Node: Shows the content, also of a store or a handle.
  * - `JSON.stringify`: Writes a map as an object and a set as an array. Do not call `toPlain` first: a native map or set
@@ -49,16 +60,6 @@ export type Plain<T> = 0 extends 1 & T
  * - es-toolkit's `cloneDeep`: Cannot copy a map or set. Use `toPlain`.
  * - `shallowEqual`, Remeda's `isDeepEqual`, the argument of `toMatchObject`: Can call different maps or sets equal,
  *   because they find no properties. Use `===`, or `toPlain` for a deep comparison.
- *
- * @example
- * ```ts
- * import { addWinsSet, eventual, toPlain } from 'meldkit'
- * import { open } from 'meldkit/store'
- *
- * const store = await open({ tags: eventual(addWinsSet<string>()) })
- * store.tags.change(tags => tags.add('red'))
- * structuredClone(toPlain(store.value)).tags.has('red') // => true
- * ```
  *
  * @see docs/types/README.md#convert-a-value-to-plain-objects
  */

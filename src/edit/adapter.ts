@@ -62,9 +62,6 @@ export interface EditorOptions extends Omit<BindingOptions, 'user'> {
    * The function receives a peer's `id`, `name` and `color`, and returns a new element. It replaces the line and the
    * label. Return nothing to keep those.
    *
-   * The element never moves the text. Its parent has no width and the height of the text: `bottom: 100%` puts a label
-   * above it. Set the name with `textContent`, never as HTML. To react to the mouse, set `pointer-events: auto`.
-   *
    * @example
    * ```ts
    * import type { EditorOptions } from 'meldkit/edit'
@@ -73,6 +70,10 @@ export interface EditorOptions extends Omit<BindingOptions, 'user'> {
    *   renderCaret: ({ name }) => Object.assign(document.createElement('b'), { textContent: name }),
    * }
    * ```
+   *
+   * @remarks
+   * The element never moves the text. Its parent has no width and the height of the text: `bottom: 100%` puts a label
+   * above it. Set the name with `textContent`, never as HTML. To react to the mouse, set `pointer-events: auto`.
    *
    * @see docs/editors.md#show-other-users-carets
    */
@@ -130,14 +131,6 @@ export interface Binding {
   /**
    * Undoes this user's last step in the editor's text. Returns false if there is none.
    *
-   * Undo does nothing while the editor is read-only, also by its own setting.
-   *
-   * Undo restores the selection before the step, and redo the one after it. That also holds for `undoOf` and `useUndo`.
-   * Quill and Lexical take the focus then.
-   *
-   * An input or an editor inside the document keeps its own undo keys. Those events do not bubble up to the bound
-   * editor or the page.
-   *
    * @example
    * ```ts
    * import type { Binding } from 'meldkit/edit'
@@ -146,6 +139,15 @@ export interface Binding {
    *   button.onclick = () => binding.undo()
    * }
    * ```
+   *
+   * @remarks
+   * Undo does nothing while the editor is read-only, also by its own setting.
+   *
+   * Undo restores the selection before the step, and redo the one after it. That also holds for `undoOf` and `useUndo`.
+   * Quill and Lexical take the focus then.
+   *
+   * An input or an editor inside the document keeps its own undo keys. Those events do not bubble up to the bound
+   * editor or the page.
    */
   readonly undo: () => boolean
   /**

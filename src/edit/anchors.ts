@@ -16,7 +16,7 @@ import { isText, textOf } from './text-model'
 /**
  * A range of a text as two stable cursors, in plain JSON. It means the same in every editor and on a server.
  *
- * Its `from` and `to` are cursors (docs/cursors.md), so a server can use them too.
+ * @see docs/cursors.md
  */
 export type Anchor = { readonly from: Cursor; readonly to: Cursor }
 

@@ -35,6 +35,7 @@ export interface UndoOptions {
    * history doubles. Pass `persist: false` for fields of many megabytes. Of a map with partial rows, only the changed
    * rows are saved.
    *
+   * @remarks
    * Only the tab that holds the storage saves its history. A store that had to wait for the storage gets the saved
    * steps when it takes over, and undoes them after its own. So closing and reopening a store keeps them, as in React's
    * StrictMode. A tab that reloads beside another starts without steps.
@@ -89,16 +90,6 @@ export interface UndoHandle<Name extends string = string> {
   /**
    * Reverts the newest step that has a visible effect, but stops at a new row that another user has edited.
    *
-   * Undo passes over steps that have no visible effect. It reverts them together with the next step, and redo restores
-   * them as one.
-   *
-   * A new row stays if another user or an action has edited it. If nothing else changed, the result has the kind
-   * `nothing`. The next undo reverts the step before it.
-   *
-   * A step with eventual and causal fields is two changes, which peers may see separately.
-   *
-   * A step with a read-only field is unavailable until the permission returns.
-   *
    * @example
    * ```ts
    * import { causal, text } from 'meldkit'
@@ -110,6 +101,17 @@ export interface UndoHandle<Name extends string = string> {
    * store.note.change(note => note.insert(0, 'tea'))
    * history.undo().kind // => 'undone'
    * ```
+   *
+   * @remarks
+   * Undo passes over steps that have no visible effect. It reverts them together with the next step, and redo restores
+   * them as one.
+   *
+   * A new row stays if another user or an action has edited it. If nothing else changed, the result has the kind
+   * `nothing`. The next undo reverts the step before it.
+   *
+   * A step with eventual and causal fields is two changes, which peers may see separately.
+   *
+   * A step with a read-only field is unavailable until the permission returns.
    */
   readonly undo: () => UndoResult
   /**
@@ -209,11 +211,6 @@ export interface UndoHandle<Name extends string = string> {
  * Recording starts with the first call. The same fields, in any order, return the same history. It includes the steps
  * of bound editors.
  *
- * A step ends after remote changes have interrupted it 256 times in one field.
- *
- * A history tracks at least the newest 16,384 restored dots. Steps that depend on older ones are skipped, and a step
- * that an editor has partly reverted counts as whole again.
- *
  * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an
  * option is invalid.
  * @throws InvariantError `argument` if a field is already in a history with other fields.
@@ -230,6 +227,12 @@ export interface UndoHandle<Name extends string = string> {
  * history.undo()
  * store.note.value // => ''
  * ```
+ *
+ * @remarks
+ * A step ends after remote changes have interrupted it 256 times in one field.
+ *
+ * A history tracks at least the newest 16,384 restored dots. Steps that depend on older ones are skipped, and a step
+ * that an editor has partly reverted counts as whole again.
  *
  * @see docs/undo.md
  */

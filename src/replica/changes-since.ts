@@ -272,6 +272,20 @@ function verifiedChanges<T extends AnyCrdt>(type: T, version: Delta<T>, missing:
  * Returns a full snapshot if neither the recent deltas nor the state show what is missing. Merge the `delta` in
  * either case.
  *
+ * @param recent Deltas that you saved with the data. They extend the log, which is empty after loading.
+ * @throws InvariantError `argument` if `seen` is not the `seen` of a replica or delta.
+ *
+ * @example
+ * ```ts
+ * import { change, changesSince, merge, pnCounter, replica, view } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(4))
+ * const bob = replica(Likes, 'bob')
+ * view(Likes, merge(Likes, bob, changesSince(Likes, alice, bob.seen).delta)) // => 4
+ * ```
+ *
+ * @remarks
  * It costs a log scan plus merges, or O(n log n) for n entries. In a text or list, it costs O(log n) per missing edit.
  *
  * Texts, lists of values and structs of only those keep their own history, so they return an exact delta for a peer of
@@ -286,19 +300,6 @@ function verifiedChanges<T extends AnyCrdt>(type: T, version: Delta<T>, missing:
  * - If the peer lacks up to 8 changes that remove nothing, each the first of its writer, it has only those.
  * - If something was overwritten or removed, it also has every change since that write. Deleted text does not count as
  *   removed. A writer's repeated increments count only if the type also has a set, map or register.
- *
- * @param recent Deltas that you saved with the data. They extend the log, which is empty after loading.
- * @throws InvariantError `argument` if `seen` is not the `seen` of a replica or delta.
- *
- * @example
- * ```ts
- * import { change, changesSince, merge, pnCounter, replica, view } from 'meldkit'
- *
- * const Likes = pnCounter()
- * const [alice] = change(Likes, replica(Likes, 'alice'), likes => likes.increment(4))
- * const bob = replica(Likes, 'bob')
- * view(Likes, merge(Likes, bob, changesSince(Likes, alice, bob.seen).delta)) // => 4
- * ```
  *
  * @see docs/deltas-and-sync.md
  */

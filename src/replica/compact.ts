@@ -21,6 +21,25 @@ import { changeInScope } from './verbs'
  *
  * The visible value does not change, here or on replicas that receive the delta in causal order.
  *
+ * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged
+ * everything that each member wrote before seeing them.
+ * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a
+ * gap.
+ * @throws InvariantError `counter-exhausted` or `clock-exhausted`, like `change`.
+ *
+ * @example
+ * ```ts
+ * import { change, compact, lwwRegister, merge, replica, versionOf } from 'meldkit'
+ *
+ * const Title = lwwRegister('')
+ * const write = (id: string) => change(Title, replica(Title, id), title => title.set(id))[0]
+ * const both = merge(Title, write('alice'), write('bob'))
+ * // Once Bob has also merged both writes:
+ * const [compacted] = compact(Title, both, versionOf(both.seen))
+ * compacted.state.length // => 1
+ * ```
+ *
+ * @remarks
  * It costs O(n) for n entries, plus the removed data.
  *
  * It removes this stable data:
@@ -48,24 +67,6 @@ import { changeInScope } from './verbs'
  *
  * A text or list keeps some tombstones. Of each range of tombstones, it keeps both ends and those that remaining
  * elements depend on. A range that was typed in one go stays, and takes a few bytes.
- *
- * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged
- * everything that each member wrote before seeing them.
- * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a
- * gap.
- * @throws InvariantError `counter-exhausted` or `clock-exhausted`, like `change`.
- *
- * @example
- * ```ts
- * import { change, compact, lwwRegister, merge, replica, versionOf } from 'meldkit'
- *
- * const Title = lwwRegister('')
- * const write = (id: string) => change(Title, replica(Title, id), title => title.set(id))[0]
- * const both = merge(Title, write('alice'), write('bob'))
- * // Once Bob has also merged both writes:
- * const [compacted] = compact(Title, both, versionOf(both.seen))
- * compacted.state.length // => 1
- * ```
  *
  * @see docs/compaction.md
  */

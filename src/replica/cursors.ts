@@ -22,9 +22,6 @@ export type Path = readonly Scalar[]
  * The versions may be in any order, or on different branches. At one position, inserts come before deletes. A final
  * retain is omitted, so equal texts produce no steps.
  *
- * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
- * with gaps cost O(n).
- *
  * @param path The path to a text inside a struct or map, such as `['notes']`.
  * @throws InvariantError `argument` if there is no text at the path.
  *
@@ -38,6 +35,10 @@ export type Path = readonly Scalar[]
  * textDelta(Note, one, two) // => [{ insert: 'black' }, { delete: 5 }]
  * textDelta(Note, two, one) // => [{ insert: 'green' }, { delete: 5 }]
  * ```
+ *
+ * @remarks
+ * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
+ * with gaps cost O(n).
  *
  * @see docs/editors.md
  */
@@ -63,8 +64,6 @@ export interface CursorOptions {
  *
  * If its element is deleted, the cursor stays in the gap.
  *
- * It costs O(log n).
- *
  * @throws InvariantError `argument` if the index is not a whole number from 0 to the length, or there is no text or
  * list at the path.
  *
@@ -79,6 +78,9 @@ export interface CursorOptions {
  * const [two] = change(Note, one, note => note.insert(0, 'green '))
  * indexOfCursor(Note, two, cursor) // => 9
  * ```
+ *
+ * @remarks
+ * It costs O(log n).
  *
  * @see docs/cursors.md
  */
@@ -104,8 +106,6 @@ export function checkedCursor(state: SequenceState, index: number, side: Cursor[
 /**
  * Returns the current index of a cursor, or `undefined` if its element has not arrived or was removed by compaction.
  *
- * It costs O(log n).
- *
  * @throws InvariantError `argument` if the cursor is invalid, or there is no text or list at the path.
  *
  * @example
@@ -118,6 +118,9 @@ export function checkedCursor(state: SequenceState, index: number, side: Cursor[
  * const [two] = change(Note, one, note => note.insert(3, 's'))
  * indexOfCursor(Note, two, end) // => 4
  * ```
+ *
+ * @remarks
+ * It costs O(log n).
  *
  * @see docs/cursors.md
  */

@@ -89,6 +89,24 @@ export type DraftResult<View> = Draftable<View> | View | undefined | void
  *
  * Only the differences are written, each by the rule of its type. For example, `likes += 1` is an increment.
  *
+ * @param recipe Mutates the draft or returns a replacement. It must be synchronous.
+ * @throws InvariantError `value` if a type cannot hold an assigned value. The message includes the path.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's
+ * errors.
+ *
+ * @example
+ * ```ts
+ * import { draft, lwwRegister, pnCounter, replica, struct, view } from 'meldkit'
+ *
+ * const Post = struct({ likes: pnCounter(), title: lwwRegister('') })
+ * const [post] = draft(Post, replica(Post, 'alice'), post => {
+ *   post.likes += 1
+ *   post.title = 'Tea'
+ * })
+ * view(Post, post) // => { likes: 1, title: 'Tea' }
+ * ```
+ *
+ * @remarks
  * Immer is installed with Meldkit. A bundler includes it only if you import `draft` or `editing`. Without a bundler,
  * Node loads it with `meldkit` and `meldkit/edit`.
  *
@@ -109,23 +127,6 @@ export type DraftResult<View> = Draftable<View> | View | undefined | void
  *
  * A draft cannot assign `__proto__` inside a register's object. Assign the whole object. As a map key, `__proto__`
  * works normally.
- *
- * @param recipe Mutates the draft or returns a replacement. It must be synchronous.
- * @throws InvariantError `value` if a type cannot hold an assigned value. The message includes the path.
- * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's
- * errors.
- *
- * @example
- * ```ts
- * import { draft, lwwRegister, pnCounter, replica, struct, view } from 'meldkit'
- *
- * const Post = struct({ likes: pnCounter(), title: lwwRegister('') })
- * const [post] = draft(Post, replica(Post, 'alice'), post => {
- *   post.likes += 1
- *   post.title = 'Tea'
- * })
- * view(Post, post) // => { likes: 1, title: 'Tea' }
- * ```
  *
  * @see docs/drafts.md
  */

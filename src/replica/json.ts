@@ -14,8 +14,6 @@ import type { Delta } from './replica'
 /**
  * Encodes a replica or delta as readable JSON, including its metadata. The result is safe for `JSON.stringify`.
  *
- * It costs O(n log n) for n entries.
- *
  * @example
  * ```ts
  * import { change, enableWinsFlag, replica, toJson } from 'meldkit'
@@ -24,6 +22,9 @@ import type { Delta } from './replica'
  * const [alice] = change(Alert, replica(Alert, 'alice'), (alert) => alert.enable())
  * toJson(Alert, alice).state // => [['1@alice']]
  * ```
+ *
+ * @remarks
+ * It costs O(n log n) for n entries.
  *
  * @see docs/internals/codec.md#canonical-json
  */

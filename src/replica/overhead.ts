@@ -39,8 +39,6 @@ export interface Overhead {
  * Watch `metadataPerEntry` and `history` in a test to notice metadata that grows faster than the data. Replicas with
  * the same changes report the same numbers.
  *
- * It costs O(n log n) for n entries.
- *
  * @throws InvariantError `argument` if a custom type has no facets.
  *
  * @example
@@ -51,6 +49,9 @@ export interface Overhead {
  * const [alice] = change(Title, replica(Title, 'alice'), title => title.set('tea'))
  * overhead(Title, alice).content // => 4
  * ```
+ *
+ * @remarks
+ * It costs O(n log n) for n entries.
  */
 export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhead {
   return measure(type, type, usable(type, version))

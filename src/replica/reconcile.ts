@@ -60,6 +60,7 @@ export interface ReconcileOptions extends ChangeOptions {
    *
    * A named field is not stored in the entry, unless the entry's struct declares it.
    *
+   * @remarks
    * With a function, the struct must declare every field of the record. Keys must be unique strings, and a map does not
    * keep the array's order.
    *
@@ -84,6 +85,20 @@ export interface ReconcileOptions extends ChangeOptions {
  *
  * Omitted struct fields keep their value. Omitted map keys and set elements are removed.
  *
+ * @param next A plain value, such as form data or an API response, or a view.
+ * @throws InvariantError `value` if part of `next` does not fit its type. The message includes the path.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.
+ *
+ * @example
+ * ```ts
+ * import { lwwRegister, orMap, reconcile, replica, struct, view } from 'meldkit'
+ *
+ * const Todos = orMap(struct({ title: lwwRegister('') }))
+ * const [todos] = reconcile(Todos, replica(Todos, 'alice'), [{ id: 't1', title: 'tea' }], { key: 'id' })
+ * view(Todos, todos) // => { t1: { title: 'tea' } }
+ * ```
+ *
+ * @remarks
  * Each type applies the difference by its own rule, also in drafts and `setRow`:
  *
  * - A `struct` edits the fields that differ. Omitted or deleted fields keep their value, and undeclared ones throw.
@@ -105,19 +120,6 @@ export interface ReconcileOptions extends ChangeOptions {
  *
  * Fields from other schema versions stay unchanged. One exception: a record that you read from Meldkit carries those
  * fields invisibly, and passing it restores them.
- *
- * @param next A plain value, such as form data or an API response, or a view.
- * @throws InvariantError `value` if part of `next` does not fit its type. The message includes the path.
- * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.
- *
- * @example
- * ```ts
- * import { lwwRegister, orMap, reconcile, replica, struct, view } from 'meldkit'
- *
- * const Todos = orMap(struct({ title: lwwRegister('') }))
- * const [todos] = reconcile(Todos, replica(Todos, 'alice'), [{ id: 't1', title: 'tea' }], { key: 'id' })
- * view(Todos, todos) // => { t1: { title: 'tea' } }
- * ```
  *
  * @see docs/drafts.md#save-a-form-or-an-api-response
  */

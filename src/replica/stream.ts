@@ -42,9 +42,6 @@ const streamVersion = 1
  *
  * The connection must be ordered and reliable. Start new streams at both ends after a reconnect.
  *
- * It sends each id once and omits the checksum and predictable headers. Pasted text is compressed quickly, so a long
- * paste takes up to 30 % more bytes than with `encode`.
- *
  * @example
  * ```ts
  * import { change, decodeNext, deltaStream, encodeNext, replica, text, view } from 'meldkit'
@@ -54,6 +51,10 @@ const streamVersion = 1
  * const [bytes] = encodeNext(Note, deltaStream(), delta)
  * view(Note, decodeNext(Note, deltaStream(), bytes)[0]) // => 'tea'
  * ```
+ *
+ * @remarks
+ * It sends each id once and omits the checksum and predictable headers. Pasted text is compressed quickly, so a long
+ * paste takes up to 30 % more bytes than with `encode`.
  *
  * @see docs/deltas-and-sync.md#send-fewer-bytes
  */

@@ -211,16 +211,6 @@ export interface Undone<T extends AnyCrdt> {
  *
  * The undo is one new change. If the group has no visible effect, the next group is undone too.
  *
- * A step keeps the states before and after it, which share unchanged data. An undo is O(d log n) for d keys, and O(w)
- * for w writers. Repeated undo and redo of a value do not grow the history. Undoing a mark visits the marks on its
- * range.
- *
- * Restoring 3,000,000 pasted characters takes about 20 ms, mostly to hash the delta, which contains them. Each restored
- * range permanently adds a few bytes.
- *
- * Each row costs O(log n), plus the content that it restores or removes. In a tree, multiply by the depth and
- * add a replay of later moves.
- *
  * @throws InvariantError `value` if a restored counter would exceed 2^53 - 1. Nothing is undone.
  * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`.
  *
@@ -234,6 +224,17 @@ export interface Undone<T extends AnyCrdt> {
  * const history = record(Cart, undoHistory(Cart), before, after)
  * view(Cart, undo(Cart, after, history).replica).size // => 0
  * ```
+ *
+ * @remarks
+ * A step keeps the states before and after it, which share unchanged data. An undo is O(d log n) for d keys, and O(w)
+ * for w writers. Repeated undo and redo of a value do not grow the history. Undoing a mark visits the marks on its
+ * range.
+ *
+ * Restoring 3,000,000 pasted characters takes about 20 ms, mostly to hash the delta, which contains them. Each restored
+ * range permanently adds a few bytes.
+ *
+ * Each row costs O(log n), plus the content that it restores or removes. In a tree, multiply by the depth and
+ * add a replay of later moves.
  *
  * @see docs/undo.md
  */

@@ -35,8 +35,6 @@ import { why as explainOriginal } from './why'
 /**
  * Returns true if `b` contains every change in `a`, so merging `a` into `b` would do nothing.
  *
- * It costs O(w) for w writers.
- *
  * @example
  * ```ts
  * import { change, leq, pnCounter, replica } from 'meldkit'
@@ -47,6 +45,9 @@ import { why as explainOriginal } from './why'
  * leq(Likes, empty, one) // => true
  * leq(Likes, one, empty) // => false
  * ```
+ *
+ * @remarks
+ * It costs O(w) for w writers.
  */
 export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): boolean {
   return contextLeq(a.seen, b.seen)
@@ -56,8 +57,6 @@ export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): bool
  * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are
  * ignored.
  *
- * It costs O(w) for w writers.
- *
  * @example
  * ```ts
  * import { change, equal, merge, pnCounter, replica } from 'meldkit'
@@ -66,6 +65,9 @@ export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): bool
  * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
  * equal(Likes, alice, merge(Likes, replica(Likes, 'bob'), delta)) // => true
  * ```
+ *
+ * @remarks
+ * It costs O(w) for w writers.
  */
 export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boolean {
   return leq(type, a, b) && leq(type, b, a)
@@ -76,13 +78,6 @@ export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boo
  * Returns the past version at a version vector. You can read and compare the result, but not edit it.
  *
  * Works for `text`, `richDocument`, lists of plain values, and structs of only those.
- *
- * Any vector within the replica's past works, such as one that omits a writer. Text that depends on omitted text is
- * omitted too.
- *
- * `at` is O(n) for n spans. Keep results that you read often.
- *
- * After history was dropped, it cannot go back before the last dropped deletion, which is called the floor.
  *
  * @throws InvariantError `argument` if the vector includes changes that the version has not seen.
  * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with
@@ -98,6 +93,14 @@ export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boo
  * view(Note, two) // => 'coffee'
  * view(Note, at(Note, two, versionOf(one.seen))) // => 'tea'
  * ```
+ *
+ * @remarks
+ * Any vector within the replica's past works, such as one that omits a writer. Text that depends on omitted text is
+ * omitted too.
+ *
+ * `at` is O(n) for n spans. Keep results that you read often.
+ *
+ * After history was dropped, it cannot go back before the last dropped deletion, which is called the floor.
  *
  * @see docs/time-travel.md
  */
@@ -166,8 +169,6 @@ const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) 
 /**
  * Creates a replica: an independent copy of the data that you can edit and merge without a store.
  *
- * It costs O(log w) for w writers.
- *
  * @param id A unique writer id. After a restart, use a new incarnation from `replicaId`.
  * @param from Saved or received data to start from. Default: empty.
  * @throws InvariantError `replica-id` if `id` is invalid.
@@ -180,6 +181,9 @@ const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) 
  * const Likes = pnCounter()
  * view(Likes, replica(Likes, 'alice')) // => 0
  * ```
+ *
+ * @remarks
+ * It costs O(log w) for w writers.
  *
  * @see docs/verbs.md
  */
@@ -196,8 +200,6 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from?: Delta<T>)
  *
  * Always branch before you edit an old version. The branch keeps the delta log. Throws like {@link replica}.
  *
- * It costs O(log w) for w writers.
- *
  * @example
  * ```ts
  * import { addWinsSet, branch, change, merge, replica, view } from 'meldkit'
@@ -208,6 +210,9 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from?: Delta<T>)
  * view(Tags, main).has('tea') // => true
  * view(Tags, merge(Tags, main, trial)).has('tea') // => false
  * ```
+ *
+ * @remarks
+ * It costs O(log w) for w writers.
  */
 export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string): Replica<T> {
   return replicaOf(replica(type, id, from).id, usable(type, from), from.log)
@@ -218,8 +223,6 @@ export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string)
  *
  * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the
  * error is rethrown.
- *
- * It costs O(log w) for w writers, plus the edits.
  *
  * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
  * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
@@ -236,6 +239,9 @@ export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string)
  * view(Likes, alice) // => 1
  * view(Likes, merge(Likes, replica(Likes, 'bob'), delta)) // => 1
  * ```
+ *
+ * @remarks
+ * It costs O(log w) for w writers, plus the edits.
  *
  * @see docs/verbs.md
  */
@@ -271,10 +277,6 @@ export function changeInScope<T extends AnyCrdt>(
  *
  * Order and duplicates do not matter. A replica keeps its id, and two deltas merge into one larger delta.
  *
- * It costs O(log w + d log n) for w writers, n entries and d entries that differ. That holds for versions that share
- * structure, and for the deltas of changes in any order. Unrelated snapshots and diffs with gaps cost O(n). A merge
- * also copies the writer's list of gaps, which shows from about 8,000 gaps on.
- *
  * @throws ForkedReplicaError if the versions contain different changes under the same dot. Nothing is merged.
  *
  * @example
@@ -286,6 +288,11 @@ export function changeInScope<T extends AnyCrdt>(
  * const [, delta] = change(Likes, replica(Likes, 'bob'), likes => likes.increment(2))
  * view(Likes, merge(Likes, alice, delta)) // => 3
  * ```
+ *
+ * @remarks
+ * It costs O(log w + d log n) for w writers, n entries and d entries that differ. That holds for versions that share
+ * structure, and for the deltas of changes in any order. Unrelated snapshots and diffs with gaps cost O(n). A merge
+ * also copies the writer's list of gaps, which shows from about 8,000 gaps on.
  *
  * @see docs/verbs.md
  */
@@ -307,9 +314,6 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delt
  * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included
  * again.
  *
- * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
- * with gaps cost O(n).
- *
  * @throws ForkedReplicaError if the versions contain different changes under the same dot.
  *
  * @example
@@ -322,6 +326,10 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delt
  * view(Tags, diff(Tags, two, one)) // => ['jam']
  * ```
  *
+ * @remarks
+ * It costs O(d log n) for d differences among n entries, if the versions share structure. Unrelated snapshots and diffs
+ * with gaps cost O(n).
+ *
  * @see docs/deltas-and-sync.md
  */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
@@ -330,10 +338,6 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
 
 /**
  * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
- *
- * The bytes omit the replica's own id and its log of recent deltas.
- *
- * It costs O(n log n) for n entries.
  *
  * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
  *
@@ -345,6 +349,11 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
  * const [alice] = change(Tags, replica(Tags, 'alice'), tags => tags.add('tea'))
  * encode(Tags, alice) instanceof Uint8Array // => true
  * ```
+ *
+ * @remarks
+ * The bytes omit the replica's own id and its log of recent deltas.
+ *
+ * It costs O(n log n) for n entries.
  *
  * @see docs/verbs.md#save-and-restore
  */

@@ -6,6 +6,7 @@ import type { Guarantee, Guaranteed } from './catalog'
 /**
  * The fields of a store by name, each with a guarantee and a data type.
  *
+ * @remarks
  * A store keeps and forwards the fields of other schema versions, within these limits:
  *
  * - Only members that declare a field compact it.

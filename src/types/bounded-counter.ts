@@ -79,14 +79,6 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
  *
  * A quota belongs to a replica id, so a store usually loses its quota when it restarts.
  *
- * Undo refunds a decrement and removes the unspent part of an increment. It cannot revert a transfer.
- *
- * The state never shrinks. It has one row per replica, of about 6 bytes plus 3 per recipient, not counting the ids. An
- * edit takes longer with each replica that ever transferred rights. Reading `rights` visits all rows; reading `value`
- * does not.
- *
- * The quotas add up to `value - min`. `why` lists no writes.
- *
  * @param min The lower bound and initial value. All replicas must declare the same one. Default: 0.
  * @throws InvariantError `value` when `min` is not a safe integer, an amount is not a safe integer of at least 0, or a
  * replica's total would exceed 2^53 - 1.
@@ -102,6 +94,15 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
  * store.seats.change(seats => seats.decrement(3)) // exceeds the quota, so nothing changes
  * store.seats.value.value // => 2
  * ```
+ *
+ * @remarks
+ * Undo refunds a decrement and removes the unspent part of an increment. It cannot revert a transfer.
+ *
+ * The state never shrinks. It has one row per replica, of about 6 bytes plus 3 per recipient, not counting the ids. An
+ * edit takes longer with each replica that ever transferred rights. Reading `rights` visits all rows; reading `value`
+ * does not.
+ *
+ * The quotas add up to `value - min`. `why` lists no writes.
  *
  * @see docs/types/counters.md#boundedcounter
  */

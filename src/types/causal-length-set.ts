@@ -40,11 +40,6 @@ export interface CausalLengthSet<Element extends Scalar>
  * Creates a compact set for marks such as "starred". In a conflict, the replica that toggled the element more often
  * wins.
  *
- * It stores no authors, so `why` lists no writes. An element's count of toggles takes one byte up to 127.
- *
- * Undo skips an element that another replica has toggled since. It can miss that toggle if one struct has two of these
- * sets with the same element.
- *
  * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  * @throws InvariantError `counter-exhausted` when an element has been toggled 2^50 - 1 times.
  *
@@ -57,6 +52,12 @@ export interface CausalLengthSet<Element extends Scalar>
  * store.starred.change(starred => starred.add('mail-1'))
  * store.starred.value.has('mail-1') // => true
  * ```
+ *
+ * @remarks
+ * It stores no authors, so `why` lists no writes. An element's count of toggles takes one byte up to 127.
+ *
+ * Undo skips an element that another replica has toggled since. It can miss that toggle if one struct has two of these
+ * sets with the same element.
  *
  * @see docs/types/sets.md#causallengthset
  */

@@ -21,8 +21,6 @@ export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, Dis
 /**
  * Creates a boolean that starts as true. `disable` wins over a concurrent `enable`.
  *
- * An edit costs O(c) for c concurrent writes.
- *
  * @example
  * ```ts
  * import { disableWinsFlag, eventual } from 'meldkit'
@@ -32,6 +30,9 @@ export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, Dis
  * store.sharing.change(sharing => sharing.disable())
  * store.sharing.value // => false
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
  *
  * @see docs/types/registers.md#flags
  */

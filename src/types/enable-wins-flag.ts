@@ -19,8 +19,6 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
 /**
  * Creates a boolean that starts as false. `enable` wins over a concurrent `disable`.
  *
- * An edit costs O(c) for c concurrent writes.
- *
  * @example
  * ```ts
  * import { enableWinsFlag, eventual } from 'meldkit'
@@ -30,6 +28,9 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
  * store.alarm.change(alarm => alarm.enable())
  * store.alarm.value // => true
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
  *
  * @see docs/types/registers.md#flags
  */

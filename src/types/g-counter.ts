@@ -19,8 +19,6 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
 /**
  * Creates a counter that only goes up. Concurrent increments all count, and cannot be undone.
  *
- * An edit costs O(log w) for w writers.
- *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
  *
@@ -33,6 +31,9 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
  * store.visits.change(visits => visits.increment())
  * store.visits.value // => 1
  * ```
+ *
+ * @remarks
+ * An edit costs O(log w) for w writers.
  *
  * @see docs/types/counters.md#gcounter
  */

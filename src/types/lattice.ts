@@ -195,8 +195,6 @@ export interface LatticeRegister<S extends Storable> extends Crdt<S, S, LatticeR
 /**
  * Creates a register that merges all writes with the `join` of a lattice, so its value only grows.
  *
- * Each write that grows a union or record copies it, in O(n). Use `addWinsSet` for a large set.
- *
  * @throws InvariantError `value` when a written value is not a canonical value of the lattice.
  *
  * @example
@@ -210,6 +208,9 @@ export interface LatticeRegister<S extends Storable> extends Crdt<S, S, LatticeR
  * store.level.change(level => level.join(3))
  * store.level.value // => 5
  * ```
+ *
+ * @remarks
+ * Each write that grows a union or record copies it, in O(n). Use `addWinsSet` for a large set.
  *
  * @see docs/types/registers.md#latticeregister
  */

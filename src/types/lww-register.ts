@@ -28,8 +28,6 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
  *
  * The value's type follows from `initial`. To narrow it, write `lwwRegister<'on' | 'off'>('off')`.
  *
- * An edit costs O(c) for c concurrent writes.
- *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
@@ -42,6 +40,9 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
  * store.title.change(title => title.set('Groceries'))
  * store.title.value // => 'Groceries'
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
  *
  * @see docs/types/registers.md#lwwregister
  */

@@ -17,10 +17,6 @@ export interface MaxRegister extends Crdt<MaxRegisterState, number | undefined, 
 /**
  * Creates a register that keeps the largest number written. Its value is undefined before the first write.
  *
- * An edit costs O(c) for c concurrent writes.
- *
- * `latticeRegister(maxLattice)` is smaller, but cannot be removed.
- *
  * @throws InvariantError `value` when a number is not finite.
  *
  * @example
@@ -33,6 +29,11 @@ export interface MaxRegister extends Crdt<MaxRegisterState, number | undefined, 
  * store.highScore.change(highScore => highScore.raise(12))
  * store.highScore.value // => 45
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
+ *
+ * `latticeRegister(maxLattice)` is smaller, but cannot be removed.
  *
  * @see docs/types/registers.md#maxregister-and-minregister
  */

@@ -17,10 +17,6 @@ export interface MinRegister extends Crdt<MinRegisterState, number | undefined, 
 /**
  * Creates a register that keeps the smallest number written. Its value is undefined before the first write.
  *
- * An edit costs O(c) for c concurrent writes.
- *
- * `latticeRegister(minLattice)` is smaller, but cannot be removed.
- *
  * @throws InvariantError `value` when a number is not finite.
  *
  * @example
@@ -33,6 +29,11 @@ export interface MinRegister extends Crdt<MinRegisterState, number | undefined, 
  * store.bestTime.change(bestTime => bestTime.lower(45))
  * store.bestTime.value // => 12
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
+ *
+ * `latticeRegister(minLattice)` is smaller, but cannot be removed.
  *
  * @see docs/types/registers.md#maxregister-and-minregister
  */

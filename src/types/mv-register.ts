@@ -26,8 +26,6 @@ export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], Mv
 /**
  * Creates a register that keeps all concurrent writes in an array, so that your application can resolve the conflict.
  *
- * An edit costs O(c) for c concurrent writes.
- *
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
  * @example
@@ -39,6 +37,9 @@ export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], Mv
  * store.owner.change(owner => owner.set('Ann'))
  * store.owner.value // => ['Ann']
  * ```
+ *
+ * @remarks
+ * An edit costs O(c) for c concurrent writes.
  *
  * @see docs/types/registers.md#mvregister
  */

@@ -21,8 +21,6 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
 /**
  * Creates a counter that goes up and down. Concurrent increments and decrements all count.
  *
- * An edit costs O(log w) for w writers.
- *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
  *
@@ -36,6 +34,9 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
  * store.stock.change(stock => stock.decrement(3))
  * store.stock.value // => 7
  * ```
+ *
+ * @remarks
+ * An edit costs O(log w) for w writers.
  *
  * @see docs/types/counters.md#pncounter
  */

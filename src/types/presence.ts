@@ -41,10 +41,6 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
 /**
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
- * An edit costs O(s) for s slots. The value is sorted by replica id.
- *
- * Undo and `reconcile` only change this replica's slot.
- *
  * @throws InvariantError `value` when a value is not JSON, bytes or a date.
  * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted`
  * when it is in 2074 or later.
@@ -59,6 +55,11 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  * store.cursors.value.get('alice') // => 12
  * await store.close()
  * ```
+ *
+ * @remarks
+ * An edit costs O(s) for s slots. The value is sorted by replica id.
+ *
+ * Undo and `reconcile` only change this replica's slot.
  *
  * @see docs/types/presence.md
  */

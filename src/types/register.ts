@@ -35,10 +35,6 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
  *
  * The value's type follows from `initial`. To narrow it, write `register<'on' | 'off'>('off')`.
  *
- * Undo writes the previous or initial value again, unless another replica has written since.
- *
- * It takes about 10 bytes plus the value. Writes and merges cost O(1).
- *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
  * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
@@ -52,6 +48,11 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
  * sale.kind === 'ok' && sale.value // => 9
  * await store.close()
  * ```
+ *
+ * @remarks
+ * Undo writes the previous or initial value again, unless another replica has written since.
+ *
+ * It takes about 10 bytes plus the value. Writes and merges cost O(1).
  *
  * @see docs/types/registers.md#register
  */

@@ -22,10 +22,6 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
 /**
  * Creates a counter that can be reset to zero. A reset removes only the counts that it has seen.
  *
- * An edit costs O(log w) for w writers.
- *
- * A reset costs O(w), and about 4 bytes per writer.
- *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.
  *
@@ -39,6 +35,12 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
  * store.unread.change(unread => unread.reset())
  * store.unread.value // => 0
  * ```
+ *
+ * @remarks
+ * An edit costs O(log w) for w writers.
+ *
+ * A reset costs O(w), and about 4 bytes per writer. Undoing it adds the removed amount again. If a reset should also
+ * discard concurrent counts, use `lwwRegister`.
  *
  * @see docs/types/counters.md#resettablecounter
  */

@@ -43,12 +43,6 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
 /**
  * Creates a record with named fields. Each field merges by the rule of its own type.
  *
- * Its value is a frozen object, and unchanged fields keep their identity. It adds no bytes to its fields. An edit costs
- * O(fields), plus the edit of the field itself.
- *
- * Without a store, `decode` rejects bytes with different fields (a `DecodeError` with the code `type`), unless you use
- * `openStruct`.
- *
  * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
  *
  * @example
@@ -60,6 +54,13 @@ export interface Struct<F extends Fields> extends Crdt<StructState, StructValue<
  * store.post.change(post => post.likes.increment())
  * store.post.value // => { likes: 1, title: '' }
  * ```
+ *
+ * @remarks
+ * Its value is a frozen object, and unchanged fields keep their identity. It adds no bytes to its fields. An edit costs
+ * O(fields), plus the edit of the field itself.
+ *
+ * Without a store, `decode` rejects bytes with different fields (a `DecodeError` with the code `type`), unless you use
+ * `openStruct`.
  *
  * @see docs/types/maps.md#struct
  */

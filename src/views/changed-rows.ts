@@ -19,10 +19,6 @@ export type ChangedRow<Key, Value> =
  *
  * It costs O(log n) for each of those rows. If `before` is `undefined`, all rows count as added.
  *
- * Values are compared by identity, and groups by their rows. A sorted row also counts as changed if its rank did.
- *
- * Results of two different views are compared row by row.
- *
  * @example
  * ```ts
  * import { changedRows, lwwMap, reconcile, replica, view } from 'meldkit'
@@ -32,6 +28,11 @@ export type ChangedRow<Key, Value> =
  * const [later] = reconcile(Prices, prices, { tea: 2, jam: 7 })
  * changedRows(view(Prices, prices), view(Prices, later)) // => [{ kind: 'removed', key: 'rye', before: 3 }]
  * ```
+ *
+ * @remarks
+ * Values are compared by identity, and groups by their rows. A sorted row also counts as changed if its rank did.
+ *
+ * Results of two different views are compared row by row.
  *
  * @see docs/views.md#changed-rows
  */

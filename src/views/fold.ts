@@ -23,13 +23,6 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
  *
  * `of` and `plus` must be pure, and `of` must not return `undefined`. Entries are combined in hash order.
  *
- * The first call visits every row, in O(n). After that, d changed rows among n cost O(32 d log n) additions. The same
- * holds for `sum`, `count`, `min`, `max` and `average`.
- *
- * `fold({ zero, of, plus })` accepts any associative `plus` whose identity is `zero`. It never subtracts, so rounding
- * errors do not accumulate. Rows are combined in hash order, even if they are sorted. So floating-point sums are
- * identical on replicas with equal content.
- *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
@@ -41,6 +34,14 @@ export interface Fold<Value, Sum, Key extends Scalar = string> {
  * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 5 })
  * most(view(Votes, votes)) // => 5
  * ```
+ *
+ * @remarks
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(32 d log n) additions. The same
+ * holds for `sum`, `count`, `min`, `max` and `average`.
+ *
+ * `plus` must be associative, with `zero` as its identity. A fold never subtracts, so rounding errors do not
+ * accumulate. Even sorted rows are combined in hash order, so floating-point sums are identical on replicas with equal
+ * content.
  *
  * @see docs/views.md
  */

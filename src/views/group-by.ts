@@ -14,11 +14,6 @@ import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from
  *
  * `keyOf` must be pure. Each group is a map or set that other views accept, and an unchanged group keeps its identity.
  *
- * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
- *
- * To apply a view to each group, write `mapValues(total)(byCustomer(orders))`, or call the view with one group. A view
- * keeps a cache for each group, so a changed row costs one callback there too. Empty groups disappear.
- *
  * @throws InvariantError `argument` if the input is not a replicated map or set, or if `keyOf` does not return
  * a string, number, boolean or `null`.
  *
@@ -31,6 +26,12 @@ import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from
  * const [prices] = reconcile(Prices, replica(Prices, 'alice'), { tea: 2, jam: 7, rye: 1 })
  * byRange(view(Prices, prices)) // => { cheap: { tea: 2, rye: 1 }, dear: { jam: 7 } }
  * ```
+ *
+ * @remarks
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
+ *
+ * To apply a view to each group, pass that view to `mapValues`, or call it with one group. A view keeps a cache for
+ * each group, so a changed row costs one callback there too. Empty groups disappear.
  *
  * @see docs/views.md#group-rows
  */
@@ -46,8 +47,6 @@ export function groupBy<Value, GroupKey extends Scalar, Key extends Scalar = str
  *
  * A repeated key counts once, and a row without keys is in no group. Throws like {@link groupBy}.
  *
- * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
- *
  * @example
  * ```ts
  * import { groupByEach, lwwMap, reconcile, replica, view } from 'meldkit'
@@ -57,6 +56,9 @@ export function groupBy<Value, GroupKey extends Scalar, Key extends Scalar = str
  * const [tags] = reconcile(Tags, replica(Tags, 'alice'), { i1: ['bug', 'ui'], i2: ['bug'] })
  * byTag(view(Tags, tags)).get('bug')?.size // => 2
  * ```
+ *
+ * @remarks
+ * The first call visits every row, in O(n). After that, d changed rows among n cost O(d log n) for each key of a row.
  *
  * @see docs/views.md#group-rows
  */

@@ -12,17 +12,7 @@ import { publish, type Table, tableOf, withRows } from './table'
  * Creates a function that combines each row of a replicated map with the row of a second map that `keyOf` names.
  *
  * It is a left join: the result has the keys of the first map, and `combine` receives `undefined` if no row matches.
- * The id `7` matches the key `'7'`.
  * A row is combined when it is first read, and again only if it or its match changed. Both callbacks must be pure.
- *
- * The first call runs `keyOf` for every row, in O(n). After that, d changed rows among n cost O(d log n), counting each
- * row whose match changed.
- *
- * A numeric id such as `7` or `7n` matches the key `'7'`, and `'7'` matches the group `7`. If both keys exist, the one
- * of the same type wins.
- *
- * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
- * get the error when you read that row.
  *
  * @throws InvariantError `argument` if an input is not a replicated map or set, or if `keyOf` returns an object or NaN.
  *
@@ -36,6 +26,16 @@ import { publish, type Table, tableOf, withRows } from './table'
  * const { owners, names } = view(Team, team)
  * named(owners, names) // => { t1: 'Ann', t2: 'unknown' }
  * ```
+ *
+ * @remarks
+ * The first call runs `keyOf` for every row, in O(n). After that, d changed rows among n cost O(d log n), counting each
+ * row whose match changed.
+ *
+ * A numeric id such as `7` or `7n` matches the key `'7'`, and `'7'` matches the group `7`. If both keys exist, the one
+ * of the same type wins.
+ *
+ * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
+ * get the error when you read that row.
  *
  * @see docs/views.md#join-two-maps
  */

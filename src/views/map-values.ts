@@ -10,12 +10,6 @@ import { newSeries, publish, rowOf, stepOf, type Table, tableOf, viewOf, withRow
  *
  * `compute` must be pure. If no result changed, the function returns the same map as before.
  *
- * The first call takes O(n) time, but computes no row. After that, d changed rows among n cost O(d log n). A later view
- * that needs every row computes them all.
- *
- * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
- * get the error when you read that row.
- *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
@@ -27,6 +21,13 @@ import { newSeries, publish, rowOf, stepOf, type Table, tableOf, viewOf, withRow
  * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 1 })
  * stars(view(Votes, votes)) // => { tea: '**', jam: '*' }
  * ```
+ *
+ * @remarks
+ * The first call takes O(n) time, but computes no row. After that, d changed rows among n cost O(d log n). A later view
+ * that needs every row computes them all.
+ *
+ * To find out if the result changed, it computes changed rows at once, until one differs. If the callback throws, you
+ * get the error when you read that row.
  *
  * @see docs/views.md
  */
@@ -57,8 +58,6 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
  *
  * `keeps` must be pure. For a set, it receives the element as both value and key. A sorted input keeps its order.
  *
- * The first call checks every row, in O(n). After that, d changed rows among n cost O(d log n).
- *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *
  * @example
@@ -70,6 +69,9 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
  * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 12, jam: 1 })
  * popular(view(Votes, votes)) // => { tea: 12 }
  * ```
+ *
+ * @remarks
+ * The first call checks every row, in O(n). After that, d changed rows among n cost O(d log n).
  *
  * @see docs/views.md
  */

@@ -109,11 +109,6 @@ export interface SortedQuery<Input, Key extends Scalar, Row>
 /**
  * Starts a chain of lazy views whose callbacks need no type annotations.
  *
- * A view keeps its two newest inputs, and caches older results until their inputs are garbage-collected. It compares a
- * new input with the closer of the two, so alternating between two distant branches is cheap. A view may recompute all
- * rows that differ between its inputs if you alternate between two similar branches or three branches. The same applies
- * if one view serves many maps that are nested in an `orMap`.
- *
  * @param source A data type, or a field of a schema or store. It only supplies the types: call the query with a value.
  *
  * @example
@@ -125,6 +120,12 @@ export interface SortedQuery<Input, Key extends Scalar, Row>
  * const [cards] = reconcile(Cards, replica(Cards, 'alice'), { a: { hours: 1 }, b: { hours: 3 } })
  * longWork(view(Cards, cards)) // => 3
  * ```
+ *
+ * @remarks
+ * A view keeps its two newest inputs, and caches older results until their inputs are garbage-collected. It compares a
+ * new input with the closer of the two, so alternating between two distant branches is cheap. A view may recompute all
+ * rows that differ between its inputs if you alternate between two similar branches or three branches. The same applies
+ * if one view serves many maps that are nested in an `orMap`.
  *
  * @see docs/views.md
  */

@@ -33,7 +33,7 @@ export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Ke
 /**
  * The result of `sortBy`: a sorted list that can be narrowed, and that other views accept.
  *
- * The methods of a result remember their 512 most recent sets of arguments. An older call returns a new object.
+ * `range` and `limit` remember their 512 most recent sets of arguments. An older call returns a new object.
  */
 export interface SortedRows<Key extends Scalar, Value> extends Sorted<Key, Value> {
   /** Returns the rows from the rank `from` up to but not including `to`. `undefined` leaves an end open. */

@@ -15,11 +15,6 @@ import { findTable, tableOf, viewOf } from './table'
  *
  * `rankOf` must be pure. Ties are broken by key, so every replica has the same order.
  *
- * The first call ranks every row, in O(n log n). After that, d changed rows among n cost O(d log n) comparisons.
- *
- * Ranks ascend in this order: `null`, booleans, numbers, NaN, strings, `undefined`. A bigint is a number, a `Date`
- * counts as its time, and an invalid date as NaN. Strings compare by UTF-16 code units. A plain object throws.
- *
  * @throws InvariantError `argument` if the input is not a replicated map or set, if a rank has no order, or if
  * `compare` is found to be inconsistent.
  *
@@ -32,6 +27,13 @@ import { findTable, tableOf, viewOf } from './table'
  * const [votes] = reconcile(Votes, replica(Votes, 'alice'), { tea: 2, jam: 7, rye: 1 })
  * ranking(view(Votes, votes)).slice(0, 2) // => [['jam', 7], ['tea', 2]]
  * ```
+ *
+ * @remarks
+ * The first call ranks every row, in O(n log n). After that, d changed rows among n cost O(d log n) comparisons.
+ * Unchanged rows keep their identity.
+ *
+ * Ranks ascend in this order: `null`, booleans, numbers, NaN, strings, `undefined`. A bigint is a number, a `Date`
+ * counts as its time, and an invalid date as NaN. Strings compare by UTF-16 code units. A plain object throws.
  *
  * @see docs/views.md#sort-rows
  */
@@ -60,12 +62,6 @@ export function sortBy<Value, R extends SortKey, Key extends Scalar = string, Mi
  *
  * The bounds follow the list's order, so `from` is the larger one if it descends. `undefined` leaves an end open.
  *
- * The first call costs O(log n). A change also visits at most the selected rows. The result copies no rows, and is the
- * same object while they do not change.
- *
- * An open end includes any rows with missing ranks at that end. Swapped bounds select nothing. A bound may name only
- * the first fields of a rank, unless `compare` is a single function.
- *
  * @example
  * ```ts
  * import { lwwMap, range, reconcile, replica, sortBy, view } from 'meldkit'
@@ -75,6 +71,13 @@ export function sortBy<Value, R extends SortKey, Key extends Scalar = string, Mi
  * const byPrice = sortBy((price: number) => price)
  * range(3, 7)(byPrice(view(Prices, prices))).slice() // => [['rye', 3]]
  * ```
+ *
+ * @remarks
+ * The first call costs O(log n). A change also visits at most the selected rows. The result copies no rows, and is the
+ * same object while they do not change.
+ *
+ * An open end includes any rows with missing ranks at that end. Swapped bounds select nothing. A bound may name only
+ * the first fields of a rank, unless `compare` is a single function.
  *
  * @see docs/views.md#pages-and-ranges
  */
@@ -89,9 +92,6 @@ export function range(
 /**
  * Creates a function that keeps the first `count` rows of a sorted list, after skipping `offset` rows.
  *
- * The first call costs O(log n). A change also visits at most the selected rows. The result copies no rows, and is the
- * same object while they do not change.
- *
  * @throws InvariantError `argument` if `count` or `offset` is negative or not a whole number.
  *
  * @example
@@ -103,6 +103,10 @@ export function range(
  * const byPrice = sortBy((price: number) => price)
  * limit(2)(byPrice(view(Prices, prices))).slice() // => [['tea', 2], ['rye', 3]]
  * ```
+ *
+ * @remarks
+ * The first call costs O(log n). A change also visits at most the selected rows. The result copies no rows, and is the
+ * same object while they do not change.
  *
  * @see docs/views.md#pages-and-ranges
  */

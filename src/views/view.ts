@@ -12,8 +12,6 @@ import { shownState } from '../types/contract'
  * Maps and sets are a `ReadonlyMap` or `ReadonlySet`, structs are plain objects, and counters and registers are plain
  * values.
  *
- * It costs O(1) per map or set.
- *
  * @example
  * ```ts
  * import { change, lwwRegister, orMap, replica, struct, view } from 'meldkit'
@@ -22,6 +20,9 @@ import { shownState } from '../types/contract'
  * const [todos] = change(Todos, replica(Todos, 'alice'), todos => todos.at('t1').title.set('tea'))
  * view(Todos, todos).get('t1') // => { title: 'tea' }
  * ```
+ *
+ * @remarks
+ * It costs O(1) per map or set.
  *
  * @see docs/verbs.md
  */

@@ -26,6 +26,7 @@ import { changed, rebased } from './rebase'
 /**
  * The options that select a document and one of its versions.
  *
+ * @remarks
  * Setting HTML, Markdown or ProseMirror JSON beyond one of these limits throws, and changes nothing:
  *
  * - Input: 64 million characters, a million lines, and a million elements.

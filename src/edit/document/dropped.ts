@@ -10,6 +10,7 @@ import type { DocumentOptions } from './access'
 /**
  * Content of an HTML or Markdown source that the document cannot hold.
  *
+ * @remarks
  * Each `kind` names what is lost:
  *
  * - `video`, `audio`, `iframe`, `frame`, `object`, `embed`, `applet`, `canvas`, `svg`, `map`, `script`: the element,

@@ -128,7 +128,7 @@ function showParagraphs({ tokens }: StateCore): void {
  * ```
  *
  * @remarks
- * The extensions are stored as text that every editor shows.
+ * Math, footnotes, alerts and front matter are stored as text that every editor shows.
  *
  * - The mark `markdown` is `math`, `footnoteReference` or `alert`. It covers source text, such as `$a$`, `[^1]` or
  *   `[!NOTE]`. On other text, it has no effect.

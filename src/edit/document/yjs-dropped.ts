@@ -6,23 +6,26 @@ import type { Counter } from './limits'
 /**
  * Content of a Yjs document that `importYjs` leaves out or replaces.
  *
- * These are the kinds:
+ * @remarks
+ * These kinds are left out or replaced, with or without `onDropped`:
  *
- * - `undefined`, `function`, `symbol`: such a value, at any depth. Result: left out.
- * - `nan`: `NaN` or an invalid date. Result: `null`.
- * - `infinity`: an infinite number. Result: `null`. Without `onDropped`, the import throws.
- * - `bigint`: a safe integer. Result: a number.
- * - `bigint`: a larger integer. Result: its digits as a string. Without `onDropped`, the import throws.
- * - `class`: a `Set` or another class instance. Result: a plain object of its own properties.
- * - `subdocument`: a nested `Y.Doc`. Result: left out; import it into its own store. Without `onDropped`, the import
- *   throws.
- * - `node`: a `Y.XmlHook` or another unknown node. Result: left out. Without `onDropped`, the import throws.
- * - `embed`: an embed in a fragment, or one without a type. Result: left out. Without `onDropped`, the import throws.
- * - `attribute`: an attribute of a whole text or document; a second key of an embed. Result: left out.
- * - `mark`: a mark named `block` or `embed`, or like a property of all objects. Result: left out.
- * - `format`: a Quill line of several kinds, such as heading and list. Result: the last kind stays, as in Quill.
- * - `custom-format`: a custom line format of Quill. Result: a block attribute; Quill shows attributors, but not blots.
- * - `table-layout`: a very sparse table, or columns without a cell. Result: spans are adjusted; all text stays.
+ * - `undefined`, `function`, `symbol`: such a value is left out, at any depth.
+ * - `nan`: `NaN` or an invalid date becomes `null`.
+ * - `bigint`: a safe integer becomes a number.
+ * - `class`: a `Set` or another class instance becomes a plain object of its own properties.
+ * - `attribute`: an attribute of a whole text or document is left out, and so is the second key of an embed.
+ * - `mark`: a mark is left out if it is named `block` or `embed`, or like a property of all objects.
+ * - `format`: a Quill line of several kinds, such as heading and list, keeps the last kind, as in Quill.
+ * - `custom-format`: a custom line format of Quill becomes a block attribute. Quill shows attributors, but not blots.
+ * - `table-layout`: spans are adjusted in a very sparse table, or if columns have no cell. All text stays.
+ *
+ * These kinds make the import throw, unless you pass `onDropped`:
+ *
+ * - `infinity`: an infinite number becomes `null`.
+ * - `bigint`: a larger integer becomes a string of its digits.
+ * - `subdocument`: a nested `Y.Doc` is left out. Import it into its own store.
+ * - `node`: a `Y.XmlHook` or another unknown node is left out.
+ * - `embed`: an embed in a fragment, or one without a type, is left out.
  *
  * An array item that is left out keeps its position. It becomes `null`, or an empty row in a list of a replicated type.
  * Bytes and `null` attributes are kept, and `-0` becomes `0`.

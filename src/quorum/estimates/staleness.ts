@@ -122,7 +122,7 @@ export interface StalenessEstimate {
 /**
  * Estimates how stale quorum reads are, by simulating writes and reads with random latencies.
  *
- * With R + W > N the result is exactly 1.
+ * With R + W > N, the estimated probability of a fresh read is exactly 1.
  *
  * @param options.latencies One set for all replicas, or a list with one per replica.
  * @param options.trials From 1 to 10,000,000. Default: 10,000, which keeps the standard error of a probability within

@@ -16,8 +16,7 @@ export interface KvBackend {
   /**
    * Resolves to a page of the keys that start with `prefix`, in any order. Only `list` and `repair()` need it.
    *
-   * It resolves to `{ keys, cursor }`, without a cursor on the last page. The pages must include every key with that
-   * prefix that exists during the whole scan. Any order and duplicates are fine.
+   * The pages must include every key with that prefix that exists during the whole scan. Duplicates are fine.
    */
   readonly scanKeys?: (prefix: string, cursor?: string) => Promise<KvPage>
 }

@@ -83,6 +83,7 @@ export interface QuorumKv<Value = Json> {
    *
    * The outcome has the new value. Return `undefined` to delete the key. If the function throws, it is `failed`.
    *
+   * @remarks
    * The function must be synchronous. If the outcome is `ok`, the change was applied exactly once.
    */
   readonly update: <Next extends Value | undefined>(
@@ -111,6 +112,7 @@ export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
   /**
    * Lists one page of the keys that have a value, in ascending order.
    *
+   * @remarks
    * The order is that of JavaScript's `sort()`. Any client can continue with a cursor, or retry a failed page with it.
    *
    * A listing needs the same quorum as `get`. A key that has a value from the first page to the last appears exactly
@@ -129,7 +131,8 @@ export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
    *
    * All servers must be up, and the deadline is per key. Pass the keys only if your backends have no `scanKeys`.
    *
-   * It finds the keys itself, and copies 32 at a time, including deletions.
+   * @remarks
+   * It copies 32 keys at a time, including deletions.
    *
    * If you read the keys from a server yourself, note how they are stored. A user's key that starts with `~` is stored
    * with a second `~`. Other stored keys that start with `~` are internal.

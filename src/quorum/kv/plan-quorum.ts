@@ -64,10 +64,6 @@ interface Server {
 /**
  * Finds the fewest servers, and the fastest quorum sizes for them, with which `quorumKv` meets a latency target.
  *
- * To choose among different servers, pass `latencies` such as `{ paris, oslo, lima }`, and read the choice from
- * `servers`. The prediction simulates calls on existing keys, with all servers up, independent delays and no
- * contention.
- *
  * @throws InvariantError `argument` if a number or a latency is out of its range.
  *
  * @example
@@ -77,6 +73,11 @@ interface Server {
  * const plan = planQuorum({ latencies: { kind: 'exponential', meanMs: 2 }, survive: 1, p99: '30ms' })
  * plan.kind === 'found' && [plan.n, plan.read, plan.write] // => [3, 2, 2]
  * ```
+ *
+ * @remarks
+ * To choose among different servers, pass `latencies` such as `{ paris, oslo, lima }`, and read the choice from
+ * `servers`. The prediction simulates calls on existing keys, with all servers up, independent delays and no
+ * contention.
  *
  * @see docs/quorums.md#choosing-n-r-and-w
  */

@@ -40,7 +40,7 @@ export interface AbdReplicaOptions {
   /**
    * The number of overwritten writes whose ids are remembered. Default: 16.
    *
-   * A later retry is `unknown`, and is never applied twice.
+   * The retry of an older write is `unknown`, and is never applied twice.
    */
   readonly pastMax?: number
 }

@@ -96,8 +96,6 @@ export function casDelete<Value>(): CasChange<Value, boolean> {
  *
  * If the function throws, the outcome is `failed`, or `unknown` if an earlier attempt may still be accepted.
  *
- * There are no leases or leaders, so concurrent `casChange` calls on one key cause retries.
- *
  * @param id Its replica is the writer. A writer must run its operations one at a time, with increasing numbers.
  *
  * @example
@@ -111,6 +109,9 @@ export function casDelete<Value>(): CasChange<Value, boolean> {
  * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#1' }
  * const sell = (replicas: Replicas) => runOperation(casChange(operationId('till', 1), sellOne, options), replicas)
  * ```
+ *
+ * @remarks
+ * There are no leases or leaders, so concurrent `casChange` calls on one key cause retries.
  *
  * @see docs/quorums.md#compare-and-set
  */

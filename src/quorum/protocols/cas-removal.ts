@@ -32,9 +32,6 @@ export interface CasRemoval<Value>
  * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after
  * `unknown`.
  *
- * Late messages cannot restore a removed value, and its version keeps counting. Retries still find their result among
- * the last 1,000 removed operations.
- *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
@@ -43,6 +40,10 @@ export interface CasRemoval<Value>
  * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#7' }
  * keyedOperation(casRemove<number>(operationId('cleaner', 1), options), 'pears').id // => 'cleaner/1'
  * ```
+ *
+ * @remarks
+ * Late messages cannot restore a removed value, and its version keeps counting. Retries still find their result among
+ * the last 1,000 removed operations.
  *
  * @see docs/quorums.md#compare-and-set
  */

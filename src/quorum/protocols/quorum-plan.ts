@@ -74,9 +74,6 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
 /**
  * Validates a policy for `quorumRead` and `quorumWrite`, and fills in strict defaults. Create it once and reuse it.
  *
- * A `quorumPlan` is strict by default: only durable writes on members count, and reads wait for read repair. A read
- * waits for R of N replicas, and a write for W. N counts all configured replicas, reachable or not.
- *
  * @throws InvariantError `argument` if `order` does not list each member once, or a stand-in is a member or a
  * duplicate.
  * @throws InvariantError `argument` if a duration or count is not a safe integer of at least 1.
@@ -88,6 +85,10 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
  * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
  * plan.repair // => 'awaited'
  * ```
+ *
+ * @remarks
+ * By default, only durable writes on members count, and reads wait for read repair. A read waits for R of N replicas,
+ * and a write for W. N counts all configured replicas, reachable or not.
  */
 export function quorumPlan(policy: QuorumPolicy): QuorumPlan {
   const { configuration, order = configuration.system.members, standIns = [], againMs } = policy

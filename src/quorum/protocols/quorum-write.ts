@@ -31,8 +31,6 @@ export interface QuorumWriteOptions<V> {
  * outcome is `failed` only if no replica can have the write. After `unknown`, resume with the same id and the same
  * version.
  *
- * Plain writes have no delete operation.
- *
  * @example
  * ```ts
  * import { operationId } from 'meldkit'
@@ -44,6 +42,9 @@ export interface QuorumWriteOptions<V> {
  * const operation = quorumWrite({ id: operationId('app', 1), key: 'score', plan, join: Math.max, write: 7 })
  * const write = (replicas: Replicas) => runOperation(operation, replicas)
  * ```
+ *
+ * @remarks
+ * Plain writes have no delete operation.
  *
  * @see docs/quorums.md#plain-reads-and-writes
  */

@@ -115,8 +115,6 @@ export interface KeyedAsk<Ask> {
  *
  * For one epoch across all keys, use `fencedReplica(keyedReplica(…))`. The epoch of `abdReplica` is per key.
  *
- * `keyedReplica` serves many keys, but no operation spans two.
- *
  * @example
  * ```ts
  * import { keyedReplica, latticeReplica } from 'meldkit/quorum'
@@ -126,6 +124,9 @@ export interface KeyedAsk<Ask> {
  * answer(state, { key: 'door', ask: { kind: 'query' } }).answer // => { kind: 'holds', value: 3 }
  * answer(state, { key: 'gate', ask: { kind: 'query' } }).answer // => { kind: 'holds', value: 0 }
  * ```
+ *
+ * @remarks
+ * No operation spans two keys.
  */
 export function keyedReplica<State, Ask, Answer>(
   replica: ReplicaFunction<State, Ask, Answer>,

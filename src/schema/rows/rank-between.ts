@@ -15,10 +15,6 @@ import { hashKey } from '../../core/collections/key'
 /**
  * Returns a short string that sorts after `before` and before `after`, for ordering rows.
  *
- * Ranks have digits and lowercase letters. After 10,000 insertions at one end, a rank has at most 6 characters, and a
- * key adds 5. Ranks grow fastest if you always insert between the two newest rows: by about one character for every two
- * insertions.
- *
  * @param before The rank of the previous row, or undefined at the start.
  * @param after The rank of the next row, or undefined at the end.
  * @param key The key of the row. It adds five characters, so that concurrent insertions at one position get different
@@ -33,6 +29,11 @@ import { hashKey } from '../../core/collections/key'
  * rankBetween('i', undefined) // => 'j'
  * rankBetween('i', 'j') // => 'ii'
  * ```
+ *
+ * @remarks
+ * Ranks have digits and lowercase letters. After 10,000 insertions at one end, a rank has at most 6 characters, and a
+ * key adds 5. Ranks grow fastest if you always insert between the two newest rows: by about one character for every two
+ * insertions.
  *
  * @see docs/kanban.md#ranks
  */

@@ -13,8 +13,6 @@ import type { InitialContent } from '../initial/with-initial'
 /**
  * Creates or updates a row of an `orMap` in one call, and writes only what differs. Omitted fields keep their value.
  *
- * `setRow` is a function so that only its users bundle its code, about 6 KB gzipped.
- *
  * A bad value throws an error with its path. The change then writes nothing, unless your recipe catches that error.
  *
  * @param rows The mutators of the map, as a recipe receives them.
@@ -32,6 +30,9 @@ import type { InitialContent } from '../initial/with-initial'
  * store.todos.change(todos => setRow(todos, 't1', { title: 'tea', done: true }))
  * store.todos.value.get('t1') // => { done: true, title: 'tea' }
  * ```
+ *
+ * @remarks
+ * `setRow` is a function so that only its users bundle its code, about 6 KB gzipped.
  *
  * @see docs/types/maps.md#set-a-whole-row
  */

@@ -15,18 +15,6 @@ interface Globals {
 /**
  * Creates a linearizable key-value store over your own servers, which keeps working while a quorum of them is up.
  *
- * A `get` takes one round trip if the servers agree. A write, or a `get` that must repair a server, takes three. A key
- * that was never written takes two and five. The first call on new servers takes about 14, and waits for a server that
- * hangs. Concurrent calls of one instance on one key share those round trips. Instances that compete for a key take
- * turns, and the longest wait goes first.
- *
- * A server that is slower than the rest skips some calls and keeps a short queue. It takes over when another fails. A
- * server that hangs receives no requests beyond its limit, apart from an occasional read that detects its recovery.
- *
- * That limit starts at 128 requests for each server. A large first burst on distant servers takes a few more round
- * trips while it grows. Each instance has its own limit, and always runs at least one call. Several instances can need
- * a few deadlines to adapt to a sudden rush.
- *
  * @throws InvariantError `argument` if `read + write` does not exceed the number of backends, or an option is invalid.
  *
  * @example
@@ -38,6 +26,19 @@ interface Globals {
  * const door = await kv.get('door')
  * door.kind === 'ok' && door.value // => 'open'
  * ```
+ *
+ * @remarks
+ * A `get` takes one round trip if the servers agree. A write, or a `get` that must repair a server, takes three. A key
+ * that was never written takes two and five. The first call on new servers takes about 14, and waits for a server that
+ * hangs. Concurrent calls of one instance on one key share those round trips. Instances that compete for a key take
+ * turns, and the longest wait goes first.
+ *
+ * A server that is slower than the rest skips some calls and keeps a short queue. It takes over when another fails. A
+ * server that hangs receives no requests beyond its limit, apart from an occasional read that detects its recovery.
+ *
+ * That limit starts at 128 requests for each server. A large first burst on distant servers takes a few more round
+ * trips while it grows. Each instance has its own limit, and always runs at least one call. Several instances can need
+ * a few deadlines to adapt to a sudden rush.
  *
  * @see docs/quorums.md
  */

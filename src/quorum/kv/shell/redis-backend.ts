@@ -16,13 +16,6 @@ return 1`
 /**
  * Creates a `quorumKv` backend from an ioredis or node-redis client or cluster, which needs `appendfsync always`.
  *
- * A whole Redis Cluster is one backend. Pass ioredis's `new Cluster(…)` without `scaleReads`, or node-redis's
- * `createCluster(…)`. A cluster cannot list its keys while slots are moving, and needs the permission for
- * `CLUSTER NODES` to list them.
- *
- * Once the `keyPrefix` is in use, the servers record that, and data without it changes nothing. An emptied server
- * follows the other node-redis backends.
- *
  * @param options.prefix Put before every key, after the client's `keyPrefix`. Default: `'meldkit:kv:'`.
  *
  * @example
@@ -32,6 +25,14 @@ return 1`
  * const connect = (a: RedisBackendClient, b: RedisBackendClient, c: RedisBackendClient) =>
  *   quorumKv({ a: redisBackend(a), b: redisBackend(b), c: redisBackend(c) }, { read: 2, write: 2 })
  * ```
+ *
+ * @remarks
+ * A whole Redis Cluster is one backend. Pass ioredis's `new Cluster(…)` without `scaleReads`, or node-redis's
+ * `createCluster(…)`. A cluster cannot list its keys while slots are moving, and needs the permission for
+ * `CLUSTER NODES` to list them.
+ *
+ * Once a node-redis client's `keyPrefix` is in use, the servers record that, and data without the prefix changes
+ * nothing. An emptied server follows the other node-redis backends.
  *
  * @see docs/quorums.md#backends
  */

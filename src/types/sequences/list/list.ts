@@ -18,12 +18,6 @@ import { type MovableListOf, movableList } from './movable-list'
  *
  * With `{ onConflict: 'keep' }`, the result is a `movableList`, also in storage.
  *
- * Undo restores the same element. Undoing an insertion keeps the element if another user has edited it.
- *
- * Editing or reading one element is O(log n). So is each element of a short `slice`, or of a search or loop that stops
- * early. Reading more builds the whole array once. Appended values have 1 or 2 bytes of overhead each. Deleted values
- * stay as history until compaction; deleted children do not.
- *
  * @throws InvariantError `argument` if an edit has an index or count out of range, and `value` if a value is not JSON,
  * bytes or a date.
  *
@@ -36,6 +30,13 @@ import { type MovableListOf, movableList } from './movable-list'
  * store.steps.change(steps => steps.push('boil', 'pour'))
  * store.steps.value // => ['boil', 'pour']
  * ```
+ *
+ * @remarks
+ * Undo restores the same element. Undoing an insertion keeps the element if another user has edited it.
+ *
+ * Editing or reading one element is O(log n). So is each element of a short `slice`, or of a search or loop that stops
+ * early. Reading more builds the whole array once. Appended values have 1 or 2 bytes of overhead each. Deleted values
+ * stay as history until compaction; deleted children do not.
  *
  * @see docs/types/list.md
  */

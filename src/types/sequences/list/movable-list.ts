@@ -170,15 +170,6 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * `movableList()` holds JSON values. `movableList(child, { onConflict: 'delete' })` holds elements of a replicated
  * type whose `kind` is `causal`. Without `onConflict`, concurrent undos of a deletion double an element's counters.
  *
- * An edit is O(log n) per element. Reading the value after it copies the previous array, which takes a few nanoseconds
- * per element.
- *
- * An element has about 14 bytes of overhead. Each move or deletion leaves about 3 until compaction. Concurrent edits of
- * a deleted element are kept, hidden, in case the deletion is undone.
- *
- * Undo restores an element's position or content. It keeps other users' later moves, and insertions that they moved or
- * edited. With `onConflict: 'delete'`, it follows the rules of a `list`.
- *
  * @throws InvariantError `argument` if the child has another kind, or an edit has an index or count out of range.
  * @throws InvariantError `value` if a value is not JSON, bytes or a date.
  *
@@ -192,6 +183,16 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
  * store.plan.change(plan => plan.move(2, 0))
  * store.plan.value // => ['eat', 'shop', 'cook']
  * ```
+ *
+ * @remarks
+ * An edit is O(log n) per element. Reading the value after it copies the previous array, which takes a few nanoseconds
+ * per element.
+ *
+ * An element has about 14 bytes of overhead. Each move or deletion leaves about 3 until compaction. Concurrent edits of
+ * a deleted element are kept, hidden, in case the deletion is undone.
+ *
+ * Undo restores an element's position or content. It keeps other users' later moves, and insertions that they moved or
+ * edited. With `onConflict: 'delete'`, it follows the rules of a `list`.
  *
  * @see docs/types/list.md#reorder-items
  */

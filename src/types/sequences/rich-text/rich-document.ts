@@ -71,14 +71,6 @@ const anyNames: NameCodec = {
 /**
  * Creates a rich text for editors such as Tiptap or Quill. It accepts any mark name, and supports blocks and embeds.
  *
- * `block` and `embed` belong to one character. Neither they nor their removal spread to adjacent text, and their rules
- * are fixed.
- *
- * Replicas may have different rules, since each operation follows its author's rule. A replica without the `comment`
- * rule keeps and displays comments, but cannot add one. Overlapping marks hide plain marks of the same name.
- *
- * Paths, undo and costs are those of {@link richText}.
- *
  * @param rules Rules for marks that should overlap or should not grow. `link`, `block` and `embed` already do not grow.
  * @throws InvariantError `argument` if a rule is invalid, or is for `block` or `embed`.
  *
@@ -91,6 +83,15 @@ const anyNames: NameCodec = {
  * store.page.change(page => page.insert(0, 'Hi', { color: 'red' }))
  * store.page.value.spans // => [{ text: 'Hi', marks: { color: 'red' } }]
  * ```
+ *
+ * @remarks
+ * `block` and `embed` belong to one character. Neither they nor their removal spread to adjacent text, and their rules
+ * are fixed.
+ *
+ * Replicas may have different rules, since each operation follows its author's rule. A replica without the `comment`
+ * rule keeps and displays comments, but cannot add one. Overlapping marks hide plain marks of the same name.
+ *
+ * Paths, undo and costs are those of {@link richText}.
  *
  * @see docs/types/rich-text.md#richdocument
  */

@@ -72,6 +72,23 @@ export const usualMarks = /* @__PURE__ */ checkValue({
  *
  * For editors, prefer {@link richDocument}.
  *
+ * @param marks The allowed marks by name. All replicas must declare the same ones. Default: {@link usualMarks}.
+ * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of
+ * range.
+ * @throws InvariantError `value` if the value of a mark is not JSON.
+ *
+ * @example
+ * ```ts
+ * import { causal, richText } from 'meldkit'
+ * import { open } from 'meldkit/store'
+ *
+ * const store = await open({ note: causal(richText()) })
+ * store.note.change(note => note.insert(0, 'red fox'))
+ * store.note.change(note => note.mark(0, 3, 'bold'))
+ * store.note.value.spans // => [{ text: 'red', marks: { bold: true } }, { text: ' fox', marks: {} }]
+ * ```
+ *
+ * @remarks
  * The value is frozen and computed lazily. Unchanged spans keep their identity, and `quillOf` converts them to a Quill
  * delta. With more than 10,000 spans, `spans` is a Proxy, so pass `toPlain(value)` to `structuredClone` or
  * `postMessage`.
@@ -91,22 +108,6 @@ export const usualMarks = /* @__PURE__ */ checkValue({
  *
  * In 100 KB, a keystroke with its editor changes takes 0.03 ms, or 0.04 ms with 20,000 marks (`npm run bench -- marks`,
  * Node 20, AMD EPYC, no store).
- *
- * @param marks The allowed marks by name. All replicas must declare the same ones. Default: {@link usualMarks}.
- * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of
- * range.
- * @throws InvariantError `value` if the value of a mark is not JSON.
- *
- * @example
- * ```ts
- * import { causal, richText } from 'meldkit'
- * import { open } from 'meldkit/store'
- *
- * const store = await open({ note: causal(richText()) })
- * store.note.change(note => note.insert(0, 'red fox'))
- * store.note.change(note => note.mark(0, 3, 'bold'))
- * store.note.value.spans // => [{ text: 'red', marks: { bold: true } }, { text: ' fox', marks: {} }]
- * ```
  *
  * @see docs/types/rich-text.md
  */

@@ -159,15 +159,6 @@ export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
 /**
  * Creates a plain text that several users can edit at the same time. Its value is a string.
  *
- * Text is compressed UTF-8, and deleted characters count too. A text of 1,000 characters takes about 0.6 bytes per
- * character in English, and about 1.2 in Japanese. Shorter texts compress less: 200 characters take about 1 and 2 bytes
- * each.
- *
- * For n spans (pieces typed or deleted in one go), an edit is O(log n). Merging d differing spans is O(d log n). Each
- * version builds its string once.
- *
- * Columns and text of 64 bytes or more are compressed.
- *
  * @example
  * ```ts
  * import { causal, text } from 'meldkit'
@@ -177,6 +168,14 @@ export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
  * store.notes.change(notes => notes.insert(0, 'green tea'))
  * store.notes.value // => 'green tea'
  * ```
+ *
+ * @remarks
+ * Text is stored as UTF-8, and deleted characters count too. Text and metadata columns of 64 bytes or more are
+ * compressed. A text of 1,000 characters takes about 0.6 bytes per character in English, and about 1.2 in Japanese.
+ * Shorter texts compress less: 200 characters take about 1 and 2 bytes each.
+ *
+ * For n spans (pieces typed or deleted in one go), an edit is O(log n). Merging d differing spans is O(d log n). Each
+ * version builds its string once.
  *
  * @see docs/types/text.md
  */

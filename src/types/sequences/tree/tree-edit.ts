@@ -48,8 +48,8 @@ export interface TreeEdit<ChildEdit> {
   /**
    * Deletes all nodes that this replica has seen.
    *
-   * `clear()`, or removing an enclosing map key, removes only the moves that it has seen. A concurrently created or
-   * moved node survives if its parent does. With `onConflict`, `clear()` deletes each root instead.
+   * A concurrently created or moved node survives if its parent does. The same holds if you remove an enclosing map
+   * key. With `onConflict`, `clear()` deletes each root instead.
    */
   clear(): void
 }

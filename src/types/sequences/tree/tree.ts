@@ -108,17 +108,6 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
  *
  * Each node holds a value of the type `child`, whose `kind` must be `causal`. Without `child`, values are null.
  *
- * An edit is O(m + d log n) for m moves of the node and depth d, so very deep trees are slow. A late move replays the
- * later moves of its node and of the nodes above it. Reading the value after an edit copies the arrays of siblings
- * above the edit.
- *
- * A node or a move takes about 15 bytes. Each nested insertion between siblings can add a step of about 4 bytes to a
- * position. A thousand random replica ids that append need about 15 steps. Ids that descend while they append, or
- * ascend while they prepend, add a step each.
- *
- * Compaction drops obsolete moves and deleted nodes, which are kept until then. Texts and counters in those nodes stay
- * hidden, unless you declare `onConflict`.
- *
  * @throws InvariantError `argument` if the child has another kind.
  * @throws InvariantError `argument` if an edit other than `delete` names a missing node, has an index out of range, or
  * moves a node into its own subtree.
@@ -132,6 +121,18 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
  * store.folders.change(folders => folders.at(folders.create(null)).set('Photos'))
  * store.folders.value.roots.map(node => node.value) // => ['Photos']
  * ```
+ *
+ * @remarks
+ * An edit is O(m + d log n) for m moves of the node and depth d, so very deep trees are slow. A late move replays the
+ * later moves of its node and of the nodes above it. Reading the value after an edit copies the arrays of siblings
+ * above the edit.
+ *
+ * A node or a move takes about 15 bytes. Each nested insertion between siblings can add a step of about 4 bytes to a
+ * position. A thousand random replica ids that append need about 15 steps. Ids that descend while they append, or
+ * ascend while they prepend, add a step each.
+ *
+ * Compaction drops obsolete moves and deleted nodes, which are kept until then. Texts and counters in those nodes stay
+ * hidden, unless you declare `onConflict`.
  *
  * @see docs/types/tree.md
  */
