@@ -3,20 +3,19 @@
 import { changedRows, eventual, lwwMap, query } from 'meldkit'
 import { open } from 'meldkit/store'
 
-type Issue = { priority: number; due?: Date; tags: readonly string[] }
-const schema = { issues: eventual(lwwMap<Issue>()) }
-const issues = query(schema.issues)
 // #region issues
-const byUrgency = issues.sortBy(issue => [issue.priority, issue.due], { descending: [true, false], missing: 'last' })
-// #endregion
-
-const tracker = await open(schema)
+type Issue = { priority: number; due?: Date; tags: readonly string[] }
+const tracker = await open({ issues: eventual(lwwMap<Issue>()) })
 tracker.issues.change(all => {
   all.set('a', { priority: 1, due: new Date('2030-05-02'), tags: ['bug', 'ui'] })
   all.set('b', { priority: 4, tags: ['bug'] })
   all.set('c', { priority: 4, due: new Date('2030-06-01'), tags: [] })
 })
+
+const issues = query(tracker.issues)
+const byUrgency = issues.sortBy(issue => [issue.priority, issue.due], { descending: [true, false], missing: 'last' })
 Array.from(byUrgency(tracker.issues.value), ([key]) => key) // => ['c', 'b', 'a']
+// #endregion
 
 // #region pages
 const firstPage = byUrgency.limit(2)

@@ -2,10 +2,10 @@
 
 import { addWinsSet, type Delta, decode, encode, merge, type Replica, replica } from 'meldkit'
 
+// #region save
 export const Cart = addWinsSet<string>()
 type Cart = typeof Cart
 
-// #region save
 export const table = 'create table carts (id text primary key, version int, state bytea, recent bytea[])'
 
 /** A `pg` pool or PGlite. */
