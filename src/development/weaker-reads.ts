@@ -33,13 +33,6 @@ export function reporting<R>(run: () => R, report?: ReadReport): R {
  *
  * Without `assume`, such a read logs a warning in development.
  *
- * The warning covers strong `update` and `change`, and `store.update`, with or without an engine. It detects reads of
- * `store.value`, and of `.value` on weak, eventual, causal and bounded fields, in any store of the process. It misses
- * values that were read before the function, and those passed to a quorum `write`.
- *
- * Each call site warns once, up to 1,000 sites. There are no warnings if `NODE_ENV` is `'production'`, or in a page
- * without a bundler.
- *
  * @example
  * ```ts
  * import { assume, eventual, pnCounter, register, strong } from 'meldkit'
@@ -50,6 +43,14 @@ export function reporting<R>(run: () => R, report?: ReadReport): R {
  * const shown = await page.shown.update(() => assume(() => page.likes.value))
  * shown.kind === 'ok' && shown.value // => 3
  * ```
+ *
+ * @remarks
+ * The warning covers strong `update` and `change`, and `store.update`, with or without an engine. It detects reads of
+ * `store.value`, and of `.value` on weak, eventual, causal and bounded fields, in any store of the process. It misses
+ * values that were read before the function, and those passed to a quorum `write`.
+ *
+ * Each call site warns once, up to 1,000 sites. There are no warnings if `NODE_ENV` is `'production'`, or in a page
+ * without a bundler.
  *
  * @see docs/guarantees/strong.md#read-a-weaker-field-in-a-change
  */

@@ -194,9 +194,10 @@ export interface StoreLimits extends Limits {
   /**
    * The approximate memory limit of one field, in bytes. Default: 256 MiB.
    *
-   * Text takes 2 bytes per character, and a map entry about 150 bytes plus its key and value. Deleted content counts
+   * Text takes 2 bytes per character, and a map entry about 250 bytes plus its key and value. Deleted content counts
    * until it is compacted.
    *
+   * @remarks
    * In a value, an array or object counts about 50 bytes, and a date or `Uint8Array` 280. The copy of bytes for readers
    * is not counted. A key that is a number or an id counts 70 to 350. Keys of up to 24 letters count as field names,
    * which objects share. If each object has other such keys, the estimate is too low, and a room server measures its

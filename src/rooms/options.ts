@@ -122,6 +122,7 @@ export interface ClientFilter {
 /**
  * The memory that a whole server may use. Beyond it, clients are refused and retry.
  *
+ * @remarks
  * The budget counts estimates, and not your application's own data. So the server also measures its heap, after a
  * garbage collection:
  *
@@ -188,11 +189,10 @@ export interface RoomsOptions<S = unknown, User = unknown>
   /**
    * Returns the storage of a room. Without `storage`, `save` or `engine`, rooms last until the process ends.
    *
-   * A storage never exchanges data with two rooms. A storage or tab without a room adopts the next one that it syncs
-   * with. A refusal names both rooms and leaves the data unchanged:
+   * @remarks
+   * A storage never exchanges data with two rooms. A storage without a room adopts the next one that it syncs with. A
+   * refusal names both rooms and leaves the data unchanged:
    *
-   * - A client that connects to another room is refused, and stops reconnecting.
-   * - Tabs of two rooms that share a channel refuse each other.
    * - A waiting tab that gets another room's storage stays in memory. Its storage status is `failing`, and `onError` is
    *   called.
    * - If `storage` or `load` returns another room's data, the room stays closed. `onError` is called, or `server.open`
@@ -217,6 +217,7 @@ export interface RoomsOptions<S = unknown, User = unknown>
   /**
    * The engine that stores the rooms and shares them between processes: `redisRelay`, `natsRelay` or `postgresRelay`.
    *
+   * @remarks
    * - A wrong driver, password or database name makes `rooms` reject. An engine that is only down goes to `onError`,
    *   and the server waits for it.
    * - Idle rooms put no load on the engine. A process uses up to four Redis connections. In NATS, each room is a
@@ -290,6 +291,7 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
    *
    * Default: processes compare only their schemas, their feeds and the source text of their rules and actions.
    *
+   * @remarks
    * With an engine, a process asks for a room as soon as it has a client for it. The owner saves the room and hands it
    * over if:
    *
@@ -314,6 +316,7 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   /**
    * Exchanges weak values as datagrams with the clients that ask for it. Create it with `datagramServer`.
    *
+   * @remarks
    * No STUN or TURN server is used. The server takes no address from a client's offer. It only answers packets that
    * have the password from that client's WebSocket, and forwards them to the owner of the room.
    *

@@ -18,15 +18,6 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    *
    * If the changes are not saved within 15 s, `close` reports that to `onError` and resolves.
    *
-   * With an engine, a job in another process can open rooms too:
-   *
-   * - The first request copies the room into its process. Later ones share that copy, and their cost does not depend on
-   *   the room's size.
-   * - A request sees all changes that the room had when it called `open`. That takes one round trip to the owner.
-   * - An open store follows the room to a new owner. Closing it withdraws its weak values.
-   * - The copy counts in the memory budget. It closes once its process has had no request or client of that room for
-   *   `idle`, or when memory is short. An owner in another process then starts its own `idle` time.
-   *
    * @example
    * ```ts
    * import { causal, text } from 'meldkit'
@@ -38,6 +29,16 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    * await board.close()
    * await server.close()
    * ```
+   *
+   * @remarks
+   * With an engine, a job in another process can open rooms too:
+   *
+   * - The first request copies the room into its process. Later ones share that copy, and their cost does not depend on
+   *   the room's size.
+   * - A request sees all changes that the room had when it called `open`. That takes one round trip to the owner.
+   * - An open store follows the room to a new owner. Closing it withdraws its weak values.
+   * - The copy counts in the memory budget. It closes once its process has had no request or client of that room for
+   *   `idle`, or when memory is short. An owner in another process then starts its own `idle` time.
    */
   readonly open: (room: string) => Promise<Store<S>>
   /**
@@ -45,9 +46,6 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    *
    * Each version is a full, compressed copy: 33 KB for 100,000 characters of English, or 32 KB for a map of 10,000
    * numbers. Deleted text counts until the room is compacted.
-   *
-   * Versions neither slow the room nor block compaction. They are stored in a second room, such as `board-7~versions`,
-   * which `storage`, `load` and `save` also receive.
    *
    * @example
    * ```ts
@@ -59,6 +57,10 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    * draft.name // => 'Draft'
    * await server.close()
    * ```
+   *
+   * @remarks
+   * Versions neither slow the room nor block compaction. They are stored in a second room, such as `board-7~versions`,
+   * which `storage`, `load` and `save` also receive.
    *
    * @see docs/rooms.md#save-and-restore-versions
    */

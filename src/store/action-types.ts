@@ -13,6 +13,7 @@ export interface Action<Context = never, Args = unknown, Result = unknown> {
 /**
  * The actions of a schema, for the option `actions` of `rooms` and `open`.
  *
+ * @remarks
  * Calls have these limits:
  *
  * - The arguments of a call or follow-up, and a result, can have 256 KiB. Beyond that, the call throws or is `failed`.
@@ -50,6 +51,7 @@ export interface CallOptions extends AskOptions {
    * A queued call's `user` and `now` are those of its execution. Tabs on a `broadcastChannel` share their queued calls,
    * so any of them can save and send one.
    *
+   * @remarks
    * Later changes wait for the result of a queued call, also across reloads and tabs. They wait for a call that is not
    * queued only if it was made offline, until it has a result or times out.
    *

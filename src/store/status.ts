@@ -13,11 +13,7 @@ export interface StoreStatus {
   readonly storage: StorageStatus
   /** The progress of catching up with the first peer. */
   readonly firstSync: FirstSync
-  /**
-   * The connection to the server, and the changes that wait for it.
-   *
-   * Another tab does not count as a server, but one that reaches the server does.
-   */
+  /** The connection to the server, and the changes that wait for it. */
   readonly server: ServerStatus
   /** Set while this store sends its server more than a few kilobytes, such as offline work. */
   readonly upload?: TransferProgress
@@ -97,9 +93,10 @@ export interface FirstSync {
 /**
  * The progress of an upload or download. It continues after a reconnect.
  *
- * It keeps its values while the store reconnects, and is absent once the bytes have arrived. Use `synced()` or a
- * receipt to learn that the server has accepted your changes.
+ * The progress keeps its values while the store reconnects, and is absent once the bytes have arrived. Use `synced()`
+ * or a receipt to learn that the server has accepted your changes.
  *
+ * @remarks
  * An interrupted transfer continues only for a client with the same name and the same permissions. A server keeps its
  * progress in memory. After a slow transfer breaks, its room stays open for ten minutes, unless memory is short. A
  * process keeps up to 128 MiB of received bytes for this, and drops the oldest first.

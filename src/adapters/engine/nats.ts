@@ -18,10 +18,6 @@ const labelOf = ({ servers }: NatsOptions): string => `nats ${servers.map(public
 /**
  * Creates an engine that syncs `eventual` and `causal` data through a NATS JetStream stream.
  *
- * A returning store continues from its position or from a snapshot. Snapshots of any size are sent in parts, each with
- * its own timeout. If a part is lost, the previous snapshot is used. Stores check for a lost stream every 10 s and
- * after each reconnect.
- *
  * @example
  * ```ts
  * import { addWinsSet, eventual } from 'meldkit'
@@ -31,6 +27,11 @@ const labelOf = ({ servers }: NatsOptions): string => `nats ${servers.map(public
  * const schema = { cart: eventual(addWinsSet<string>()) }
  * const openShop = () => open(schema, { engine: { relay: natsRelay({ servers: ['127.0.0.1:4222'] }) } })
  * ```
+ *
+ * @remarks
+ * A returning store continues from its position or from a snapshot. Snapshots of any size are sent in parts, each with
+ * its own timeout. If a part is lost, the previous snapshot is used. Stores check for a lost stream every 10 s and
+ * after each reconnect.
  *
  * @see docs/engines/nats.md
  */

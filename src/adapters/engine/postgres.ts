@@ -50,6 +50,7 @@ export interface PostgresOptions {
    * standbys have received, flushed or applied the write. `off` is not offered, because it can lose acknowledged
    * writes.
    *
+   * @remarks
    * If the wait for standbys is cancelled, the outcome is `unknown`, although PostgreSQL reports success with a
    * warning. `pg.native` does not report that, so its calls fail with any setting but `local`. Use `pg.Pool`.
    */

@@ -18,6 +18,7 @@ import { asRead, closedReason, countdown, lateReason, pendingRequests, uncertain
  * The address of a server: a URL such as `redis://127.0.0.1:6379`, options of ioredis, or an ioredis client.
  * The engine copies a client's options and opens its own connections.
  *
+ * @remarks
  * - A cache opens two connections. A relay opens up to four, however many streams it follows.
  * - Keys start with your `keyPrefix`, then `meldkit:`. Prefixes and database numbers separate data. Outside database 0,
  *   cache channels start with `meldkit:cache@<number>:`.

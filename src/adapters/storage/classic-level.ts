@@ -23,6 +23,7 @@ export interface ClassicLevelOptions {
    * `rebuild` moves the files into a subfolder `damaged-…` and starts empty, so that the store gets its data from its
    * peers.
    *
+   * @remarks
    * LevelDB silently skips the damaged part of a log. Meldkit detects this with a digest of all records and the file
    * `BATCHES`, and lists `recovery/lost-writes` in `status().damaged`.
    *

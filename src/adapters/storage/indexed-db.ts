@@ -42,9 +42,6 @@ export interface IndexedDbOptions {
  * Opening rejects with the `StorageError` code `failed` without Web Locks or IndexedDB, as in some private windows and
  * in server rendering. Call `navigator.storage.persist()` so that the browser does not evict the data.
  *
- * A page that returns from the back/forward cache reopens its storage. If that fails, the status is `failing`
- * immediately and `onError` is called once. The store retries until the storage opens, and then saves everything.
- *
  * @example
  * ```ts
  * import { addWinsSet, eventual } from 'meldkit'
@@ -54,6 +51,10 @@ export interface IndexedDbOptions {
  * const schema = { cart: eventual(addWinsSet<string>()) }
  * const openShop = () => open(schema, { storage: indexedDbStorage('shop') })
  * ```
+ *
+ * @remarks
+ * A page that returns from the back/forward cache reopens its storage. If that fails, the status is `failing`
+ * immediately and `onError` is called once. The store retries until the storage opens, and then saves everything.
  *
  * @see docs/storage.md
  */

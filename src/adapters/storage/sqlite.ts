@@ -61,9 +61,9 @@ interface DurableStorage {
  * Creates a storage in your SQLite database. Storages with different names share the database, and closing one leaves
  * it open.
  *
- * It uses the tables `meldkit_records` and `meldkit_storages`. A second store with the same name and database object
- * rejects with the code `locked`. In `expo-sqlite`, all objects of one path share a connection and this lock, except
- * those opened with `useNewConnection`.
+ * The storage uses the tables `meldkit_records` and `meldkit_storages`. A second store with the same name and database
+ * object rejects with the code `locked`. In `expo-sqlite`, all objects of one path share a connection and this lock,
+ * except those opened with `useNewConnection`.
  *
  * @param name Default: the empty string.
  * @throws InvariantError `argument` if the driver is not supported.

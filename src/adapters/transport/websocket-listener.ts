@@ -33,6 +33,7 @@ export interface WebSocketServerOptions {
    * Default: any path. If `server` has other listeners, only requests for the subprotocol `meldkit.1` are then
    * accepted.
    *
+   * @remarks
    * If two stores have the same path, the newer one gets the connections. The stores of a server share one `upgrade`
    * listener, which is removed with the last store.
    */

@@ -90,9 +90,9 @@ export const subprotocol = 'meldkit.1'
 /**
  * Creates a transport that connects to a WebSocket server and reconnects automatically.
  *
- * In a browser, the `online` and `offline` events make it test its connection. It closes the connection after 600 ms
- * and two round trips without an answer. One that answers stays open, since an offline machine may still reach a local
- * server.
+ * In a browser, the `online` and `offline` events make the transport test its connection. It closes the connection
+ * after 600 ms and two round trips without an answer. One that answers stays open, since an offline machine may still
+ * reach a local server.
  *
  * @throws InvariantError `argument` if there is no global `WebSocket` and none was passed. `open` rejects with the same
  * code if `url` is not a WebSocket address.

@@ -30,6 +30,7 @@ export type ActionValue<S> = {
 /**
  * The argument of `later`: an action to run after this one is saved.
  *
+ * @remarks
  * A restored or copied room has the follow-ups that were open then. Those for itself run again. One for another room
  * runs there only once, also at the end of a chain. Each copy gets the same result, so a failure runs its `orElse`.
  *

@@ -46,7 +46,7 @@ export interface ExplainOptions {
  * - Quorum writes do not overlap, and each reads the newest version first. Sizes that a store would reject are
  *   explained too.
  * - All readers and writers use a strong field equally often, one at a time. The last one to use it needs one round
- *   trip, any other three.
+ *   trip, any other three. A member rejects its own first attempt at once, so the three last about as long as two.
  * - A crash hits a writer that has a storage, right after a write.
  *
  * @throws InvariantError `argument` if a value in the topology or options is out of range, or a quorum exceeds the

@@ -37,8 +37,9 @@ export interface LiveWindow<Shown> extends LiveRows<Shown>, Pick<RowWindow<Shown
 /**
  * The additional method of a strong map's handle.
  *
+ * @remarks
  * - A client can have 1,000 filters per field or group, including those with `keys`. Their limits can add up to 50,000.
- *   Together they may select 10,000 rows, and each row of the map four times. A further filter stays `pending` with a
+ *   Together they may select four times the rows of the map, plus 10,000. A further filter stays `pending` with a
  *   `reason`, and loads once there is room.
  * - The `value` of the rows is always a map. While a longer window is `pending`, it shows the rows of the shorter one.
  *   Other pending rows are empty. Saved rows and totals are `stale` after an offline reload.

@@ -49,14 +49,6 @@ const repeats = 35
  * Checks that applications cannot change a version through a view, a draft or an argument. These laws are not part of
  * {@link laws}, because a correct type may rely on its callers instead.
  *
- * All built-in types pass. Your type must do this:
- *
- * - read-only views: Freeze its view at every depth. The mutators of a `Map`, `Set` or `Uint8Array` must throw.
- * - private bytes: Show copies of its stored bytes.
- * - copied arguments, copied content: Copy what mutators and `reconcile` receive, for example with `checkValue`.
- * - drafted bytes: Show bytes only in plain objects, arrays and maps, which have drafts.
- * - large states: Give the same delta on equal states, also after one edit was repeated 70 times.
- *
  * @example
  * ```ts
  * import { immutability, laws } from 'meldkit/laws'
@@ -64,6 +56,15 @@ const repeats = 35
  * const options = { laws: [...laws, ...immutability] }
  * options.laws.some(law => law.name === 'read-only views') // => true
  * ```
+ *
+ * @remarks
+ * All built-in types pass. Your type must do this:
+ *
+ * - read-only views: Freeze its view at every depth. The mutators of a `Map`, `Set` or `Uint8Array` must throw.
+ * - private bytes: Show copies of its stored bytes.
+ * - copied arguments, copied content: Copy what mutators and `reconcile` receive, for example with `checkValue`.
+ * - drafted bytes: Show bytes only in plain objects, arrays and maps, which have drafts.
+ * - large states: Give the same delta on equal states, also after one edit was repeated 70 times.
  *
  * @see docs/laws.md#test-immutability
  */

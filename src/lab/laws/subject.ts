@@ -100,6 +100,7 @@ function deepFreezer(): <Value>(value: Value) => Value {
 /**
  * A data type under test, with its edits. Use few keys and values, so that edits conflict often.
  *
+ * @remarks
  * A correct type need not reach every view: a lattice only grows. If its `reconcile` rejects a view with an
  * `InvariantError` of code `value`, the laws do not expect `reconcile` or undo to reach that view. Set `reconciles` or
  * `undoes` on the subject to decide this yourself. `() => true` forbids every rejection.

@@ -26,6 +26,7 @@ export interface NodeCapacity {
 /**
  * The limits of all nodes, as plain JSON.
  *
+ * @remarks
  * Latency adds to the time of a transfer. Timers, a node's messages to itself and the links of clients have no limits.
  * The report counts dropped messages in the notes `buffer full` and `inbox full`. `inboxMax` also applies during a
  * pause.

@@ -73,13 +73,6 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
  * With `incarnation: 'kept'` and one of `dataLossFaults`, there is no check after each step, and nodes need not
  * converge once a fork is detected.
  *
- * It checks that:
- *
- * - Replicas and reads that have seen the same dots (change ids) have equal views and bytes, at any time.
- * - No two acknowledged edits share a dot.
- * - All nodes converge after the faults stop. They must have every acknowledged edit, unless the faults can destroy a
- *   disk or remove a node.
- *
  * @example
  * ```ts
  * import { pnCounter } from 'meldkit'
@@ -93,6 +86,14 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
  * })
  * simulate(likes, { seeds: 10 }).failure // => undefined
  * ```
+ *
+ * @remarks
+ * The scenario checks that:
+ *
+ * - Replicas and reads that have seen the same dots (change ids) have equal views and bytes, at any time.
+ * - No two acknowledged edits share a dot.
+ * - All nodes converge after the faults stop. They must have every acknowledged edit, unless the faults can destroy a
+ *   disk or remove a node.
  *
  * @see docs/simulate.md
  */

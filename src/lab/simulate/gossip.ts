@@ -107,6 +107,7 @@ export interface GossipOptions<T extends AnyCrdt, Op> {
    * `fresh` uses a new replica id at every start. `kept` reuses the id unless a record is damaged, which is unsafe if a
    * disk loses data. Default: `fresh`.
    *
+   * @remarks
    * With `kept`, these can follow any of the `dataLossFaults`:
    *
    * - Old and new changes end at the same dot. The writer is rejected with a `ForkedReplicaError` (note `fork`).

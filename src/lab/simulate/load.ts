@@ -13,6 +13,7 @@ import type { Action } from './schedule'
  * Ordinary clients wait for each reply, so they slow down with the system. These calls start whether or not earlier
  * ones have ended.
  *
+ * @remarks
  * A call is abandoned after `timeoutMs`. With the `retry` fault, it first retries up to twice, on any node. A schedule
  * holds at most 100,000 calls, and timelines show them in the column `load`.
  *

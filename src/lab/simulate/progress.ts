@@ -16,6 +16,7 @@ import type { Action, Schedule } from './schedule'
  * The run fails at the first window of time with too few successes. The problem has the kind `check`, and its verdict
  * has the guarantee `progress`. If the history also violates `check`, that is reported instead.
  *
+ * @remarks
  * A fault suspends the check. The note `progress checked` counts the windows. If faults leave few of them, lengthen the
  * load or shorten the windows.
  *

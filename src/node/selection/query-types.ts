@@ -26,14 +26,14 @@ type Equalities<Row> = { readonly [Name in keyof Row]?: Extract<Row[Name], Scala
 /**
  * Selects rows of a map. A row must meet all conditions, so `{}` selects every row.
  *
+ * @remarks
  * - An invalid filter throws. One that exceeds a limit fails alone: it has a `reason`, and loads once it fits. For an
  *   eventual or causal map, `onError` receives that reason too.
  * - A client can have 1,000 filters besides plain lists of `keys`, and 4 MiB of filters. The limits of its windows can
  *   add up to 50,000. Tabs share these numbers, and so do the clients of an edge server with `onDemand`.
  * - A store keeps the latest 2,000 filters without a subscriber. At most 100 of them have no `keys`, and 200 are on
  *   strong maps. Their windows have about 20,000 rows in all.
- * - Rows are not dropped while the client is offline. Rows with pending changes stay, and so do the last 1,000 that an
- *   undo history may need.
+ * - The last 1,000 rows that an undo history may need stay loaded.
  * - The time of `keepRows` continues across reloads and tabs. Kept rows still sync, so they leave when the user may no
  *   longer read them.
  * - Without `onDemand`, the first call of `rows` in a browser may have to load code. Until then the rows are empty, and
@@ -53,6 +53,7 @@ export interface RowQuery<Row = unknown> extends Pick<RowFilter, 'keys' | 'prefi
    * A value is a string, number, boolean or null. A range has `$gt`, `$gte`, `$lt` or `$lte`, with strings, numbers or
    * dates. It matches only values of its own type. A nested condition looks like `{ position: { column: 'todo' } }`.
    *
+   * @remarks
    * A server indexes a property of `where` once a search exceeds 1,000 rows. It builds the index in slices, while only
    * that filter waits. An index lasts until its room closes, and counts in the memory budget.
    *
@@ -82,6 +83,7 @@ export interface WindowQuery<Row = unknown> extends RowQuery<Row> {
    * Values ascend as null, booleans, numbers, strings. A missing value counts as null, and a date as a number. Strings
    * compare by UTF-16 code units.
    *
+   * @remarks
    * An `mvMap` cannot be sorted.
    */
   readonly sortBy?: SortPath<Row>

@@ -22,9 +22,10 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
   /**
    * The id of the signed-in user, as in `user.id`. Each user has separate data. Default: none, for a guest.
    *
-   * It may differ from the server's id. Each room then keeps the id of its first connection. Once a server has returned
-   * `user` itself as the id, new rooms accept no other. To require that from the start, also pass `user` in the options
-   * of each path. Use `discard` or `signOut` to delete work.
+   * @remarks
+   * This id may differ from the server's. Each room then keeps the id of its first connection. Once a server has
+   * returned `user` itself as the id, new rooms accept no other. To require that from the start, also pass `user` in
+   * the options of each path. Use `discard` or `signOut` to delete work.
    */
   readonly user?: string | undefined
   /** Returns the token for a connection. If it fails, the client retries. `onError` or the console gets the error. */
@@ -35,6 +36,7 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
    * The names are `rooms:user:path:room` for a room, `rooms:user` for the list of rooms, and `rooms-leaving` for
    * unfinished sign-outs. If two applications share an origin, add a prefix to them.
    *
+   * @remarks
    * A room stays on the device until you discard it or sign out. A storage without `delete` is emptied instead.
    */
   readonly storage: (name: string) => Storage

@@ -20,8 +20,9 @@ export interface RoomClientVerbs {
    * Signs the user out in all tabs, and deletes their data from this device. Resolves to `failed` unless the servers
    * have saved all work, for which it waits briefly.
    *
+   * @remarks
    * - Work includes changes, calls, and strong and quorum operations. Each connected tab waits up to 5 s for it.
-   * - It also fails if a tab does not respond within 10 s. A frozen tab follows when it is visible again.
+   * - The sign-out also fails if a tab does not respond within 10 s. A frozen tab follows when it is visible again.
    * - On a full disk it fails with the cause, unless you pass `discard`.
    * - Other users keep their data.
    * - No change is lost silently. While the tabs agree, their stores throw on changes and calls. That usually lasts
@@ -82,6 +83,7 @@ export interface UnsentRoom extends RoomAddress {
    * An accepted change still counts, because the server can crash before its next write. Behind an edge server, it
    * counts until the central server has saved it. A server without a storage reports changes as saved at once.
    *
+   * @remarks
    * Data that the client has imported, or returned after a data loss, counts as one change.
    */
   readonly count: number

@@ -162,12 +162,6 @@ export interface TestRooms<S> extends AsyncDisposable {
    *
    * A day takes well under a second, or a few seconds while a client keeps renewing its presence.
    *
-   * `vi.advanceTimersByTimeAsync` runs the app's timers too, but does not wait for hooks that take real time. After
-   * `vi.advanceTimersByTime`, the app catches up at the next `settle()`.
-   *
-   * A timer of the app also runs after its length in real time, so nothing waits longer than in production. The fake
-   * date stands still meanwhile, so follow-ups and `until` stay exact.
-   *
    * @example
    * ```ts
    * import { eventual, pnCounter } from 'meldkit'
@@ -177,6 +171,13 @@ export interface TestRooms<S> extends AsyncDisposable {
    * await app.advance('2m')
    * await app.close()
    * ```
+   *
+   * @remarks
+   * `vi.advanceTimersByTimeAsync` runs the app's timers too, but does not wait for hooks that take real time. After
+   * `vi.advanceTimersByTime`, the app catches up at the next `settle()`.
+   *
+   * A timer of the app also runs after its length in real time, so nothing waits longer than in production. The fake
+   * date stands still meanwhile, so follow-ups and `until` stay exact.
    */
   readonly advance: (time: Duration) => Promise<void>
   /**

@@ -30,6 +30,7 @@ export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise ex
    * The maximum age of a `fresh` read, such as `'5s'`. Such a read includes every write that any member had that long
    * ago.
    *
+   * @remarks
    * - The age counts from a poll, by the reader's clock. Drift stretches the limit, typically by 0.05 %.
    * - Sleep or a clock change can make reads briefly stale. If the clock is set back during a longer sleep, the age is
    *   too low by that amount.

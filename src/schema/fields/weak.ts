@@ -32,8 +32,9 @@ export interface WeakOptions {
   /**
    * The time a value stays visible after its writer last sent it. Default: `'30s'`.
    *
-   * The reader's clock measures it, and the transit time adds to it. Setting that clock forward expires values early,
-   * until they are resent. A value is forgotten after twice this time.
+   * @remarks
+   * The reader's clock measures this time, and the transit time is added. Setting that clock forward expires values
+   * early, until they are resent. A value is forgotten after twice this time.
    *
    * In each such period, 20 idle and fully connected stores send 1,140 messages of 60 bytes. With a server, 20 clients
    * cause 270 messages of 160 bytes, and 100 clients cause 1,600 of 600 bytes.

@@ -129,10 +129,6 @@ export const deletionsOf = ({ records, damaged }: StorageSession): readonly Reco
  *
  * A change counts as pending work until the server has saved it. `close()` waits up to 3 s for that.
  *
- * A second tab cannot read the storage, so it opens. If it later finds another user's work there, `onError` gets the
- * error, and the tab continues in memory. Tabs of different users refuse each other. With `user`, so do clients that
- * are connected through a port or a hub.
- *
  * @example
  * ```ts
  * import { OtherUserError } from 'meldkit/store'
@@ -140,6 +136,11 @@ export const deletionsOf = ({ records, damaged }: StorageSession): readonly Reco
  * const ownerIn = (error: unknown) => (error instanceof OtherUserError ? error.user : undefined)
  * ownerIn(new OtherUserError('notes', 'ann')) // => 'ann'
  * ```
+ *
+ * @remarks
+ * A second tab cannot read the storage, so it opens. If it later finds another user's work there, `onError` gets the
+ * error, and the tab continues in memory. Tabs of different users refuse each other. With `user`, so do clients that
+ * are connected through a port or a hub.
  *
  * @see docs/users.md
  */

@@ -38,46 +38,8 @@ export const unreadableRowReason = 'There is no permission to change this row.'
 /**
  * A local change that a server rejected, or a queued call that did not succeed. `onRejected` receives it.
  *
- * An allowed change can be rejected because of another rejection:
- *
- * - An undo is rejected as a whole if it reverts accepted and rejected changes together. So is the undo of a change
- *   that had replaced or removed what a rejected one had written.
- * - A list item's deletion and its restoring undo may both be rejected. An edit of that item is then rejected if the
- *   item has changed otherwise meanwhile, or if it edits a tree, a movable list or a format inside it.
- * - A change may be rejected while its user may not read its field. If the user regains that permission, later pending
- *   changes to that field may be rejected too. In a register, a set or a map of values, that happens only if the
- *   rejected change had replaced or removed that value.
- * - Two tabs may change one counter or list item at the same time. If one change is rejected, a reset of that counter
- *   or an edit of that item may be rejected too.
- * - A server whose schema lacks a field with initial content may reject the first edit of that field. The later pending
- *   edits of that field are rejected too.
- *
- * A user who may write nothing cannot send changes that were made under another replica name. They are rejected, and so
- * are the later pending changes of that replica, and pending edits of their content. Their receipts are `unknown`. The
- * server keeps no record of the first ones, so another tab can send them again once they are allowed.
- *
- * A server may lose a change, of which no returning client may restore some field. The server logs a warning, the
- * author's receipt is `unknown`, and the rejection names the field:
- *
- * - Pending edits of the lost content are rejected, also if they arrive before a client that restores it.
- * - The server may already have accepted a change that removes or overwrites a lost value. A client that may not
- *   restore that field then restores none. If the server loses that change too, it cannot be restored while the value
- *   is missing.
- *
- * A restored server may decide differently about a change. That is reported alike, and the new verdict counts:
- *
- * - Clients that know the old verdict cannot restore the fields of that change. Later pending changes to those with
- *   counters may be rejected.
- * - A pending change is rejected if it would now have another effect than its author saw, such as a removal that leaves
- *   its element.
- * - A lost reset is not restored if it had included the rejected amount.
- * - Clients cannot restore any field if the server now accepts what it had rejected, or does not know the fields of
- *   that change. Its storage has them for its last 100 rejections, except those that an edge server or a client had
- *   asked for. An export has none.
- *
- * A client of an edge server may reach the central one directly, and pass on another user's provisional change. That
- * server may refuse it, by a rule or by this client's permissions. The client's pending edits of that content are then
- * rejected, and so are its edits of what that user wrote afterwards. The other user's changes get their own verdicts.
+ * @see docs/pending-changes.md#handle-a-rejected-change
+ * @see docs/internals/outbox.md#rejections-of-allowed-changes
  */
 export interface Rejection {
   /** The name of the server, or of this store if an edit in an editor broke a rule. */
@@ -89,6 +51,7 @@ export interface Rejection {
   /**
    * Rows of the map `data[0]` as this client had them, if the server has lost their latest changes and refuses them.
    *
+   * @remarks
    * A client with lost changes uploads all its rows and downloads them again, and its pending changes wait for that.
    *
    * If another device made the lost changes, the client first gives that one 30 s to return them. Pending edits that
@@ -104,6 +67,7 @@ export interface Rejection {
    * The change itself. Absent if an editor's edit broke a rule, an import was refused, or the server has lost the
    * data.
    *
+   * @remarks
    * It is also absent for changes that did not wait in an outbox, which the server decides field by field. These are
    * unsent changes and exports from before an upgrade, and all but the last 10,000 changes of a store that never had
    * `peers`. Peers that know of no server give up their outboxes after 1,000 changes.
@@ -112,6 +76,7 @@ export interface Rejection {
   /**
    * The queued call, if this is about one. With the outcome `unknown`, it may have run.
    *
+   * @remarks
    * It is reported in each open tab in which no promise waits for it. If neither a listener nor a promise receives a
    * failure, it stays in the storage until a store with `onRejected` opens. The last 1,000 are kept. After a crash, one
    * may be reported again.
@@ -122,25 +87,8 @@ export interface Rejection {
 /**
  * A rejected change, with enough of its content to offer it to the user again.
  *
- * The changes after a rejected change keep the effect that their author saw. In five cases, more data remains than if
- * the rejected change had never been made:
- *
- * - `clear` removes only what its author saw. An element returns if the rejected change had removed it.
- * - Edits that cancel each other within one change have no effect. Adding and then removing a set element does not
- *   remove the element that returns.
- * - A restored change keeps its accepted form. A server may lose two accepted changes, and then reject the first. If
- *   the second had removed or overwritten its value, the value from before both returns.
- * - An undo can restore rejected content if it reverts a row deletion, a format or a move in a tree, and someone else
- *   overwrote that content at the same time. The server checks that as a new change.
- * - An undo can restore another user's rejected content that was accepted at first: by an edge server, or by a server
- *   that then lost it. That is a new change too.
- *
- * A server can also refuse a change that a client only passes on, and accept it or its successors later by another
- * route. Text and list items that this client had inserted next to that content stay, and the client logs a warning.
- * Their order relative to that content can change, as if both had been inserted at the same time.
- *
- * A write that changes nothing locally is no change, and its receipt has no `operation`. For example, it removes an
- * element that a pending change has removed. It does not take effect if that change is rejected.
+ * @see docs/pending-changes.md#handle-a-rejected-change
+ * @see docs/internals/outbox.md#data-that-remains-after-a-rejection
  */
 export interface RejectedChange {
   /** The id of the change, as its receipt has it. */

@@ -42,7 +42,7 @@ export interface CheckTokenOptions<Answer extends Admission = Admission> {
    * The names of this server. The claim `aud` must have one. Default: tokens with `aud` are refused, unless `admit`
    * reads it.
    *
-   * `admit` then decides itself. Copying all claims counts as reading `aud`.
+   * If `admit` reads `aud`, it must check that claim itself. Copying all claims counts as reading `aud`.
    */
   readonly audience?: string | readonly string[] | undefined
   /**

@@ -162,12 +162,14 @@ export interface Permissions {
    * A strong `group` is read as one. If `read` omits one of its fields, the client can use the rest of the group until
    * that field has data. In a group with a map or set, it can always use the rest.
    *
-   * List a field of a group before anyone writes it, or keep it in another group.
+   * @remarks
+   * So add a new field of a group to `read` before anyone writes it, or keep it in another group.
    */
   readonly read?: true | readonly string[]
   /**
    * False if the peer must not receive text and list items that were deleted before it connected. Default: true.
    *
+   * @remarks
    * Without the history:
    *
    * - `at` throws on such a client for versions before the deletions that it lacks.
@@ -206,6 +208,7 @@ export interface Permissions {
    * While the peer is connected, no other user can connect under its name. Its `id`, or the value itself if it is a
    * string or a number, identifies the user that pending work belongs to.
    *
+   * @remarks
    * If `permit` changes the id of a client with the option `user` or a name like `ann:phone`, that client reconnects.
    */
   readonly user?: unknown

@@ -30,6 +30,7 @@ export interface LinkLimits extends FrameLimits {
 /**
  * The limits of a store's connections, in total and for each one.
  *
+ * @remarks
  * A connection that exceeds a limit of its own is closed. Senders split large messages into frames. A corrupt,
  * truncated, repeated or reordered frame closes the connection, and `onRefused` receives the reason.
  *

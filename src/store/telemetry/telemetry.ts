@@ -38,15 +38,6 @@ export interface TelemetryOptions {
  * It counts each read and change, and records a duration and a span for each operation and engine call. It never
  * reports field values.
  *
- * - `meldkit.outcome` is `ok`, `failed` or `unknown`. Unless it is `ok`, `error.type` is set; it names the error if
- *   your function threw.
- * - Rounds per operation measure contention. An uncontended update takes one or two.
- * - Engine calls do not write `db.client.operation.duration`, so database instrumentation does not count them twice.
- * - Gauges are read at collection time, for all open stores and servers that share a meter provider. The SDK's resource
- *   identifies the process.
- * - A gauge is 0 once the last of them has closed, and so is `meldkit.rooms.ready`. Counters keep the share of closed
- *   servers.
- *
  * @example
  * ```ts
  * import { eventual, pnCounter } from 'meldkit'
@@ -56,6 +47,17 @@ export interface TelemetryOptions {
  * const shop = await open({ visits: eventual(pnCounter()) }, { observer: telemetry() })
  * await shop.close()
  * ```
+ *
+ * @remarks
+ * - `meldkit.outcome` is `ok`, `failed` or `unknown`. Unless it is `ok`, `error.type` is set; it names the error if
+ *   your function threw.
+ * - Rounds per operation measure contention. An uncontended update takes one or two, or three if another member made
+ *   the previous one.
+ * - Engine calls do not write `db.client.operation.duration`, so database instrumentation does not count them twice.
+ * - Gauges are read at collection time, for all open stores and servers that share a meter provider. The SDK's resource
+ *   identifies the process.
+ * - A gauge is 0 once the last of them has closed, and so is `meldkit.rooms.ready`. Counters keep the share of closed
+ *   servers.
  *
  * @see docs/telemetry.md
  */

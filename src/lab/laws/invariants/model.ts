@@ -48,7 +48,8 @@ export interface InvariantOperation<S extends Schema, Input = unknown> {
 /**
  * Options of {@link checkInvariant} and {@link assertInvariant}.
  *
- * The search delivers changes by the guarantee of their field. Edits under different items of this list never arrive
+ * @remarks
+ * The search delivers changes by the guarantee of their field. Edits of two kinds in the list below never arrive
  * together. Initial content is on every replica from the start.
  *
  * - `weak`: Each field travels alone. Values may be lost, arrive late or expire.
