@@ -7,7 +7,9 @@ import { pathToFileURL } from 'node:url'
 import { chromium as browserType } from 'playwright'
 import { launchOptions } from '../chromium.mjs'
 import { root } from '../ensure-install.mjs'
+import { importTs } from '../run-ts.mjs'
 import { contentOf } from '../site/page-content.mjs'
+import { questions } from './site-questions.mjs'
 
 const site = join(root, 'docs', 'api')
 /** Each search with the pages that must be among its first five results. */
@@ -28,6 +30,26 @@ const options = {
   'meldkit/functions/list': ['onConflict', 'delete'],
 }
 
+/** Returns the required members that a page does not list with a summary. */
+function missingIn(html, { members, hasValue }) {
+  const listed = [...html.matchAll(/class="member">(\w+)<\/a>.*?<dd>(.*?)<\/dd>/gs)]
+  const missing = members.filter(member => !listed.some(([, name, summary]) => name === member && summary !== ''))
+  return [...new Set(missing), ...(hasValue && !html.includes('class="tsd-signature value"') ? ['its value'] : [])]
+}
+
+const { requiredMembers } = await importTs('scripts/check/site-methods.mjs')
+const required = await requiredMembers()
+const htmlOf = ({ path }) => readFileSync(join(site, `reference/${path}.html`), 'utf8')
+const gaps = required.flatMap(each => missingIn(htmlOf(each), each).map(member => `${each.path}: ${member}`))
+assert.deepEqual(gaps, [], 'The reference does not list these members.')
+assert.ok(required.length >= 27 + 7 + 1, 'Not all data types, guarantees and Store were checked.')
+
+// These mutants prove that a missing method is found.
+for (const [name, method] of Object.entries({ orMap: 'delete', strong: 'update', Store: 'transaction' })) {
+  const page = required.find(({ path }) => path.endsWith(`/${name}`))
+  assert.deepEqual(missingIn(htmlOf(page).replaceAll(`"member">${method}<`, '"member">other<'), page), [method])
+}
+
 const browser = await browserType.launch(launchOptions())
 try {
   const page = await browser.newPage({ viewport: { width: 360, height: 740 } })
@@ -42,14 +64,25 @@ try {
     const firstResults = page.locator('#tsd-search-results li:nth-child(-n+5)')
     for (const path of expected) await firstResults.locator(`a[href$="${path}"]`).waitFor()
   }
+  const unanswered = []
+  for (const [question, answers] of Object.entries(questions)) {
+    await page.fill('#tsd-search-input', question)
+    const links = page.locator('#tsd-search-results li:nth-child(-n+3) a')
+    const found = await links.evaluateAll(all => all.map(({ href }) => href))
+    if (!answers.some(answer => found.some(url => url.endsWith(`/${answer}`)))) unanswered.push({ question, found })
+  }
+  assert.deepEqual(unanswered, [], 'The first three results do not answer these questions.')
 
   await visit('index.html')
   await page.click('#tsd-toolbar-menu-trigger')
   await page.click('#tsd-nav-container >> text=API reference')
-  assert.equal(await page.locator('.col-content h2').first().innerText(), 'Primitives')
-  await page.click('.col-content >> text="Open a store"')
+  assert.equal(await page.locator('.col-content h2').first().innerText(), 'The five primitives')
+  await page.click('.col-content a:text-is("Open a store")')
   await page.click('.col-content a:text-is("open")')
   await page.getByText("import { open } from 'meldkit/store'").first().waitFor()
+
+  const optionNames = await page.locator('.options dt > :first-child').allInnerTexts()
+  assert.deepEqual(optionNames.slice(0, 2), ['storage', 'peers'])
 
   for (const [path, [name, type]] of Object.entries(options)) {
     await visit(`reference/${path}.html`)
@@ -73,7 +106,7 @@ try {
 
   assert.deepEqual(errors, [])
   console.log(
-    `site: search, navigation and options work. ${paths.length} pages fit a phone and clip no code at 1,360 px.`,
+    `site: search, navigation, methods and options work. ${paths.length} pages fit a phone and clip no code at 1,360 px.`,
   )
 } finally {
   await browser.close()

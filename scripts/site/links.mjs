@@ -43,7 +43,7 @@ function linkEssentials(project) {
 const titleOf = ({ content }) => /^# (.*)/m.exec(content.map(({ text }) => text).join(''))[1].replaceAll('`', '')
 
 /**
- * Turns each path such as `docs/store.md#wait-until-a-change-is-saved` into a link with the title of the page. TypeDoc checks the anchor.
+ * Turns each path such as `docs/store.md#names` into a link with the title of the page. TypeDoc checks the anchor.
  */
 function linkGuides(part, project) {
   if (part.kind !== 'text') return [part]

@@ -44,7 +44,7 @@ export function optionList(context, options) {
 export function memberList(context, members) {
   const items = commonFirst(members.filter(({ name }) => !name.startsWith('~'))).map(member => {
     const link = element('a', { href: context.urlTo(member), class: 'member' }, member.name)
-    const calls = signaturesOf(member).map(each => signature(context, each))
+    const calls = signaturesOf(member).map(call => shortSignature(context, call))
     const types = calls.length > 0 ? calls : [[member.flags.isOptional && '?', ': ', context.type(member.type)]]
     return [types.map(type => element('dt', null, link, type)), element('dd', null, summaryOf(context, member))]
   })
@@ -52,6 +52,12 @@ export function memberList(context, members) {
 }
 
 const signature = (context, call) => context.memberSignatureTitle(call, { hideName: true })
+
+/** Leaves out the types of the parameters, which can fill many lines. */
+function shortSignature(context, { parameters = [], type }) {
+  const names = parameters.map(({ name, flags }) => `${flags.isRest ? '...' : ''}${name}${flags.isOptional ? '?' : ''}`)
+  return [`(${names.join(', ')})`, type.name !== 'void' && [': ', context.type(type)]]
+}
 
 const summaryOf = (context, member) =>
   context.commentShortSummary(describedBy(member) ?? describedType(member) ?? member)

@@ -7,7 +7,7 @@ import { exportNamed, isCommon } from './reference.mjs'
 
 const element = JSX.createElement
 const localHandles = { 'Methods of the field': 'LocalHandle', 'More methods of a map': 'LocalRows' }
-/** The handle types of each guarantee, by heading. scripts/check/site-methods.ts compares them with real handles. */
+/** The handle types of each guarantee, by heading. scripts/check/site-methods.mjs compares them with real handles. */
 const handles = {
   weak: { 'Methods of the field': 'WeakHandle', 'Edit methods': 'WeakEdit' },
   eventual: localHandles,
@@ -35,7 +35,7 @@ export function listsOf(name) {
   if (results.some(contractOf)) return dataTypeLists(results.filter(contractOf))
   return results
     .filter(result => isCommon(name) && isUsedDirectly(result))
-    .map(owner => ({ title: `Methods of ${owner.name}`, owner }))
+    .map(owner => ({ title: `Methods of ${owner.name}`, owner, isResult: true }))
 }
 
 /** Returns the lists for a guide to data types or a guarantee: those of each function whose `@see` names the guide. */

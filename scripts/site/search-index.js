@@ -11,17 +11,25 @@ const fillers = new Set(
 /** `undoOf` is also found as "undo", and "deletes" as "deleting". */
 const termsOf = word => [...new Set([word, ...word.split(/(?<=[a-z])(?=[A-Z])/)])].map(stemmer)
 
+/**
+ * Repeats the title and summary to give them weight, as BM25F does. With a field for each, one word that occurs in all
+ * fields would beat a section that has every word of the query.
+ */
+const weighted = ({ title, summary, parent, text }) =>
+  `${`${title} `.repeat(6)}${`${summary} `.repeat(3)}${parent} ${text}`
+
 export async function indexOf(sections) {
   const index = new MiniSearch({
     idField: 'url',
-    fields: ['title', 'parent', 'summary', 'text'],
+    fields: ['words'],
     storeFields: ['title', 'parent', 'summary', 'boost'],
+    extractField: (section, field) => (field === 'words' ? weighted(section) : section[field]),
     processTerm: termsOf,
     searchOptions: {
       processTerm: stemmer,
+      bm25: { k: 3, b: 0.55, d: 0 },
       // The last word may be unfinished.
       prefix: (term, at, terms) => at === terms.length - 1 && term.length > 2,
-      boost: { title: 2, parent: 0.7, summary: 1.5 },
       boostDocument: (_url, _term, { boost }) => boost,
     },
   })
@@ -29,16 +37,19 @@ export async function indexOf(sections) {
   return index
 }
 
-/** Returns the best sections. An exact name comes first, and spelling mistakes count only if nothing else matches. */
+/** Returns the best sections. Pages of that name come first. Spelling mistakes count only if nothing else matches. */
 export function search(index, query) {
-  const words = MiniSearch.getDefault('tokenize')(query).filter(word => word && !fillers.has(word.toLowerCase()))
-  const wanted = words.join(' ') || query
+  const wanted = withoutFillers(query) || query
   const exact = index.search(wanted)
   const found = exact.length > 0 ? exact : index.search(wanted, { fuzzy: 0.3 })
-  const isNamed = ({ id, title }) => title === query && !id.includes('#')
-  // A section that has the words in its title or summary is about them. Other sections only mention them.
-  const isInLead = fields => fields.some(field => field !== 'text')
-  const coverage = ({ match }) => Math.min(1, Object.values(match).filter(isInLead).length / (words.length || 1))
-  const rank = result => result.score * (0.5 + coverage(result) ** 2)
-  return found.sort((a, b) => isNamed(b) - isNamed(a) || rank(b) - rank(a)).slice(0, 12)
+  const isNamed = ({ id, title }) => !id.includes('#') && `${withoutFillers(title)} `.startsWith(`${wanted} `)
+  const nameMatch = result => (isNamed(result) ? (result.title === query) + (result.boost > 0.5) : 0)
+  // MiniSearch multiplies a score by the number of matching words, which favors long sections too much.
+  const rank = ({ score, queryTerms }) => score / Math.sqrt(queryTerms.length)
+  return found.sort((a, b) => nameMatch(b) - nameMatch(a) || rank(b) - rank(a)).slice(0, 12)
 }
+
+const withoutFillers = text =>
+  MiniSearch.getDefault('tokenize')(text.toLowerCase())
+    .filter(word => word !== '' && !fillers.has(word))
+    .join(' ')

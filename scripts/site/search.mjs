@@ -59,23 +59,27 @@ function sectionsOf({ model, url, contents }, everyday) {
   const boost = model.isDocument() ? guideBoost(url) : nameBoost(model, everyday)
   const sectionOf = (url, title, parent, html) => {
     const text = plainText(entry === undefined ? html : paragraphsOf(html).join(' '))
-    const [firstSentence] = plainText(paragraphsOf(html)[0] ?? '').split(/(?<=[.:?]) /)
+    const [firstSentence] = plainText(paragraphsOf(html)[0] ?? '').split(/(?<=[.?]) /)
     return { url, title, parent, summary: firstSentence, text, boost }
   }
   const found = [sectionOf(url, model.name, entry ?? 'Guide', introduction)]
   for (let at = 0; at < rest.length; at += 3) {
     const [anchor, title, body] = rest.slice(at, at + 3)
-    found.push(sectionOf(`${url}#${anchor}`, plainText(title), model.name, body))
+    const section = sectionOf(`${url}#${anchor}`, plainText(title), model.name, body)
+    found.push({ ...section, boost: boost * (model.isDocument() ? 0.9 : 0.75) })
   }
   return found
 }
 
-const guideBoost = url => (/internals|CHANGELOG|CONTRIBUTING|benchmarks\/|upgrading.html/.test(url) ? 0.3 : 1)
+function guideBoost(url) {
+  if (/internals|CHANGELOG|CONTRIBUTING|benchmarks\/|upgrading/.test(url)) return 0.3
+  return /guides\/(store|getting-started)\./.test(url) ? 1.15 : 1
+}
 
 function nameBoost(name, everyday) {
   if (isLowLevel(name)) return 0.25
-  if (everyday.has(name)) return 1
-  return name.kindOf(ReflectionKind.Function) ? 0.7 : 0.5
+  if (everyday.has(name)) return 0.95
+  return name.kindOf(ReflectionKind.Function) ? 0.75 : 0.6
 }
 
 /** Returns the paragraphs, without signatures and examples. */

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { posix, relative } from 'node:path'
 import { Comment, DefaultTheme, DefaultThemeRenderContext, JSX, KindRouter, PageEvent, ReflectionKind } from 'typedoc'
 import { essentialsOf } from './links.mjs'
-import { memberList, optionList } from './members.mjs'
+import { optionList } from './members.mjs'
 import { heading, listsOf, listsOfGuide, renderLists } from './methods.mjs'
 import { optionsOf } from './options.mjs'
 import { entryOf, isCommon } from './reference.mjs'
@@ -91,35 +91,9 @@ function guideSections(paths) {
 class SiteContext extends DefaultThemeRenderContext {
   constructor(...parts) {
     super(...parts)
-    const {
-      commentSummary,
-      header,
-      index,
-      memberSignatures,
-      moduleReflection,
-      reflectionPreview,
-      typeDetailsIfUseful,
-    } = this
-    const lists = entryOf.has(this.model) ? listsOf(this.model) : []
-    // A function with lists starts with its summary, so its overloads do not repeat that.
-    const lead = lists.length > 0 ? this.model.signatures?.[0] : undefined
-    const textOf = ({ comment }) => Comment.combineDisplayParts(comment?.summary)
-    this.commentSummary = owner => (lead && textOf(owner) === textOf(lead) ? undefined : commentSummary(owner))
-    this.memberSignatures = owner => [
-      lead?.parent === owner && [
-        commentSummary(lead),
-        renderLists(this, lists),
-        heading(this, 'Parameters and options'),
-      ],
-      memberSignatures(owner),
-    ]
-    // An interface with many members is easier to read as a list with summaries than as a declaration and an index.
-    const hasOverview = isCommon(this.model) && this.model.children !== undefined
-    this.reflectionPreview = owner => {
-      if (hasOverview) return JSX.createElement('aside', { class: 'methods' }, memberList(this, owner.children))
-      return (lead === undefined && renderLists(this, lists)) || reflectionPreview(owner)
-    }
-    this.index = owner => (hasOverview ? undefined : index(owner))
+    const { header, moduleReflection, typeDetailsIfUseful } = this
+    if (this.model.kindOf(ReflectionKind.Function)) this.addListsToFunction()
+    if (this.model.kindOf(ReflectionKind.Interface)) this.addListsToInterface()
     this.moduleReflection = owner => [
       this.page.url === 'modules.html' && this.displayParts(essentialsOf(owner).content),
       moduleReflection(owner),
@@ -135,6 +109,33 @@ class SiteContext extends DefaultThemeRenderContext {
         { class: 'tsd-navigation' },
         JSX.createElement('ul', { class: 'tsd-small-nested-navigation', id: 'tsd-nav-container' }),
       )
+  }
+
+  /** The methods of a data type or guarantee follow its summary. Those of another result follow the options. */
+  addListsToFunction() {
+    const { commentSummary, memberSignatures } = this
+    const lists = listsOf(this.model)
+    if (lists.every(({ isResult }) => isResult)) {
+      this.memberSignatures = owner => [memberSignatures(owner), renderLists(this, lists)]
+      return
+    }
+    const [first] = this.model.signatures
+    const textOf = ({ comment }) => Comment.combineDisplayParts(comment?.summary)
+    this.commentSummary = owner => (textOf(owner) === textOf(first) ? undefined : commentSummary(owner))
+    this.memberSignatures = owner => [
+      commentSummary(first),
+      renderLists(this, lists),
+      heading(this, 'Signature'),
+      memberSignatures(owner),
+    ]
+  }
+
+  /** A list with summaries is easier to read than TypeDoc's declaration and index. */
+  addListsToInterface() {
+    const lists = isCommon(this.model) ? [{ title: 'Overview', owner: this.model }] : listsOf(this.model)
+    if (lists.length === 0) return
+    this.reflectionPreview = () => renderLists(this, lists)
+    this.index = () => undefined
   }
 
   /** Returns the title of a page that TypeDoc would name after the project or call a module. Guides have their own. */
