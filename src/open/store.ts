@@ -47,7 +47,7 @@ export type Store<S> = Handles<S> & StoreVerbs<S>
 /** The names of the fields in `store.value`, which can be read without a network. */
 export type LocalNames<S> = NamesOf<S, 'eventual' | 'causal'>
 
-/** The values of all eventual and causal fields, by name. */
+/** The values of all eventual, causal, session and bounded fields, by name. */
 export type StoreValue<S> = {
   readonly [Name in LocalNames<S>]: Value<FieldsOf<S, 'eventual' | 'causal'>[Name]>
 }
@@ -82,7 +82,7 @@ export type RegisterValues<S> = {
  */
 export interface StoreVerbs<S> {
   /**
-   * The current values of all eventual and causal fields. The object keeps its identity until one of them changes.
+   * The current values of all eventual, causal, session and bounded fields. It keeps its identity until one changes.
    *
    * @example
    * ```ts

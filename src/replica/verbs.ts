@@ -337,7 +337,7 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
 }
 
 /**
- * Encodes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
+ * Serializes a replica or delta as bytes, to save or send it. Versions with the same changes have the same bytes.
  *
  * @throws InvariantError `argument` for a version from `at` whose vector does not end at a known change boundary.
  *

@@ -65,7 +65,11 @@ export interface FeedBatch<S> {
 export interface Feed<S> {
   /** The fields to copy. They cannot be weak. */
   readonly fields: readonly (keyof S & string)[]
-  /** Returns the position that `apply` has stored last for a room, or undefined or null if there is none. */
+  /**
+   * Returns the position that `apply` has stored last for a room, or undefined or null if there is none.
+   *
+   * It is called when the room opens, and after each failure.
+   */
   readonly position: (room: string) => string | null | undefined | Promise<string | null | undefined>
   /** Writes the rows and moves the position in one transaction. It must throw if the stored position is not `from`. */
   readonly apply: (batch: FeedBatch<S>) => unknown
