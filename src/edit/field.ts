@@ -4,7 +4,8 @@
  * A store keeps all its `eventual` fields in one replicated struct, and all its `causal` fields in another.
  */
 
-import { invariant, show } from '../core/base/error'
+import { explained, invariant, show } from '../core/base/error'
+import { didYouMean } from '../core/base/nearest-name'
 import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { shownOf } from '../node/outbox/context'
 import type { Path } from '../replica/cursors'
@@ -48,10 +49,17 @@ export function partAt({ context, place }: StoreField, state: StructState, path:
     const shown = shownType(part[0])
     const found = reasonsOf(part[0]).part?.(part[1], step)
     const type: AnyCrdt | undefined = found?.[0] ?? (isStruct(shown) ? undefined : shown.children[0]?.[1])
-    invariant(
-      type !== undefined,
-      'argument',
-      () => `${place.label}: the path ${show(path)} does not exist in this field.`,
+    invariant(type !== undefined, 'argument', () =>
+      explained(
+        'argument',
+        `${place.label}: the path ${show(path)} does not exist in this field.` +
+          didYouMean(
+            step,
+            shown.children.map(([name]) => name),
+          ),
+        place.label,
+        show(path),
+      ),
     )
     part = [type, found?.[1] ?? type.bottom]
   }

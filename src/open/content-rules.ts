@@ -4,7 +4,8 @@
  */
 
 import { isPlainObject } from '../codec/value'
-import { InvariantError, invariant, show } from '../core/base/error'
+import { explained, InvariantError, invariant, show } from '../core/base/error'
+import { didYouMean } from '../core/base/nearest-name'
 import { markedAsOurs } from '../core/base/package-copy'
 import { champGet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
@@ -131,7 +132,14 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Room
   const declared = (field: string): Guaranteed => Reflect.get(schema, field) as Guaranteed
   for (const [field, rule] of byField) {
     invariant(Object.hasOwn(schema, field), 'argument', () => {
-      return `rulesOf: the schema has no field ${show(field)}. Its fields are ${Object.keys(schema).join(', ')}.`
+      const names = Object.keys(schema)
+      return explained(
+        'argument',
+        `rulesOf: the schema has no field ${show(field)}. Its fields are ${names.join(', ')}.` +
+          didYouMean(field, names),
+        show(field),
+        names.join(', '),
+      )
     })
     invariant(typeof rule === 'function' || isPlainObject(rule), 'argument', () => {
       return `rulesOf: the rule of ${field} must be a function, or { read, write } for a map, got ${show(rule)}.`

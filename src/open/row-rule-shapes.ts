@@ -2,6 +2,7 @@
 
 import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import { didYouMean } from '../core/base/nearest-name'
 import { isMap, whyNoRows } from '../node/rows/fields'
 import { isDeclared } from '../node/selection/properties'
 import type { Guaranteed } from '../schema/catalog'
@@ -53,7 +54,12 @@ function checkParent(schema: Schema, field: string, given: unknown): void {
     () => `the parent of ${field} must look like { map: "issues", by: "issue" }, got ${show(given)}.`,
   )
   const { map, by } = given as NonNullable<DeclaredReader['parent']>
-  expect(Object.hasOwn(schema, map), () => `the parent of ${field} is ${show(map)}, and the schema has no such field.`)
+  expect(
+    Object.hasOwn(schema, map),
+    () =>
+      `the parent of ${field} is ${show(map)}, and the schema has no such field.` +
+      didYouMean(map, Object.keys(schema)),
+  )
   const child = schema[field] as Guaranteed
   const parent = schema[map] as Guaranteed
   const problem = whyNoFilters(parent)

@@ -5,7 +5,8 @@
  */
 
 import { type Doc, Text as YText } from 'yjs'
-import { invariant, named, show } from '../../core/base/error'
+import { explained, invariant, named, show } from '../../core/base/error'
+import { didYouMean } from '../../core/base/nearest-name'
 import { fieldBehind, type StoreField } from '../../guarantees/eventual/handle'
 import { shownOf } from '../../node/outbox/context'
 import { reconcileIn } from '../../replica/reconcile'
@@ -117,8 +118,17 @@ export function importYjs(
     if (!value) return []
     const field = fieldBehind(Object(store)[label ?? root])
     invariant(field !== undefined, 'argument', () => {
-      return `importYjs: the store has no eventual or causal field ${show(label)}. \
-Name one for ${show(root)} in the option fields, or pass false there.`
+      return explained(
+        'argument',
+        `importYjs: the store has no eventual or causal field ${show(label)}. ` +
+          `Name one for ${show(root)} in the option fields, or pass false there.` +
+          didYouMean(
+            label,
+            Object.keys(store).filter(name => fieldBehind(Object(store)[name])),
+          ),
+        show(label),
+        show(root),
+      )
     })
     const { label: name } = field.place
     const at = { step: root, depth: 0, label: name, report, countLineFeeds: counterOf(name, 'lines') }

@@ -2,14 +2,16 @@
 
 import { isPlainObject, type Json } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
+import { escapeControls } from '../../core/base/log-text'
 import { memoByIdentity } from '../../core/base/memo'
+import { didYouMean } from '../../core/base/nearest-name'
 import type { OwnPart } from '../../node/node'
 import type { Part } from '../../node/part'
 import { everything, type Grant } from '../../store/connections/handshake'
 import type { NodeInstance, StoreContext } from '../../store/context'
 import { membersFor, type OwnRoom, roomNameIn } from '../../store/persistence/identity'
 import { fieldsWith, shownFields } from '../../store/plan'
-import { soon } from '../../store/platform'
+import { logWarning, soon } from '../../store/platform'
 import { withProofs } from '../recovery/proofs'
 import { callsCode } from '../runtimes'
 import { digestOf } from '../strong/results'
@@ -97,6 +99,23 @@ const reporterOf = /* @__PURE__ */ memoByIdentity((context: StoreContext): (() =
   }
 })
 
+/** The limit of logged names, because an action may take the name of its follow-up from a client. */
+const warningsMax = 100
+
+/**
+ * Returns a function that logs each unknown follow-up once for all rooms. Only the log suggests a name: the failure
+ * goes to the caller, who must not learn of other actions.
+ */
+const followUpWarningOf = /* @__PURE__ */ memoByIdentity((definitions: ActionsHost['definitions']) => {
+  const warned = new Set<string>()
+  return (action: unknown): void => {
+    const name = escapeControls(show(action))
+    if (warned.has(name) || warned.size >= warningsMax) return
+    warned.add(name)
+    logWarning(`Actions: later names the unknown action ${name}.${didYouMean(action, [...definitions.keys()])}`)
+  }
+})
+
 /** @throws InvariantError `argument` if the options of the store do not allow actions. */
 function serve(
   definitions: ActionsHost['definitions'],
@@ -127,6 +146,7 @@ function serve(
       invariant(link !== undefined, 'argument', () => 'later: a follow-up in another room needs a server of rooms.')
       link.checkRoom(room)
     },
+    warnOfFollowUp: followUpWarningOf(definitions),
     isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
     checkGrowth: bytes => options.rules?.checkGrowth?.(bytes),
     admit: peer => peers.links.to(peer)?.connection.intake?.admitWrite() ?? true,

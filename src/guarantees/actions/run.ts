@@ -278,6 +278,7 @@ function plannedOf(settings: ActionsSettings, given: unknown, nowMs: number, use
     })
     const { action, args: raw } = given as Invocation
     const args = checkedValue(`${what}: args`, raw)
+    if (!settings.definitions.has(action)) settings.warnOfFollowUp(action)
     argumentsFor(settings, action, args)
     return { action, args }
   }

@@ -88,6 +88,8 @@ export interface ActionsHost {
   readonly room: () => string | undefined
   /** Throws if `later` cannot reach a room with this name. */
   readonly checkRoom: (room: unknown) => void
+  /** Logs that an action has passed an unknown name to `later`. Calling it twice is harmless. */
+  readonly warnOfFollowUp: (action: unknown) => void
   /** Returns true once the store closes, and while another store holds its storage. */
   readonly isStopped: () => boolean
   /** Returns why the process has no memory for so many bytes. */

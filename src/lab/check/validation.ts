@@ -1,6 +1,7 @@
 /** Rejects malformed and incomplete histories, so that a bug in the recorder neither passes nor blames the system. */
 
 import { show } from '../../core/base/error'
+import { isTypo } from '../../core/base/nearest-name'
 import { byCall, endOf, type History, isRead, type Operation, operationText, refuse } from './history'
 
 /** True for the built-in operations that return a value. */
@@ -75,16 +76,6 @@ export function misnamedField(
     if (lacksInput && (inputNames.test(got) || isTypo(got, 'input'))) return { got, meant: 'input' }
   }
   return undefined
-}
-
-/** True if at most two adjacent letters differ. */
-function isTypo(given: string, word: string): boolean {
-  const got = given.toLowerCase()
-  const shorter = Math.min(got.length, word.length)
-  let [start, end] = [0, 0]
-  while (start < shorter && got[start] === word[start]) start++
-  while (start + end < shorter && got.at(-1 - end) === word.at(-1 - end)) end++
-  return Math.max(got.length, word.length) - start - end <= 2
 }
 
 /**

@@ -5,6 +5,7 @@ import { holdsDate } from '../../codec/json-bytes'
 import { utf8Length } from '../../codec/utf8'
 import { isPlainObject } from '../../codec/value'
 import { invariant, named, show } from '../../core/base/error'
+import { didYouMean } from '../../core/base/nearest-name'
 import { isError } from '../../core/base/realms'
 import type { Actions } from '../../store/action-types'
 import { type Grant, grantOf, includes, type Permissions, type Refusal } from '../../store/connections/handshake'
@@ -54,7 +55,9 @@ export function checkedGrant(given: unknown, from: string, plan: Plan, declared?
   for (const key of Object.keys(given as object))
     checkPermissions(
       known.includes(key),
-      () => `${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`,
+      () =>
+        `${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.` +
+        didYouMean(key, known),
     )
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
@@ -111,7 +114,9 @@ function checkFields(key: string, fields: unknown, names: readonly string[]): vo
   for (const name of fields)
     checkPermissions(
       names.includes(name),
-      () => `${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`,
+      () =>
+        `${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.` +
+        didYouMean(name, names),
     )
 }
 

@@ -6,6 +6,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { show } from '../../core/base/error'
+import { didYouMean } from '../../core/base/nearest-name'
 import type { Scalar } from '../../core/collections/key'
 import type { Schema } from '../../schema/schema'
 import type { RecordChange } from '../../store/adapter'
@@ -211,6 +212,7 @@ export interface RoomFeeds {
 /** @throws InvariantError `argument` */
 export function namedFeeds({ feeds = {} }: RoomServerOptions, plan: Plan): readonly NamedFeed[] {
   const known = savedFields(plan)
+  const names = known.map(field => field.label)
   return Object.entries(feeds).map(([name, feed]) => {
     const isValid =
       Array.isArray(feed?.fields) && typeof feed.position === 'function' && typeof feed.apply === 'function'
@@ -221,8 +223,8 @@ export function namedFeeds({ feeds = {} }: RoomServerOptions, plan: Plan): reado
     const labels: readonly string[] = feed.fields
     for (const label of labels)
       checkArgument(
-        known.some(field => field.label === label),
-        () => `the feed ${name} cannot copy ${show(label)}. It accepts ${known.map(field => field.label).join(', ')}.`,
+        names.includes(label),
+        () => `the feed ${name} cannot copy ${show(label)}. It accepts ${names.join(', ')}.${didYouMean(label, names)}`,
       )
     const fields = known.filter(({ label }) => labels.includes(label))
 

@@ -5,6 +5,7 @@
 import { isPlainObject } from '../../codec/value'
 import { InvariantError, messageOf, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
+import { didYouMean } from '../../core/base/nearest-name'
 import type { AnyCrdt } from '../../types/contract'
 import { openStruct, struct } from '../../types/struct'
 import type { Guaranteed } from '../catalog'
@@ -155,10 +156,12 @@ function about(label: string, work: () => unknown): void {
 
 function findSlot(slots: readonly Slot[], label: string): Slot {
   const shown = slots.filter(({ isRemoved }) => !isRemoved)
+  const names = shown.map(slot => slot.label)
   return (
     shown.find(slot => slot.label === label) ??
     impossible(
-      `the previous version has no field ${show(label)}. It has ${shown.map(slot => slot.label).join(', ') || 'none'}.`,
+      `the previous version has no field ${show(label)}. It has ${names.join(', ') || 'none'}.` +
+        didYouMean(label, names),
     )
   )
 }
