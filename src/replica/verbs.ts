@@ -381,10 +381,11 @@ export interface EncodeOptions {
  * (`losers`).
  *
  * For a map, each write has its `key`, and the writes that make a key present are included. Below a key, only the child
- * is explained.
+ * is explained. For a missing row, `absent` is `'deleted'` or `'unknown'`, and `winners` are its stored deletions.
  *
  * @param path Field names, map keys and set elements, from the outside in. Default: the whole value.
- * @throws InvariantError `argument` if the path does not exist, or a custom type on it has no facets.
+ * @throws InvariantError `argument` if the type cannot have the path, an index is past the end of its list, or a custom
+ * type on the path has no facets.
  *
  * @example
  * ```ts
@@ -396,6 +397,13 @@ export interface EncodeOptions {
  * why(Title, merge(Title, alice, bob)).losers // => [{ dot: '1@alice', value: 'tea', stamp: 1 }]
  * ```
  */
-export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {
+export function why<T extends AnyCrdt>(
+  type: T,
+  version: Delta<T>,
+  path: readonly Scalar[] = [],
+): Explanation & {
+  /** Set for a missing row. It is `'unknown'` if the row never existed, or its deletion has left no record. */
+  readonly absent?: 'deleted' | 'unknown'
+} {
   return explainOriginal(type, usable(type, version), path)
 }

@@ -1,21 +1,35 @@
-/** Explains a value by the writes that won and lost. */
+/** Explains a value by the writes that won and lost, and an absent row by its deletion. */
 
 import { forReaders } from '../codec/read-only'
-import { InvariantError, show } from '../core/base/error'
+import { explained, InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
-import type { AnyCrdt, Explanation } from '../types/contract'
-import { type Contribution, shownState, shownType } from '../types/contract'
+import {
+  type AnyCrdt,
+  type Contribution,
+  type PathExplanation,
+  type PathStep,
+  shownState,
+  shownType,
+} from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 
-/** Returns the writes that produce the value at a path, and those that are kept but hidden. */
-export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): Explanation {
-  let at: readonly [type: AnyCrdt, state: unknown] = [type, shownState(type, version.state)]
+/**
+ * Returns the writes that produce the value at a path, and those that are kept but hidden. The first absent row on the
+ * path is explained instead. The steps below it are still checked against the type.
+ */
+export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonly Scalar[] = []): PathExplanation {
+  let at: PathStep = [type, shownState(type, version.state)]
+  let found: PathExplanation | undefined
   path.forEach((step, i) => {
     const [parent, state] = at
-    at = reasonsOf(parent).part?.(state as never, step) ?? refusePath(parent, path, i)
+    at =
+      reasonsOf(parent).part?.(state, step) ??
+      reasonsOf(parent).explainRow?.(state, step, found) ??
+      refusePath(parent, path, i)
+    found ??= at[2]
   })
-  const found = reasonsOf(at[0]).why(at[1] as never)
+  found ??= reasonsOf(at[0]).why(at[1])
   return { ...found, winners: found.winners.map(shownWrite), losers: found.losers.map(shownWrite) }
 }
 
@@ -25,18 +39,17 @@ function shownWrite(write: Contribution): Contribution {
 }
 
 function refusePath(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
-  const names = shownType(parent)
-    .children.map(([name]) => name)
-    .filter(name => name !== '')
-  const has =
-    names.length > 0
-      ? `It has the fields ${names.join(', ')}`
-      : reasonsOf(parent).part === undefined
-        ? 'It has no parts'
-        : 'It has no such entry'
-  throw new InvariantError(
+  const message = explained(
     'argument',
-    `No ${show(path[i])} at step ${i + 1} of the path ${show(path)}: the parent has the type ${parent.tag}. ${has}.`,
-    { path, step: i },
+    `No ${show(path[i])} at step ${i + 1} of the path ${show(path)}: ${describeParent(parent)}`,
+    show(path),
   )
+  throw new InvariantError('argument', message, { path, step: i })
+}
+
+function describeParent(parent: AnyCrdt): string {
+  const names = shownType(parent).children.flatMap(([name]) => name || [])
+  const start = `the parent has the type ${parent.tag}.`
+  if (names.length > 0) return `${start} It has the fields ${names.join(', ')}.`
+  return `${start} It has no ${reasonsOf(parent).part === undefined ? 'parts' : 'such entry'}.`
 }

@@ -178,6 +178,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    * The `reconcile` of a container must pass `keyOf` on to its children.
    */
   readonly facets?: Facets<State>
+  /** The `why` of a built-in type that brings its own, so that stores without that type stay smaller. @internal */
+  readonly reasons?: (type: AnyCrdt) => Pick<Facets<State>, 'why'>
   /** Builds the facets of a type with children. For `why`, the children's facets have only `why` and `part`. */
   readonly facetsFrom?: (facetsOf: FacetsOf) => Facets<State>
 }
@@ -290,6 +292,12 @@ export interface Facets<State> {
 
   /** Returns the type and state of the child at one step of a path, or undefined. Only for composite types. */
   part?(state: State, step: Scalar): readonly [type: AnyCrdt, state: unknown] | undefined
+
+  /**
+   * Explains a step at which `part` has found nothing, such as a deleted row. Returns undefined for an invalid step.
+   * `above` is set below an absent row. @internal
+   */
+  explainRow?(state: State, step: Scalar, above: PathExplanation | undefined): PathStep | undefined
 
   /** Lists only: finds an element in another version, where it may have another index. @internal */
   readonly elements?: {
@@ -449,6 +457,12 @@ export interface Contribution {
   /** The map key or set element that the write belongs to. */
   readonly key?: string | number | boolean | null
 }
+
+/** Public signatures repeat this type, so that an application's declarations need no further name. @internal */
+export type PathExplanation = Explanation & { readonly absent?: 'deleted' | 'unknown' }
+
+/** The type and state at one step of a path. An `answer` replaces the explanation of that state. @internal */
+export type PathStep = readonly [type: AnyCrdt, state: unknown, answer?: PathExplanation]
 
 /**
  * Throws unless `type` is a valid child type. The label names its parent or field. A child that is removed with its key

@@ -27,7 +27,7 @@ import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { InvariantError, invariant, show } from '../core/base/error'
 import { isUint } from '../core/base/objects'
 import { buildingBlock } from './block'
-import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
+import type { AnyCrdt, Crdt, Facets, Gap, Scope } from './contract'
 
 /**
  * One replica's row in a counter: its `sum` as of its dot `at`, and the cleared `baseSum` as of its dot `baseAt` (0 if
@@ -59,6 +59,7 @@ export function counterType<Edit>(
     join: (a, b) => joinReplicaMaps(a, b, joinRows),
     view: countOf,
     edit,
+    reasons: counterReasons,
     clear: clearRows,
     alive: state => !everyReplica(state, row => !isOpen(row)),
     // A cleared row must stay. Its writer may continue from the old sum, and only the baseline records how much was
@@ -71,6 +72,20 @@ export function counterType<Edit>(
         : mapDifferentReplicas(newer, older, (row, old, id) => rowSince(row, id, gap, old)),
     write: (writer, state) => writeReplicaMap(writer, state, writeRow),
     read: reader => readReplicaMap(reader, id => readRow(reader, id, sumMin)),
+  }
+}
+
+/** Each writer contributes what its row alone would show. */
+function counterReasons(type: AnyCrdt): Pick<Facets<CounterState>, 'why'> {
+  return {
+    why({ ids, values }) {
+      const winners = ids.flatMap((id, i) => {
+        const row = values[i] as CounterRow
+        const alone = { ids: [id], values: [row] }
+        return type.alive(alone) ? [{ dot: `${row.at}@${id}`, value: type.view(alone) }] : []
+      })
+      return { winners, losers: [] }
+    },
   }
 }
 

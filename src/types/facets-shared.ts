@@ -117,7 +117,13 @@ export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
   child: Child,
   facets: Facets<State<Child>>,
 ): Omit<Facets<DotMap<Key, State<Child>>>, 'reconcile'> {
-  return { inverse: dotMapInverse<Key, Child>(child, facets), ...keyedReasons(child, facets) }
+  // Only its author knows which writes of a custom type are deletions.
+  const explainRow: Facets<unknown>['explainRow'] = () => [
+    child,
+    child.bottom,
+    { absent: 'unknown', winners: [], losers: [] },
+  ]
+  return { inverse: dotMapInverse<Key, Child>(child, facets), ...keyedReasons(child, facets), explainRow }
 }
 
 /** Undoes a change of a dot map key by key. */

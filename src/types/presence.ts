@@ -8,8 +8,9 @@ import type { Json, Storable } from '../codec/value'
 import { frozenMap } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import { countLeading } from '../core/collections/arrays'
-import { type Crdt, childScope, emitClear, type Scope } from './contract'
+import { type Crdt, childScope, emitClear, type Facets, type Scope } from './contract'
 import {
+  contribution,
   type DotFun,
   dotFunType,
   isLive,
@@ -82,7 +83,7 @@ export function presence<T extends Storable = Json>(): Presence<T> {
     stamped: true,
     ...plainValues,
   })
-  return { ...type, join: joinLongDotFuns, hasSlots: true }
+  return { ...type, join: joinLongDotFuns, hasSlots: true, reasons: () => presenceReasons }
 }
 
 function slots<T>(state: PresenceState<T>): ReadonlyMap<ReplicaId, T> {
@@ -109,4 +110,16 @@ export function ownSlot<T>(scope: Scope<PresenceState<T>>): Scope<PresenceState<
     state => slotOf(state, scope.writer),
     delta => delta,
   )
+}
+
+/** The newest write of each writer wins. */
+const presenceReasons: Pick<Facets<DotFun<unknown>>, 'why'> = {
+  why(state) {
+    const live = liveEntries(state)
+    const of = (isNewest: boolean) =>
+      live
+        .filter((entry, i) => (live[i + 1]?.id !== entry.id) === isNewest)
+        .map(entry => ({ ...contribution(entry), key: entry.id }))
+    return { winners: of(true), losers: of(false) }
+  },
 }

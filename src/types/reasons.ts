@@ -9,7 +9,6 @@ import { memoByIdentity } from '../core/base/memo'
 import { type Champ, champEntries, champGet } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Contribution, Explanation, Facets, FacetsOf } from './contract'
-import type { CounterRow, CounterState } from './counter-rows'
 import { contribution, type DotEntry, type DotFun, latestEntry, liveEntries } from './dot-fun'
 import type { ProductState } from './product'
 import { type StandardSchema, shown, type ValueRule, valueRule } from './schema'
@@ -50,13 +49,13 @@ function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; read
     case 'maxRegister':
     case 'minRegister':
       return dotFunReasons(live => live.filter(entry => entry.value === type.view(live)))
-    case 'presence':
-      return presenceReasons
     case 'addWinsSet':
     case 'removeWinsSet':
     case 'lwwMap':
     case 'mvMap':
-      return keyedReasons(type.cell as AnyCrdt)
+      return rowReasons(type, type.cell as AnyCrdt, reasonsOf(type.cell as AnyCrdt).why, (cell, state, key) =>
+        type.view(state).has(key) ? [type.cell as AnyCrdt, cell] : undefined,
+      )
     case 'orMap':
       return orMapReasons(type, reasonsOf)
     case 'struct':
@@ -65,7 +64,9 @@ function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; read
     case 'gCounter':
     case 'pnCounter':
     case 'resettableCounter':
-      return counterReasons(type)
+    case 'presence':
+      if (type.reasons) return type.reasons(type)
+      break
     case 'boundedCounter':
     case 'causalLengthSet':
     case 'growOnlySet':
@@ -98,11 +99,11 @@ export function dotFunReasons<Payload>(
   }
 }
 
-/** The reasons of a dot map. `find` returns what a path reaches under a key, or undefined if nothing shows there. */
-function dotMapReasons<Key extends Scalar, Part>(
-  reasons: Reasons<Part>,
-  find: (part: Part) => readonly [type: AnyCrdt, state: unknown] | undefined,
-): Reasons<Champ<Key, Part>> {
+/** Returns what a path reaches under a key, or undefined if nothing shows there. */
+type Find<Part> = (part: Part, state: unknown, key: Scalar) => readonly [type: AnyCrdt, state: unknown] | undefined
+
+/** The reasons of a dot map. */
+function dotMapReasons<Key extends Scalar, Part>(reasons: Reasons<Part>, find: Find<Part>): Reasons<Champ<Key, Part>> {
   return {
     why(state) {
       const winners: Contribution[] = []
@@ -116,7 +117,25 @@ function dotMapReasons<Key extends Scalar, Part>(
     },
     part(state, step) {
       const part = champGet(state, step as Key)
-      return part === undefined ? undefined : find(part)
+      return part === undefined ? undefined : find(part, state, step)
+    },
+  }
+}
+
+/** The reasons of a built-in map or set. In an absent row, `why` must let only deletions win. */
+function rowReasons<Cell>(
+  type: AnyCrdt & { readonly cell?: AnyCrdt },
+  child: AnyCrdt,
+  why: (cell: Cell, isAbsent?: true) => Explanation,
+  find: Find<Cell>,
+): Reasons<Champ<Scalar, Cell>> {
+  return {
+    ...dotMapReasons({ why }, find),
+    explainRow(state, key) {
+      // A map has only strings as keys.
+      if (typeof key !== 'string' && type.view(state).get) return undefined
+      const found = why(champGet(state, key) ?? type.cell?.bottom, true)
+      return [child, child.bottom, { ...found, absent: found.winners.length > 0 ? 'deleted' : 'unknown' }]
     },
   }
 }
@@ -131,27 +150,24 @@ export function productReasons(children: readonly Reasons[]): Reasons<ProductSta
   }
 }
 
-/** The reasons of a set or map that has one `cell` under each key. */
-export function keyedReasons(cell: AnyCrdt, reasons: Reasons = reasonsOf(cell)): Reasons {
+/** The reasons of a custom set or map that has one `cell` under each key. */
+export function keyedReasons(cell: AnyCrdt, reasons: Reasons): Reasons {
   return dotMapReasons(reasons, state => (cell.alive(state) ? [cell, state] : undefined))
 }
 
 /** The reasons of an `orMap`. In a row that is hidden, the deletions win and all else loses. */
-export function orMapReasons(
-  { children, cell }: AnyCrdt & { readonly cell?: AnyCrdt },
-  find: (child: AnyCrdt) => Reasons,
-): Reasons {
-  const child = children[0]?.[1] as AnyCrdt
+export function orMapReasons(type: AnyCrdt & { readonly cell?: AnyCrdt }, find: (child: AnyCrdt) => Reasons): Reasons {
+  const child = type.children[0]?.[1] as AnyCrdt
   const content = find(child)
-  function why(row: ProductState): Explanation {
+  function why(row: ProductState, isAbsent?: true): Explanation {
     const live = liveEntries(row[0] as DotFun<unknown>)
     const marks = (kind?: string) => live.filter(mark => mark.value === kind).map(contribution)
     const { winners, losers } = content.why(row[1])
     const [writes, deletions] = [[...marks(), ...winners], marks('deleted')]
-    const isHidden = live.length > 0 && !cell?.alive(row)
+    const isHidden = isAbsent ?? (live.length > 0 && !type.cell?.alive(row))
     return { winners: isHidden ? deletions : writes, losers: [...(isHidden ? writes : deletions), ...losers] }
   }
-  return dotMapReasons({ why }, row => (cell?.alive(row) ? [child, row[1]] : undefined))
+  return rowReasons(type, child, why, row => (type.cell?.alive(row) ? [child, row[1]] : undefined))
 }
 
 function structReasons({ children }: AnyCrdt): Reasons<ProductState> {
@@ -164,33 +180,8 @@ function structReasons({ children }: AnyCrdt): Reasons<ProductState> {
   }
 }
 
-/** Each writer contributes what its row alone would show. */
-function counterReasons(type: AnyCrdt): Reasons<CounterState> {
-  return {
-    why({ ids, values }) {
-      const winners = ids.flatMap((id, i) => {
-        const row = values[i] as CounterRow
-        const alone = { ids: [id], values: [row] }
-        return type.alive(alone) ? [{ dot: `${row.at}@${id}`, value: type.view(alone) }] : []
-      })
-      return { winners, losers: [] }
-    },
-  }
-}
-
 /** One remove is enough to hide an element of a remove-wins set. */
 function removesFirst(live: DotFun<boolean>): DotFun<boolean> {
   const removes = live.filter(entry => entry.value === false)
   return removes.length > 0 ? removes : live
-}
-
-const presenceReasons: Reasons<DotFun<unknown>> = {
-  why(state) {
-    const live = liveEntries(state)
-    const of = (isNewest: boolean) =>
-      live
-        .filter((entry, i) => (live[i + 1]?.id !== entry.id) === isNewest)
-        .map(entry => ({ ...contribution(entry), key: entry.id }))
-    return { winners: of(true), losers: of(false) }
-  },
 }

@@ -199,7 +199,7 @@ describe('a map', () => {
     const { winners, losers } = why(type, deletes(bob))
     expect(winners).toEqual([{ dot: '1@bob', key: 'milk', value: 'deleted' }])
     expect(losers).toContainEqual(expect.objectContaining({ value: 'milk' }))
-    expect(() => why(type, deletes(bob), ['milk'])).toThrow('It has no such entry')
+    expect(why(type, deletes(bob), ['milk'])).toMatchObject({ absent: 'deleted', winners: [{ dot: '1@bob' }] })
   })
 
   test('keeps rows through drafts, and lazy views follow', () => {

@@ -91,8 +91,8 @@ describe('why', () => {
     expect(messageOf(() => why(Board, both, ['todo']))).toBe(
       'No "todo" at step 1 of the path ["todo"]: the parent has the type struct. It has the fields likes, tags, todos.',
     )
-    expect(messageOf(() => why(Board, both, ['todos', 't2', 'title']))).toBe(
-      'No "t2" at step 2 of the path ["todos","t2","title"]: the parent has the type orMap. It has no such entry.',
+    expect(messageOf(() => why(Board, both, ['todos', 2, 'title']))).toBe(
+      'No 2 at step 2 of the path ["todos",2,"title"]: the parent has the type orMap. It has no such entry.',
     )
     expect(messageOf(() => why(Board, both, ['likes', 'alice']))).toBe(
       'No "alice" at step 2 of the path ["likes","alice"]: the parent has the type pnCounter. It has no parts.',
@@ -105,9 +105,9 @@ describe('why', () => {
     const Votes = orMap(Likes)
     const [voted] = change(Votes, replica(Votes, 'alice'), votes => votes.at('tea').increment())
     const [removed] = change(Votes, voted, votes => votes.remove('tea'))
-    expect(messageOf(() => why(Votes, removed, ['tea']))).toMatch(/It has no such entry/)
+    expect(why(Votes, removed, ['tea'])).toEqual({ absent: 'unknown', winners: [], losers: [] })
     const [gone] = change(Tags, change(Tags, replica(Tags, 'a'), tags => tags.add('x'))[0], tags => tags.remove('x'))
-    expect(messageOf(() => why(Tags, gone, ['x']))).toMatch(/It has no such entry/)
+    expect(why(Tags, gone, ['x'])).toEqual({ absent: 'unknown', winners: [], losers: [] })
   })
 
   test('requires facets on a custom type', () => {

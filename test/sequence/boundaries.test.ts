@@ -147,8 +147,8 @@ test('if a faulty peer deletes half of a surrogate pair, the other half reads as
 test.each<[string, AnyCrdt, unknown, string | number, string | number]>([
   ['list', list(lwwRegister('')), ['x'], 0, 1],
   ['movable list', movableList(lwwRegister('')), ['x'], 0, 1],
-  ['tree', tree(lwwRegister('')), [{ value: 'x' }], '1@alice', '9@alice'],
-])('why finds the conflict inside a row of a %s, and rejects a missing row', (_, type, value, key, missing) => {
+  ['tree', tree(lwwRegister('')), [{ value: 'x' }], '1@alice', 9],
+])('why finds the conflict inside a row of a %s, and rejects an invalid index', (_, type, value, key, missing) => {
   const [start] = reconcile(type, replica(type, id), value)
   const by = (writer: string) => change(type, replica(type, writer, start), edit => edit.at(key).set(writer))[0]
   const both = merge(type, by('b'), by('c'))

@@ -7,7 +7,9 @@ import { memoByIdentity } from '../../core/base/memo'
 import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
-import { shownOf } from '../../node/outbox/context'
+import { confirmedOf, shownOf } from '../../node/outbox/context'
+import { hasDots } from '../../node/outbox/ledger'
+import { awaitsServer } from '../../node/outbox/queries'
 import type { AnyQuery, IfOrdered, WindowQuery } from '../../node/selection/query-types'
 import { why } from '../../replica/why'
 import type { Guarantee } from '../../schema/catalog'
@@ -64,6 +66,7 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
   readonly subscribe: Subscribe<Value<T>>
   /**
    * Explains which writes produced the current value, or the part of it at `path`.
+   * For a missing row, `absent` shows if it is deleted, not loaded or unknown, and `winners` show who deleted it.
    *
    * @example
    * ```ts
@@ -72,10 +75,21 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
    *
    * const store = await open({ prices: eventual(lwwMap<number>()) })
    * store.prices.change(prices => prices.set('tea', 3))
-   * const explanation = store.prices.why(['tea'])
+   * store.prices.why(['tea']).winners[0]?.value // => 3
+   * store.prices.change(prices => prices.delete('tea'))
+   * store.prices.why(['tea']).absent // => 'deleted'
    * ```
    */
-  readonly why: (path?: readonly Scalar[]) => Explanation
+  readonly why: (path?: readonly Scalar[]) => Explanation & {
+    /**
+     * Set if the path leads to or through an absent row, set element or tree node. The writes are those of that row.
+     *
+     * - `'deleted'`: `winners` are the deletions, and each `dot` names the replica that made one.
+     * - `'not-loaded'`: the store has not synced yet, or no loaded filter of an `onDemand` field covers the key.
+     * - `'unknown'`: the row never existed, a rule or validator hides it, or its deletion has left no record.
+     */
+    readonly absent?: 'deleted' | 'not-loaded' | 'unknown'
+  }
 }
 
 /** The additional method of an eventual or causal map. */
@@ -130,7 +144,7 @@ const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns a handle factory that all stores with this field share. */
 function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreContext) => LocalHandle<T> {
-  const { label: name, of, datum } = field
+  const { label: name, datum } = field
   return madeWhenRead<StoreContext, LocalHandle<T>>(
     context => {
       weakerReads.read?.(name, datum.guarantee)
@@ -143,13 +157,32 @@ function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreCont
         storeFields.set(markedAsOurs(subscribe), { context, place: field })
         return subscribe
       },
-      why:
-        context =>
-        (path: readonly Scalar[] = []): Explanation =>
-          why(context.plan.shown[of], shownOf(context.state(), of), [name, ...path]),
+      why: context => whyIn(context, field),
       ...(/Map$/.test(field.type.tag) && { rows: (context: StoreContext) => rowsIn(context, field) }),
     },
   )
+}
+
+/** Creates the `why` method of a field. `not-loaded` depends only on the store's filters, never on hidden rows. */
+const whyIn =
+  (context: StoreContext, field: LocalField): LocalHandle<AnyCrdt>['why'] =>
+  (path = []) => {
+    const found = why(context.plan.shown[field.of], shownOf(context.state(), field.of), [field.label, ...path])
+    return found.absent === 'unknown' && !isLoaded(context, field, path[0] as string)
+      ? { ...found, absent: 'not-loaded' }
+      : found
+  }
+
+/** Returns true if the store holds a row, or would have received it from its server. */
+function isLoaded(context: StoreContext, field: LocalField, key: string): boolean {
+  if (!context.options.onDemand?.includes(field.label))
+    return (
+      !awaitsServer(context.state()) ||
+      context.firstSync().isDone ||
+      hasDots(confirmedOf(context.state(), field.of).seen)
+    )
+  const rows = rowsIn(context, field)({ keys: [key] }).value as Rows<ReadonlyMap<string, unknown>>
+  return rows.isComplete || rows.value.has(key)
 }
 
 /**

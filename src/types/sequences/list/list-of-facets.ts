@@ -124,6 +124,7 @@ export function listOfFacets(
       return { winners: all.flatMap(each => each.winners), losers: all.flatMap(each => each.losers) }
     },
     part: ({ root }, step) => (isIndex(step, root.visible - 1) ? [child, itemAtIndex(root, step)] : undefined),
+    explainRow: (_, step, above) => (above && isIndex(step, Infinity) ? [child, child.bottom] : undefined),
     elements: {
       idAt: dotAtIndex,
       find: (state, id: Dot) => (visiblePathTo(state, id) ? [child, childStateAt(state, id, child)] : undefined),

@@ -192,6 +192,7 @@ export function movableFacets(
       if (!isIndex(step, lengthOf(state) - 1)) return undefined
       return [parts.child, champGet(elementsOf(state), keyAt(state, step))?.[2]]
     },
+    explainRow: (_, step, above) => (above && isIndex(step, Infinity) ? [parts.child, parts.child.bottom] : undefined),
     elements: {
       idAt: keyAt,
       find(state, key: string) {

@@ -8,6 +8,7 @@ import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champEach, champEntries, champGet, champUpdate } from '../../../core/collections/champ'
 import {
   type AnyCausalCrdt,
+  type AnyCrdt,
   type Contribution,
   type Crdt,
   checkType,
@@ -16,6 +17,7 @@ import {
   type Facets,
   type FacetsOf,
   type Horizon,
+  type PathExplanation,
   type Value,
 } from '../../contract'
 import { liveEntries } from '../../dot-fun'
@@ -208,15 +210,36 @@ function treeFacets(kind: TreeKind, facetsOf: FacetsOf): Facets<TreeState> {
       if (child === null || typeof step !== 'string' || !isVisible(shapes.of(state), step)) return undefined
       return [child, champGet(state, step)?.[1] ?? child.bottom]
     },
+    explainRow(state, step) {
+      if (typeof step !== 'string') return undefined
+      if (isVisible(shapes.of(state), step)) return [noContent(), undefined, whyTree(kind, facetsOf, state, step)]
+      return [child ?? noContent(), child?.bottom, whyAbsent(kind, facetsOf, state, step)]
+    },
   }
 }
 
+/** Returns the type that ends a path at a node of a tree without a child type. */
+const noContent = () => ({ tag: 'tree node', children: [], facets: {} }) as unknown as AnyCrdt
+
+/** The winner is the move that has deleted the node or its ancestor. The node's other writes lose. */
+function whyAbsent(kind: TreeKind, facetsOf: FacetsOf, state: TreeState, node: NodeId): PathExplanation {
+  const { placed } = kind.shapes.of(state)
+  let key = node
+  for (let at: ParentRef = node; typeof at === 'string'; at = parentIn(placed, at)) key = at
+  const move = champGet(placed, key)
+  const winners = move ? [{ dot: dotText(move), value: false, stamp: move.stamp, key }] : []
+  const own = whyTree(kind, facetsOf, state, node)
+  const losers = [...own.winners, ...own.losers].filter(({ dot }) => dot !== winners[0]?.dot)
+  return { absent: move ? 'deleted' : 'unknown', winners, losers }
+}
+
 /** The winners are each node's effective move and its content. All other moves are losers. */
-function whyTree({ shapes, child }: TreeKind, facetsOf: FacetsOf, state: TreeState): Explanation {
+function whyTree({ shapes, child }: TreeKind, facetsOf: FacetsOf, state: TreeState, only?: NodeId): Explanation {
   const { placed } = shapes.of(state)
   const winners: Contribution[] = []
   const losers: Contribution[] = []
-  for (const [key, slot] of champEntries(state)) {
+  for (const [key, slot] of only === undefined ? champEntries(state) : [[only, champGet(state, only)] as const]) {
+    if (slot === undefined) continue
     const won = champGet(placed, key)
     for (const move of liveEntries(movesIn(slot))) {
       const { parent, keeps } = move.value as Move
