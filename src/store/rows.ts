@@ -6,6 +6,7 @@ import { type Duration, duration } from '../core/base/duration'
 import { InvariantError, invariant, show } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
+import { didYouMean } from '../core/base/nearest-name'
 import type { NodeOptions } from '../node/node-state'
 import { baseOf, confirmedOf } from '../node/outbox/context'
 import { hasDots } from '../node/outbox/ledger'
@@ -207,13 +208,14 @@ function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
   invariant(Array.isArray(onDemand), 'argument', () => {
     return `Store: onDemand must be an array of field names, such as ["cards"], got ${show(onDemand)}.`
   })
+  const labels = shownFields(plan.fields).map(field => field.label)
   return onDemand.map(label => {
     const field = shownFields(plan.fields).find(each => each.label === label)
     const problem = field ? whyNoRows(shownTypeOf(plan, field), field.datum.guarantee) : 'the schema has no such field'
     invariant(
       problem === undefined,
       'argument',
-      () => `Store: onDemand cannot list ${show(label)}, because ${problem}.`,
+      () => `Store: onDemand cannot list ${show(label)}, because ${problem}.${didYouMean(label, labels)}`,
     )
     return field as Field
   })

@@ -89,3 +89,7 @@ test('importYjs suggests a field', async () => {
   const store = await network(schema).open('server')
   expect(() => importYjs(store, doc, { fields: { tasks: 'card' } })).toThrow(hint('cards'))
 })
+
+test('onDemand suggests a field', async () => {
+  await expect(open(schema, { onDemand: ['crads'] })).rejects.toThrow(hint('cards'))
+})
