@@ -7,6 +7,7 @@ import { engineWeak } from '../guarantees/weak/engine'
 import type { StoreContext } from '../store/context'
 import type { StoreOptions } from '../store/options'
 import type { EnginesStatus } from '../store/status'
+import { engineSwitch } from './engine-switch'
 import { changeFilterOf } from './rules'
 
 export { checkEngines } from '../store/options'
@@ -15,6 +16,8 @@ export interface StoreEngines {
   readonly strong: EngineStrong | undefined
   readonly relay: EngineRelay | undefined
   readonly status: () => EnginesStatus
+  /** Stops or resumes all calls and subscriptions, for `meldkit/inspect`. */
+  readonly setOffline: (isOffline: boolean) => void
 
   /** Closes the strong and cache engines, after the node has stopped. The relay is closed separately. */
   readonly close: () => Promise<void>
@@ -30,7 +33,8 @@ export function enginesOf(
 ): StoreEngines {
   const { options, plan, clock, random, waiters, onError } = context
   const { translator } = versions
-  const { engine = {}, store = 'meldkit', canApply } = options
+  const { store = 'meldkit', canApply } = options
+  const { engine, setOffline } = engineSwitch(options.engine ?? {}, onError)
   const writer = () => `${context.self()}:${context.state().life}`
   const parts = { plan, clock, random, translator, store, waiters, writer }
   const changeFilter = canApply && changeFilterOf(canApply, onError, plan)
@@ -40,6 +44,7 @@ export function enginesOf(
   return {
     strong,
     relay,
+    setOffline,
     async around(begin, given) {
       if (given.engine?.strong) await strong?.checkTypes(versions, given.engine.strong)
       await begin()

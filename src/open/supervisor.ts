@@ -156,6 +156,12 @@ export class Supervisor implements OwnRoom {
     await this.#atMost(this.#unlock())
   }
 
+  /** Restarts the transports, after the offline switch has replaced them. */
+  reconnect(): Promise<void> {
+    this.#enqueue(() => this.#connect(this.instance, retryMsMin))
+    return this.#changing
+  }
+
   storage(): StorageStatus {
     const { storage } = this.#host.options
     if (storage === undefined) return { kind: 'memory' }
@@ -362,6 +368,8 @@ export class Supervisor implements OwnRoom {
 
   /** Starts the transports of a later instance, and retries with backoff. The store works offline meanwhile. */
   async #connect(next: NodeInstance, againMs: number): Promise<void> {
+    // Two queued starts must not run a transport twice.
+    await next.peers.pause()
     if (this.#isResting() || next !== this.instance) return
     try {
       await next.peers.start()

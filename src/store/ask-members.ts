@@ -161,7 +161,9 @@ export async function askMembers(context: StoreContext, question: MemberRequest,
   const changes = question.isRead ? 0 : 1
   own.changes += changes
   try {
-    return await ask(context, question, options, watch)
+    const reply = ask(context, question, options, watch)
+    if (!question.isRead) context.onUpdate?.(question.label, reply)
+    return await reply
   } finally {
     own.changes -= changes
     watch?.stop()

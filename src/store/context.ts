@@ -106,6 +106,8 @@ export interface StoreContext extends StoreHost {
   preview?: Preview
   /** Set by a room client. Throws while its user is signing out. */
   beforeQueuedCall?: () => void
+  /** Set by the inspector. Called when a strong or quorum change starts. */
+  onUpdate?: (label: string, reply: Promise<Outcome<unknown>>) => void
   /** Set by the first undo history. Called after each local change, before any listener. */
   onChange?: (of: DataClass, before: NodeState) => void
 }

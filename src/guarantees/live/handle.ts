@@ -199,6 +199,8 @@ export interface Followed {
   /** Returns true if none has even been tried. */
   readonly isUntried: () => boolean
   readonly beginRead: BeginRead<void>
+  /** Returns what the subscribers see. */
+  readonly value: () => LiveValue<unknown>
 }
 
 export const followedIn: (context: StoreContext) => Set<Followed> = /* @__PURE__ */ memoByIdentity(
@@ -267,7 +269,7 @@ export function withLive<V>(
       return value()
     },
     subscribe(listener, options) {
-      if (count === 0 && !context.isClosed) follower = follow(context, field, saveable.read, beginRead, own)
+      if (count === 0 && !context.isClosed) follower = follow(context, field, saveable.read, beginRead, own, value)
       count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {
@@ -322,6 +324,7 @@ function follow<V>(
   readEntries: Read<RegisterValue>,
   beginRead: BeginRead<V>,
   first: LiveValue<V>,
+  shown: () => LiveValue<V>,
 ): Follower<V> {
   const { clock, watchers } = context
   const source = sourceOf(context, field)
@@ -373,6 +376,7 @@ function follow<V>(
 
   const followed: Followed = {
     field,
+    value: shown,
     isOutdated: () => readAt !== mark(),
     isUntried: () => triedAt !== mark(),
     beginRead() {

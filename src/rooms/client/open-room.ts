@@ -108,7 +108,8 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
     context.supervisor.storage().kind !== 'waiting' && context.currentNode().disk.found !== undefined
   const isHolder = (): boolean => hasLoaded() && context.supervisor.storage().kind === 'open'
   const isSaved = (): boolean => unsent().count === 0 && !hasRunningWork(context)
-  const isConnecting = (): boolean => context.refusals.problem() === undefined && peers.at(-1)?.hasFailed?.() === false
+  const isConnecting = (): boolean =>
+    context.refusals.problem() === undefined && context.options.peers?.at(-1)?.hasFailed?.() === false
   const isSaving = (): boolean => !context.isClosed && !isSaved() && (reachesServer(context.state()) || isConnecting())
   const { subscribe } = context.watchers.watch(() =>
     JSON.stringify([unsent(), isHolder(), hasLoaded(), context.refusals.isFinal()]),
