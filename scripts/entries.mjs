@@ -26,6 +26,7 @@ export const entries = {
   'meldkit/engine/postgres': 'src/adapters/engine/postgres.ts',
   'meldkit/engine/redis': 'src/adapters/engine/redis.ts',
   'meldkit/import/yjs': 'src/edit/document/yjs.ts',
+  'meldkit/inspect': 'src/inspect/index.ts',
   'meldkit/laws': 'src/lab/laws/index.ts',
   'meldkit/planner': 'src/entries/planner.ts',
   'meldkit/quorum': 'src/entries/quorum.ts',

@@ -248,6 +248,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     packages: { '@opentelemetry/api': 'store/telemetry' },
     impure: true,
   },
+  inspect: { holds: 'the inspector: its hooks and its panel', mayImport: toOpen, impure: true },
   'lab/check': { holds: 'history checkers and models', mayImport: toCodec },
   'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
   'lab/laws': {
@@ -278,6 +279,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
     [
       'adapters/transport/webrtc',
       'edit',
+      'inspect',
       'lab/check',
       'lab/laws',
       'lab/simulate',

@@ -83,6 +83,12 @@ test('roomClient adds at most 10,240 bytes to a store with both of its transport
   expect(added).toBeLessThanOrEqual(10_240)
 })
 
+test('the inspector adds at most 15,100 bytes to a store', async () => {
+  const store = `export { open } from './src/open'`
+  const added = (await bytesOf(`${store}\nexport * from './src/inspect'`, true)) - (await bytesOf(store, true))
+  expect(added).toBeLessThanOrEqual(15_100)
+})
+
 test('no other entry point imports the WebRTC transport, not even lazily', async () => {
   const filesOf = async (entryPoints: string[]) => {
     const options = { bundle: true, splitting: true, write: false, outdir: 'out', absWorkingDir: root }

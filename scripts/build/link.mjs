@@ -43,7 +43,7 @@ function programOf(code) {
 const primitives = /^src\/(core\/collections|clocks|codec|types|replica|views)\//
 
 /** These entry points work only on a store, so the page has the kernel anyway. */
-const besideStore = /^meldkit\/(document|import)\b/
+const besideStore = /^meldkit\/(document|import|inspect)\b/
 
 /**
  * Many small files, which a bundler can move out of the first load one by one.

@@ -1,0 +1,40 @@
+/** Finds the inside of a store. The inspector wraps it from outside, so that other stores need no code for that. */
+
+import { invariant, show } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import type { OpenStore } from '../open/open-store'
+import { contextBehind, isThenable, type StoreContext } from '../store/context'
+import { quietly } from '../store/platform'
+
+export type Context = OpenStore & Pick<StoreContext, 'onUpdate'>
+
+/** `call` names the function in the error for anything but a store. */
+export function contextOf(call: string, store: unknown): Context {
+  const context = contextBehind(store)
+  invariant(context !== undefined, 'argument', () => {
+    return `${call}: expected a store, got ${isThenable(store) ? 'a promise. Await it first' : show(store)}.`
+  })
+  return context as Context
+}
+
+/** Calls `listener` after each batch of events. Returns an unsubscribe function. */
+export function onBatch({ watchers }: Context, listener: () => void): () => void {
+  return watchers.watch(() => ({})).subscribe(listener)
+}
+
+/** Calls `listener` once the store has closed. Returns an unsubscribe function. */
+export function onClosed(context: Context, listener: () => void): () => void {
+  const listeners = closeListenersOf(context).add(listener)
+  return () => void listeners.delete(listener)
+}
+
+const closeListenersOf = /* @__PURE__ */ memoByIdentity((context: Context) => {
+  const listeners = new Set<() => void>()
+  const close = context.close.bind(context)
+  context.close = () =>
+    close().finally(() => {
+      for (const listener of listeners) quietly(listener)()
+      listeners.clear()
+    })
+  return listeners
+})
