@@ -103,6 +103,7 @@ test('staff reload the built page while the server is stopped, edit, and sync af
   // Every chunk is there, also those that the page has not needed yet.
   const assets = readdirSync(join(shop, 'build/assets')).map(name => `/assets/${name}`)
   const contents = assets.map(path => readFileSync(join(shop, 'build', path)))
+  expect(contents.some(bytes => /meldkit-inspector|subscribeLog/.test(`${bytes}`))).toBe(false)
   const cachedSizes = await ann.evaluate(
     paths => Promise.all(paths.map(async path => (await (await fetch(path)).blob()).size)),
     assets,
@@ -257,5 +258,11 @@ test('npm run dev applies edits of the page and the schema, and does not serve t
   await seat(page, '1-1 free').click()
   await page.click('text=Order for $30')
   await expectText(page, '#26 Manager: 1-1\n$30')
+
+  await page.getByTitle('Open the inspector').click()
+  await page.getByRole('switch', { name: 'Offline' }).check()
+  await expectText(page, 'Offline')
+  await page.getByLabel('Stop inspecting').click()
+  await expectText(page, 'Online')
   await kill()
 })

@@ -1,5 +1,6 @@
+import { inspect } from 'meldkit/inspect'
 import { useField, useRoom, useStatus } from 'meldkit/react'
-import { memo, Suspense } from 'react'
+import { memo, Suspense, useEffect } from 'react'
 import { manager } from '../schema'
 import { client, user } from './client'
 import { Installation } from './installation'
@@ -12,6 +13,7 @@ import { Sync } from './sync'
 
 const EventPage = memo(function EventPage({ room }: { room: string }) {
   const event = useRoom(client.events, room)
+  useEffect(() => (import.meta.env.DEV ? inspect(event, { name: room, open: false }).close : undefined), [event, room])
   return (
     <>
       <Sync event={event} />
