@@ -100,6 +100,9 @@ function forNode(program) {
     ...[...published].filter(({ source }) => /^src\/core\/base\//.test(source)),
   ])
   const main = neededBy(['meldkit', 'meldkit/store'])
+  // The few helpers that a server shares with the inspector are not worth a file.
+  const ofServer = neededBy(['meldkit/rooms'])
+  for (const statement of neededBy(['meldkit/inspect'])) if (ofServer.has(statement)) main.add(statement)
   const reached = [...roots].map(([name, some]) => [name, reach(some)])
   const chunks = groupsOf(statements, statement => {
     if (base.has(statement)) return 'base'
