@@ -55,7 +55,12 @@ async function restart(line: Line, subscription: Subscription): Promise<void> {
 
 async function subscribe(line: Line, subscription: Subscription): Promise<() => void> {
   line.subscriptions.add(subscription)
-  await restart(line, subscription)
+  try {
+    await restart(line, subscription)
+  } catch (error) {
+    line.subscriptions.delete(subscription)
+    throw error
+  }
   return () => {
     line.subscriptions.delete(subscription)
     stop(subscription)

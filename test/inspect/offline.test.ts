@@ -5,6 +5,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { inspect, isOffline, setOffline, snapshotOf } from 'meldkit/inspect'
 import { callsOf, open } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { engineSwitch } from '../../src/open/engine-switch'
 import { newBrowser } from '../room-client/browser'
 import { add, eventually, serve } from '../room-client/server'
 import type { actions } from './shop'
@@ -112,6 +113,15 @@ test('a tab without the storage passes on its changes when it is closed offline'
   const { other, onServer } = await twoTabs()
   await other.client.close()
   await eventually(() => onServer('jazz')).toEqual({ count: 1, tags: ['b'] })
+})
+
+test('the switch does not restart a subscription that failed to start', async () => {
+  const watch = vi.fn(() => Promise.reject(new Error('No connection')))
+  const switched = engineSwitch({ strong: { ...memoryEngine().strong(), watch } }, () => {})
+  await expect(switched.engine.strong?.watch(['stock'], () => {})).rejects.toThrow('No connection')
+  switched.setOffline(true)
+  switched.setOffline(false)
+  expect(watch).toHaveBeenCalledTimes(1)
 })
 
 test('engines get no calls and deliver nothing while the switch is off', async () => {
