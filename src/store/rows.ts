@@ -8,9 +8,8 @@ import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
 import { didYouMean } from '../core/base/nearest-name'
 import type { NodeOptions } from '../node/node-state'
-import { baseOf, confirmedOf } from '../node/outbox/context'
-import { hasDots } from '../node/outbox/ledger'
-import { awaitsServer } from '../node/outbox/queries'
+import { baseOf } from '../node/outbox/context'
+import { awaitsData } from '../node/outbox/queries'
 import type { Part } from '../node/part'
 import type { ReplicatedCode } from '../node/replicated/peers'
 import { settingsOf } from '../node/replicated/settings'
@@ -192,7 +191,7 @@ function loadingOf(context: StoreContext, { name, of }: LocalField, filter: Filt
   const state = context.state<Partial<WithRows>>()
   // A map that does not load on demand is complete once any data has arrived from the server.
   if (!state.partial.lacks.includes(rowsMarker(of, name)))
-    return { isComplete: !awaitsServer(state) || context.firstSync().isDone || hasDots(confirmedOf(state, of).seen) }
+    return { isComplete: !awaitsData(state, of) || context.firstSync().isDone }
   const { rows } = state
   const loaded = rows?.[of].loaded ?? noFilters
   if (isCovered(filter, loaded)) return { isComplete: true, cut: loaded.get(filter.id)?.cut }

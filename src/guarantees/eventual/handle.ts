@@ -7,9 +7,8 @@ import { memoByIdentity } from '../../core/base/memo'
 import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
-import { confirmedOf, shownOf } from '../../node/outbox/context'
-import { hasDots } from '../../node/outbox/ledger'
-import { awaitsServer } from '../../node/outbox/queries'
+import { shownOf } from '../../node/outbox/context'
+import { awaitsData } from '../../node/outbox/queries'
 import type { AnyQuery, IfOrdered, WindowQuery } from '../../node/selection/query-types'
 import { why } from '../../replica/why'
 import type { Guarantee } from '../../schema/catalog'
@@ -176,11 +175,7 @@ const whyIn =
 /** Returns true if the store holds a row, or would have received it from its server. */
 function isLoaded(context: StoreContext, field: LocalField, key: string): boolean {
   if (!context.options.onDemand?.includes(field.label))
-    return (
-      !awaitsServer(context.state()) ||
-      context.firstSync().isDone ||
-      hasDots(confirmedOf(context.state(), field.of).seen)
-    )
+    return !awaitsData(context.state(), field.of) || context.firstSync().isDone
   const rows = rowsIn(context, field)({ keys: [key] }).value as Rows<ReadonlyMap<string, unknown>>
   return rows.isComplete || rows.value.has(key)
 }

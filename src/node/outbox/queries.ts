@@ -30,6 +30,10 @@ export type Types = Pick<NodeOptions, DataClass>
 export const awaitsServer = (state: NodeState): boolean =>
   isFollower(state) && (state.outbox.expectsServer || reachesServer(state))
 
+/** Returns true while a client has none of its server's data of a class. */
+export const awaitsData = (state: NodeState, of: DataClass): boolean =>
+  awaitsServer(state) && !hasDots(confirmedOf(state, of).seen)
+
 /** Returns true while a new tab takes its data from another tab, although its server is connected. */
 export const awaitsTab = ({ outbox }: OfNode): boolean => outbox.timers.tab === true
 
