@@ -105,9 +105,7 @@ try {
   assert.deepEqual((await page.evaluate(overflowing, samples)).clipped, [200])
 
   assert.deepEqual(errors, [])
-  console.log(
-    `site: search, navigation, methods and options work. ${paths.length} pages fit a phone and clip no code at 1,360 px.`,
-  )
+  console.log(`site: search, navigation, methods and options work. ${paths.length} pages fit a phone and a laptop.`)
 } finally {
   await browser.close()
 }

@@ -20,9 +20,9 @@ function element(tag, properties, ...children) {
   return created
 }
 
-function resultItem({ id, title, parent, summary }, at) {
+function resultItem({ id, title, parent, summary, text }, at) {
   const heading = [element('strong', {}, title), element('span', { className: 'parent' }, ` ${parent}`)]
-  const label = element('span', { className: 'text' }, ...heading, element('small', {}, summary))
+  const label = element('span', { className: 'text' }, ...heading, element('small', {}, summary || text.slice(0, 160)))
   return element('li', { id: `result-${at}`, role: 'option' }, element('a', { href: base + id }, label))
 }
 

@@ -73,6 +73,7 @@ function sectionsOf({ model, url, contents }, everyday) {
 
 function guideBoost(url) {
   if (/internals|CHANGELOG|CONTRIBUTING|benchmarks\/|upgrading/.test(url)) return 0.3
+  if (/errors|glossary|flights/.test(url)) return 0.8
   return /guides\/(store|getting-started)\./.test(url) ? 1.15 : 1
 }
 

@@ -125,8 +125,7 @@ class SiteContext extends DefaultThemeRenderContext {
     this.memberSignatures = owner => [
       commentSummary(first),
       renderLists(this, lists),
-      heading(this, 'Signature'),
-      memberSignatures(owner),
+      JSX.createElement('section', null, heading(this, 'Signature'), memberSignatures(owner)),
     ]
   }
 

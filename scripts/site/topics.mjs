@@ -219,6 +219,13 @@ const store = [
 
 const testing = [
   {
+    title: 'Debug a store',
+    summary: 'Inspect fields, pending changes and rejections, log who changed what, and take a store offline.',
+    guide: 'docs/debugging.md',
+    first: ['inspect'],
+    pattern: /^meldkit\/inspect /,
+  },
+  {
     title: 'Check invariants and laws',
     summary: 'Test your rules, data types and engines with generated histories.',
     guide: 'docs/invariants.md, docs/laws.md',
