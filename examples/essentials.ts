@@ -22,6 +22,7 @@ import {
 } from 'meldkit'
 import { compareVectorClocks } from 'meldkit/clocks'
 import { undoOf } from 'meldkit/edit'
+import { inspect } from 'meldkit/inspect'
 import { memoryBackend, quorumKv } from 'meldkit/quorum'
 import { useField } from 'meldkit/react'
 import { rooms } from 'meldkit/rooms'
@@ -71,14 +72,15 @@ await roomServer.close()
 export async function openInBrowser() {
   const storage = indexedDbStorage('shop')
   const peers = [webSocket('ws://localhost:8080/shop')]
-  return await open(schema, { storage, peers })
+  const store = await open(schema, { storage, peers })
+  inspect(store)
 }
 
 const app = await testRooms(schema, { rules, actions })
 const store = await app.client('shop')
 const sale = await callsOf<typeof actions>(store).buy('Ann')
 sale.kind // => 'ok'
-store.status().server?.isConnected // => true
+store.status().server.isConnected // => true
 
 const shown: number[] = []
 const render = (likes: number) => shown.push(likes)

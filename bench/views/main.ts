@@ -1,5 +1,5 @@
 // `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside db-ivm. Prints the table of
-// docs/views.md, and `--write` puts it there.
+// docs/benchmarks/views.md, and `--write` puts it there.
 
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -68,6 +68,6 @@ const theirs = gzippedBytes(
 )
 print(`\nThese views, minified and gzipped: ${figure(ours / 1000)} / ${figure(theirs / 1000)} KB.`)
 
-const page = 'docs/views.md'
+const page = 'docs/benchmarks/views.md'
 if (values.write)
   writeFileSync(page, readFileSync(page, 'utf8').replace(/^\| view \| rows [\s\S]*? KB\.$/m, table.join('\n')))

@@ -6,7 +6,7 @@ import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 
 /** Options that limit the wait of `receipt.reached` and `store.synced`. */
 export interface ReachedOptions {
-  /** The maximum wait, in milliseconds or as a string such as `'5s'`. Default: until the store closes. */
+  /** The timeout, in milliseconds or as a string such as `'5s'`. Default: until the store closes. */
   readonly deadline?: Duration
   /** An `AbortSignal` that ends the wait. */
   readonly signal?: AbortSignalLike
@@ -57,7 +57,7 @@ export interface Receipt {
 
 /** Options of an operation that needs other replicas, such as a strong read or update. */
 export interface AskOptions {
-  /** The maximum wait, in milliseconds or as a string such as `'5s'`. Default: until the operation stops retrying. */
+  /** The timeout, in milliseconds or as a string such as `'5s'`. Default: until the operation stops retrying. */
   readonly deadline?: Duration
   /**
    * An `AbortSignal` that ends the wait. The outcome is then `unknown`, or `failed` if the operation cannot have had an

@@ -177,7 +177,7 @@ export interface PeerStatus {
 
 /** The save and sync state of an eventual or causal field. When in doubt, `isSaved` and `isSynced` are false. */
 export interface FieldStatus {
-  /** True if the current value would survive a crash. */
+  /** True if the current value is in the storage. Without a storage, memory counts as saved. */
   readonly isSaved: boolean
   /**
    * True if the server has the current value, and no changes are known to be missing locally. Without a server, any
