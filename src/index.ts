@@ -124,9 +124,10 @@ export {
   type Spending,
 } from './types/bounded-counter'
 export { type CausalLengthSet, type CausalLengthSetEdit, causalLengthSet } from './types/causal-length-set'
-export type { AnyCrdt, Contribution, Edit, Explanation, State, Value } from './types/contract'
+export type { AnyCrdt, Edit, State, Value } from './types/contract'
 export { type DisableWinsFlag, type DisableWinsFlagEdit, disableWinsFlag } from './types/disable-wins-flag'
 export { type EnableWinsFlag, type EnableWinsFlagEdit, enableWinsFlag } from './types/enable-wins-flag'
+export type { Contribution, Explanation } from './types/explanation'
 export { type GCounter, type GCounterEdit, gCounter } from './types/g-counter'
 export { type GrowOnlySet, type GrowOnlySetEdit, growOnlySet } from './types/grow-only-set'
 export { type LwwMap, type LwwMapEdit, lwwMap } from './types/lww-map'

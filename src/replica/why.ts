@@ -3,14 +3,8 @@
 import { forReaders } from '../codec/read-only'
 import { explained, InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
-import {
-  type AnyCrdt,
-  type Contribution,
-  type PathExplanation,
-  type PathStep,
-  shownState,
-  shownType,
-} from '../types/contract'
+import { type AnyCrdt, type PathStep, shownState, shownType } from '../types/contract'
+import type { Contribution, PathExplanation } from '../types/explanation'
 import { reasonsOf } from '../types/reasons'
 import type { Delta } from './replica'
 

@@ -15,6 +15,7 @@ import { InvariantError, show } from '../core/base/error'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { Scalar } from '../core/collections/key'
 import { type Block, type BlockKind, buildingBlock, type Composite } from './block'
+import type { Explanation, PathExplanation } from './explanation'
 import type { Scope } from './scope'
 
 /** The optional members with which a custom type handles rejected changes. */
@@ -438,28 +439,6 @@ export interface Gap {
   readonly seenByNewer: CausalContext
   readonly seenByOlder: CausalContext
 }
-
-/** The result of `why`: the writes behind a value. */
-export interface Explanation {
-  /** The writes that determine the value. */
-  readonly winners: readonly Contribution[]
-  /** The writes that are stored but not visible. */
-  readonly losers: readonly Contribution[]
-}
-
-/** One write in an {@link Explanation}. */
-export interface Contribution {
-  /** The id of the write, such as `3@alice` for the third write of `alice`. */
-  readonly dot: string
-  readonly value?: unknown
-  /** The timestamp, for types that compare timestamps. */
-  readonly stamp?: number
-  /** The map key or set element that the write belongs to. */
-  readonly key?: string | number | boolean | null
-}
-
-/** Public signatures repeat this type, so that an application's declarations need no further name. @internal */
-export type PathExplanation = Explanation & { readonly absent?: 'deleted' | 'unknown' }
 
 /** The type and state at one step of a path. An `answer` replaces the explanation of that state. @internal */
 export type PathStep = readonly [type: AnyCrdt, state: unknown, answer?: PathExplanation]

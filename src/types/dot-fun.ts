@@ -17,7 +17,6 @@ import { goneStamp, type Reader, type Writer } from '../codec/format'
 import { countLeading, spliced } from '../core/collections/arrays'
 import { buildingBlock } from './block'
 import {
-  type Contribution,
   type Crdt,
   emitClear,
   type Gap,
@@ -27,6 +26,7 @@ import {
   type Seen,
   touchesOnlyNamed,
 } from './contract'
+import type { Contribution } from './explanation'
 
 /** One write in a dot store. `stamp` is -1 for a tombstone, and 0 in types without timestamps. */
 export interface DotEntry<Value> {

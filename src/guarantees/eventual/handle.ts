@@ -21,7 +21,8 @@ import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
 import type { Rows, RowsHandle, RowWindow } from '../../store/rows'
 import type { Subscribe } from '../../store/watchers'
-import { type AnyCrdt, type Edit, type Explanation, fieldView, type Value } from '../../types/contract'
+import { type AnyCrdt, type Edit, fieldView, type Value } from '../../types/contract'
+import type { Explanation } from '../../types/explanation'
 import type { StructState } from '../../types/struct'
 
 /** The code for single rows of eventual and causal maps. */

@@ -10,7 +10,7 @@ import { valuesEqual } from '../../../codec/value'
 import { withItem } from '../../../core/collections/arrays'
 import { champEach, champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Restored } from '../../contract'
+import type { Facets, FacetsOf, KeyOf, Restored } from '../../contract'
 import {
   contribution,
   type DotEntry,
@@ -21,6 +21,7 @@ import {
   liveEntries,
   removeLive,
 } from '../../dot-fun'
+import type { Contribution, Explanation } from '../../explanation'
 import { holds, insideRow, isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-shared'
 import { reconcilePart, refuse } from '../../plain'
 import { attempt, copyState } from '../../record-fields'

@@ -9,19 +9,17 @@ import { type Champ, champEach, champEntries, champGet, champUpdate } from '../.
 import {
   type AnyCausalCrdt,
   type AnyCrdt,
-  type Contribution,
   type Crdt,
   checkType,
   type Edit,
-  type Explanation,
   type Facets,
   type FacetsOf,
   type Horizon,
-  type PathExplanation,
   type Value,
 } from '../../contract'
 import { liveEntries } from '../../dot-fun'
 import { dotMapParts } from '../../dot-map'
+import type { Contribution, Explanation, PathExplanation } from '../../explanation'
 import { productParts } from '../../product'
 import { type ConflictRule, conflictRule, type RowOptions } from '../../row-marks'
 import { pushTo, sameItems } from '../arrays'
