@@ -5,7 +5,7 @@ import { JSX, ReflectionKind } from 'typedoc'
 const element = JSX.createElement
 /** Members that most programs use. They come first, also where they are inherited. */
 const common = [
-  ...['value', 'read', 'change', 'subscribe'],
+  ...['value', 'read', 'change', 'subscribe', 'transaction', 'update', 'write'],
   ...['url', 'port', 'server', 'storage', 'peers', 'credentials', 'user', 'authorize', 'rules', 'actions', 'deadline'],
 ]
 
@@ -31,7 +31,7 @@ export function optionList(context, options) {
   const items = options.map(option => {
     const described = describedBy(option)
     const text = described
-      ? [context.commentSummary(described), context.commentTags(described)]
+      ? [context.commentSummary(described), tagsOf(context, described)]
       : summaryOf(context, option)
     const name = element('span', { class: 'tsd-kind-property' }, option.name)
     const type = option.type ? [': ', context.type(option.type)] : signature(context, option.signatures[0])
@@ -49,6 +49,12 @@ export function memberList(context, members) {
     return [types.map(type => element('dt', null, link, type)), element('dd', null, summaryOf(context, member))]
   })
   return element('dl', { class: 'options' }, items)
+}
+
+/** Folds an option's remarks away, so that the next option stays in sight. */
+function tagsOf(context, option) {
+  const tags = context.commentTags(option)
+  return option.comment.getTag('@remarks') ? element('details', null, element('summary', null, 'Details'), tags) : tags
 }
 
 const signature = (context, call) => context.memberSignatureTitle(call, { hideName: true })
