@@ -26,7 +26,7 @@ export interface UndoOptions {
    * to end steps yourself. Default: 500.
    */
   readonly groupMs?: number | undefined
-  /** The number of steps to keep. Default: 100. */
+  /** The size limit of the undo stack, in steps. Default: 100. */
   readonly groupsMax?: number | undefined
   /**
    * True to save the history in the store's storage. False also deletes a saved history. Default: true.

@@ -18,7 +18,7 @@ import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica 
 
 // Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV,
 // join decompositions.
-/** Returns the smallest delta that has the same effect on `older` as merging `newer`. */
+/** Computes the smallest delta that has the same effect on `older` as merging `newer`. */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
   const claimed = claim(newer.seen, older.seen)
   if (countReplicas(claimed) === 0) return emptyDelta(type)

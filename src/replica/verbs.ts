@@ -310,7 +310,7 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delt
 }
 
 /**
- * Returns the smallest delta that has the same effect on `older` as merging `newer`.
+ * Computes the smallest delta that has the same effect on `older` as merging `newer`.
  *
  * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included
  * again.

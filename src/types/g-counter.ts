@@ -17,7 +17,7 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
 // Unlike in Shapiro et al. (2011), a row keeps the id of its last write and the sum that was last cleared, so that the
 // counter can be the child of an `orMap`.
 /**
- * Creates a counter that only goes up. Concurrent increments all count, and cannot be undone.
+ * Creates a grow-only counter, which only goes up. Concurrent increments all count, and cannot be undone.
  *
  * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
  * 2^53 - 1.

@@ -45,7 +45,7 @@ export interface LevelEncodings {
  * await shop.close()
  * ```
  *
- * @see docs/storage.md#other-databases
+ * @see docs/storage.md#custom-storage-adapters
  */
 export function levelStorage(level: LevelLike, label = 'level'): Storage {
   return { label, open: () => openLevel(level, label) }

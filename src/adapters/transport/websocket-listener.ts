@@ -20,7 +20,7 @@ import { checkWs, newWebSocketServer, type RawData, type WebSocket, type WebSock
 
 /** Options of `webSocketServer`. Pass either `port` or `server`. */
 export interface WebSocketServerOptions {
-  /** The port to listen on. With 0, the system picks a free port and `address()` returns it. */
+  /** The port that the server listens on. With 0, the system picks a free port and `address()` returns it. */
   readonly port?: number
   /** The address to listen on, with `port`. Default: all addresses. */
   readonly host?: string

@@ -60,7 +60,8 @@ const connectMsDefault = 10_000
 /** The transport that `webSocket` returns. */
 export interface WebSocketTransport extends Transport {
   /**
-   * Connects now if there is no connection, even after a final refusal. Call it when the user has signed in again.
+   * Forces an attempt to connect and sync now if there is no connection, even after a final refusal.
+   * Call it when the user has signed in again.
    *
    * @example
    * ```ts

@@ -74,7 +74,7 @@ const onServer = (): boolean => false
  * await page.close()
  * ```
  *
- * @see docs/react.md#text-fields
+ * @see docs/react.md#keep-the-cursor-from-jumping
  */
 export function useTextarea(handle: TextHandle, options: EditorOptions = {}): (element: object | null) => void {
   const latest = useRef(options)

@@ -34,13 +34,13 @@ import { type Items, viewOfChildren } from './list-view'
 
 /** The methods that edit a `list(child)` inside a change. */
 export interface ListOfEdit<ChildEdit> {
-  /** The current number of elements. */
+  /** The length of the list: its current number of items. */
   readonly length: number
   /** Inserts an empty item into the list at `index`, and returns its edit methods. */
   insert(index: number): ChildEdit
   /** Adds an empty item to the end of the list, and returns its edit methods. */
   push(): ChildEdit
-  /** Returns the edit methods of the element at `index`. They stay bound to that element if its index changes. */
+  /** Returns the methods that update the list's item at `index`. They stay bound to it if its index changes. */
   at(index: number): ChildEdit
   /** Deletes `count` items from the list, starting at `index`. Default count: 1. */
   delete(index: number, count?: number): void

@@ -20,7 +20,7 @@ import { type Items, listView } from './list-view'
 
 /** The methods that edit a list of plain values inside a change. */
 export interface ListEdit<V> {
-  /** The current number of elements. */
+  /** The length of the list: its current number of items. */
   readonly length: number
   /** Inserts items into the list at `index`. */
   insert(index: number, ...values: V[]): void

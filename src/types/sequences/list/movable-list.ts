@@ -123,7 +123,7 @@ function indexOfKey(state: MovableListState, key: string): number {
 
 /** The edit methods that all movable lists have. */
 export interface MovableEdit {
-  /** The current number of elements. */
+  /** The length of the list: its current number of items. */
   readonly length: number
   /** Reorders the list by moving the item at `from` to the index `to`. Does nothing if the two are equal. */
   move(from: number, to: number): void
@@ -149,7 +149,7 @@ export interface MovableListOfEdit<ChildEdit> extends MovableEdit {
   insert(index: number): ChildEdit
   /** Adds an empty item to the end of the list, and returns its edit methods. */
   push(): ChildEdit
-  /** Returns the edit methods of the element at `index`. */
+  /** Returns the methods that update the list's item at `index`. */
   at(index: number): ChildEdit
 }
 

@@ -115,7 +115,7 @@ export interface MarkValues {
 /** The methods that edit a rich text inside a change. Indices and counts are UTF-16 units, as in JavaScript strings. */
 export interface RichTextEdit<Name extends string = string> extends TextEdit {
   /**
-   * Inserts text at `index`. By default it inherits the surrounding marks.
+   * Inserts text at the position `index`. By default it inherits the surrounding marks.
    *
    * With `marks`, it has exactly those marks, plus the overlapping marks that surround it.
    */

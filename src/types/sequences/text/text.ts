@@ -129,13 +129,14 @@ export interface TextEdit {
   readonly length: number
   // Takes one dot for each unit. O(log n), plus the length of the text.
   /**
-   * Inserts text at `index`. An index inside a surrogate pair moves to its start, and lone surrogates become U+FFFD.
+   * Inserts text at the position `index`.
+   * An index inside a surrogate pair moves to its start, and lone surrogates become U+FFFD.
    */
   insert(index: number, text: string): void
   // Takes one dot for each part of a run. O(log n + d) for d spans in the range.
   /**
-   * Deletes text, starting at `index`. `count` is in UTF-16 units, and defaults to 1. A surrogate pair is always
-   * deleted whole.
+   * Deletes a range of text, starting at `index`. `count` is in UTF-16 units, and defaults to 1.
+   * A surrogate pair is always deleted whole.
    */
   delete(index: number, count?: number): void
   /** Replaces a part of the text: `count` UTF-16 units at `index`. Concurrent insertions into it are kept. */
