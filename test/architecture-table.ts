@@ -20,7 +20,7 @@ export interface Folder {
 
 const toClock = ['core/base', 'core/collections', 'clocks']
 const toCodec = [...toClock, 'codec']
-const toContract = [...toCodec, 'types/contract']
+const toContract = [...toCodec, 'types/contract', 'types/explanation']
 const toDeclarations = [
   ...toCodec,
   'types',
