@@ -68,11 +68,12 @@ function sectionsOf({ model, url, contents }, everyday) {
     const section = sectionOf(`${url}#${anchor}`, plainText(title), model.name, body)
     found.push({ ...section, boost: boost * (model.isDocument() ? 0.9 : 0.75) })
   }
-  return found
+  return found.filter(({ title }) => !title.includes('~'))
 }
 
 function guideBoost(url) {
-  if (/internals|CHANGELOG|CONTRIBUTING|benchmarks\/|upgrading/.test(url)) return 0.3
+  if (/internals|CHANGELOG|CONTRIBUTING|benchmarks\//.test(url)) return 0.3
+  if (url.includes('upgrading')) return 0.6
   if (/errors|glossary|flights/.test(url)) return 0.8
   return /guides\/(store|getting-started)\./.test(url) ? 1.15 : 1
 }
