@@ -2,8 +2,28 @@
 
 import { strict as assert } from 'node:assert'
 
+// #region first
+import { change, lwwMap, query, replica, view } from 'meldkit'
+
+const Todos = lwwMap<{ title: string; hours: number; done: boolean }>()
+const openHours = query(Todos)
+  .filter(todo => !todo.done)
+  .sum(todo => todo.hours)
+
+const [monday] = change(Todos, replica(Todos, 'alice'), todos => {
+  todos.set('t1', { title: 'Plan', hours: 2, done: false })
+  todos.set('t2', { title: 'Build', hours: 5, done: false })
+})
+const [tuesday] = change(Todos, monday, todos => todos.set('t1', { title: 'Plan', hours: 2, done: true }))
+
+console.log(openHours(view(Todos, monday))) // 7
+console.log(openHours(view(Todos, tuesday))) // 5, and only t1 was checked again
+// #endregion
+openHours(view(Todos, monday)) // => 7
+openHours(view(Todos, tuesday)) // => 5
+
 // #region store
-import { eventual, lwwMap, query } from 'meldkit'
+import { eventual } from 'meldkit'
 import { open } from 'meldkit/store'
 
 type Order = { customer: string; cents: number }
@@ -83,20 +103,3 @@ assert.throws(() => total(new Map()), { code: 'argument' })
 await shop.close()
 
 // The same on replicas.
-import { change, replica, view } from 'meldkit'
-
-const Todos = lwwMap<{ title: string; hours: number; done: boolean }>()
-const openHours = query(Todos)
-  .filter(todo => !todo.done)
-  .sum(todo => todo.hours)
-
-const [monday] = change(Todos, replica(Todos, 'alice'), todos => {
-  todos.set('t1', { title: 'Plan', hours: 2, done: false })
-  todos.set('t2', { title: 'Build', hours: 5, done: false })
-})
-const [tuesday] = change(Todos, monday, todos => todos.set('t1', { title: 'Plan', hours: 2, done: true }))
-
-console.log(openHours(view(Todos, monday))) // 7
-console.log(openHours(view(Todos, tuesday))) // 5, and only t1 was checked again
-openHours(view(Todos, monday)) // => 7
-openHours(view(Todos, tuesday)) // => 5
