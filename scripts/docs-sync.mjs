@@ -10,7 +10,7 @@ import { tableMaker } from './tables.mjs'
 
 const isCheck = process.argv.includes('--check')
 const isDifference = problem => /the (fence|table) differs from/.test(problem)
-const { instruments } = await importTs('src/store/telemetry/instruments.ts')
+const { instruments } = await importTs('src/runtime/telemetry/instruments.ts')
 const { uses } = await importTs('examples/uses/index.ts')
 const tableOf = tableMaker(root, { ...(await importTs('src/index.ts')), instruments, uses })
 let failed = 0

@@ -36,9 +36,8 @@ export {
   type ReceiptState,
   receiptOf,
   type SavedKnowledge,
-} from './node/replicated/receipt-level'
-export type { Brief } from './node/sync/brief'
-export { sync } from './node/sync/full-sync'
+} from './protocol/base/receipt-level'
+export type { Brief } from './protocol/sync/core/brief'
 export type {
   Barred,
   Broadcast,
@@ -54,8 +53,9 @@ export type {
   SyncOptions,
   SyncView,
   Versions,
-} from './node/sync/sync'
-export type { SyncMessage, SyncSession } from './node/sync/sync-message'
+} from './protocol/sync/core/sync'
+export type { SyncMessage, SyncSession } from './protocol/sync/core/sync-message'
+export { sync } from './protocol/sync/full-sync'
 export { ForkedReplicaError } from './replica/chain'
 export type { ChangeOptions } from './replica/change'
 export { changesSince } from './replica/changes-since'
@@ -182,9 +182,9 @@ export { join } from './views/join'
 export { filter, mapValues } from './views/map-values'
 export { type Query, query, type SortedQuery } from './views/query'
 export type { MissingAt, Rank, SortKey, SortOptions, SortOrder } from './views/rank'
-export type { Entries, RangeOptions, Sorted, SortedRows, ViewInput } from './views/rows'
 export { limit, range, sortBy } from './views/sort-by'
 export { derive, select, view } from './views/view'
+export type { Entries, RangeOptions, Sorted, SortedRows, ViewInput } from './views/view-types'
 
 // Migrations. `meldkit/schema` has all steps.
 

@@ -91,7 +91,7 @@ describe('the rules can fail', () => {
   })
 
   test('a class passes in the files that the table names', () => {
-    expect(form('store/timers.ts', 'export class A { y() { return 1 } }')).toBe(0)
+    expect(form('runtime/timers.ts', 'export class A { y() { return 1 } }')).toBe(0)
     expect(form('store/other.ts', 'export class A { y() { return 1 } }')).toBe(1)
   })
 

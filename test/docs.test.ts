@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { uses } from '../examples/uses/index'
 import { pages, regionOf, sourceReader, syncPage } from '../scripts/fences.mjs'
 import { tableMaker } from '../scripts/tables.mjs'
-import { instruments } from '../src/store/telemetry/instruments'
+import { instruments } from '../src/runtime/telemetry/instruments'
 import { anchorsOf, linksOf } from './support/markdown'
 import { root } from './support/source'
 

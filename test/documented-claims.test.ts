@@ -20,7 +20,7 @@ import {
 } from 'meldkit'
 import { open } from 'meldkit/store'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { systemClock } from '../src/store/platform'
+import { systemClock } from '../src/runtime/platform'
 import { slow } from './support/depth'
 import { root } from './support/source'
 

@@ -19,7 +19,7 @@ export const relatedModules = {
   'src/common/types': /\/(rejected-change|sequence-types|basic-types|offer)\.ts$/,
   'src/common/agreement': /\/((strong|quorum|membership)\/handle|engines)\.ts$/,
   'src/common/transfers': /\/(ranges|fragments|serving|deciding|old-storage)\.ts$/,
-  'src/common/rows': /\/(store\/rows|handle-rows)\.ts$/,
+  'src/common/rows': /\/row-handles\.ts$/,
 }
 
 /**

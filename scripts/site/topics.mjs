@@ -33,7 +33,7 @@ const primitives = [
       'Create, change and merge':
         /\/(replica\/(replica|change|merge)|views\/view)\.ts| (replica|branch|change|merge|equal|leq)$/,
       'Encode and decode': /\/codec\/|\/(encode|stream)\.ts|json| (encode|EncodeOptions)$/,
-      'Deltas and sync': /\/node\/sync\/|\/(diff|chain)\.ts| (diff|changesSince|presentSince)$/,
+      'Deltas and sync': /\/protocol\/sync\/|\/(diff|chain)\.ts| (diff|changesSince|presentSince)$/,
       'Drafts and plain values': /\/(draft|reconcile)/,
       'Undo, history and cursors': /\/(undo|cursors)\.ts| at$/,
       'Inspect and compact': /\/(why[\w-]*|overhead|compact)\.ts| why$/,
@@ -164,7 +164,7 @@ const store = [
     summary: 'Keep a store in IndexedDB, LevelDB, SQLite or a storage of your own.',
     guide: 'docs/storage.md',
     first: ['indexedDbStorage', 'classicLevelStorage', 'sqliteStorage', 'levelStorage', 'memoryStorage'],
-    pattern: /^meldkit\/storage\/|src\/store\/adapter\.ts (Storage\w*|RecordChange)$/,
+    pattern: /^meldkit\/storage\/|src\/runtime\/adapter\.ts (Storage\w*|RecordChange)$/,
   },
   {
     title: 'Connect stores',
@@ -172,7 +172,7 @@ const store = [
     guide: 'docs/transports.md',
     first: ['webSocket', 'webSocketServer', 'broadcastChannel', 'messagePort', 'inProcessHub'],
     lowLevel: /^Write/,
-    pattern: /^meldkit\/transport\/|src\/store\/(adapter|connections\/(?!\S+ (Grant|Permissions|Refusal)$))/,
+    pattern: /^meldkit\/transport\/|src\/runtime\/(adapter|connections\/(?!\S+ (Grant|Permissions|Refusal)$))/,
     subtopics: {
       WebSockets: /^meldkit\/transport\/websocket/,
       WebRTC: /^meldkit\/transport\/webrtc/,
@@ -192,7 +192,7 @@ const store = [
     summary: 'Serve many documents, authorize clients, and collect metrics.',
     guide: 'docs/rooms.md',
     first: ['rooms', 'RoomServerOptions', 'ManagedRoomServer'],
-    pattern: /^meldkit\/(rooms|telemetry) |src\/store\/(access|observer|connections)|\/(content-rules|change-filter)/,
+    pattern: /^meldkit\/(rooms|telemetry) |src\/runtime\/(access|observer|connections)|\/(content-rules|change-filter)/,
     subtopics: { Rooms: /^meldkit\/rooms /, Telemetry: /telemetry|observer/, 'Tokens and permissions': /./ },
   },
   {

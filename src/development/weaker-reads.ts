@@ -2,7 +2,7 @@
  * Reports reads of weaker fields inside a strong update, which may be stale. `assume` allows such a read.
  *
  * The hook is global, so that it also works between two versions of Meldkit.
- * `guarantees/strong/handle-warnings.ts` writes the warning.
+ * `guarantees/strong/handles/warnings.ts` writes the warning.
  */
 
 export type ReadReport = (field: string, guarantee: string) => void

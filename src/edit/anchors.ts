@@ -5,7 +5,7 @@
 
 import { isInitialWriter } from '../clocks/initial-writer'
 import { invariant, show } from '../core/base/error'
-import { ownerOf } from '../node/outbox/context'
+import { ownerOf } from '../protocol/kernel/outbox-context'
 import { type Cursor, indexOf } from '../types/sequences/cursor'
 import { eachSpan } from '../types/sequences/span-tree'
 import type { BindingControls, Positions, TextHandle } from './adapter'

@@ -4,7 +4,7 @@
 
 import type { Json } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import { soon } from '../store/platform'
+import { soon } from '../runtime/platform'
 import { looksSame } from '../types/looks-same'
 import { wellFormed } from '../types/sequences/text/unicode'
 import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'

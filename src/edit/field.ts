@@ -7,7 +7,7 @@
 import { explained, invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
 import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
-import { shownOf } from '../node/outbox/context'
+import { shownOf } from '../protocol/kernel/outbox-context'
 import type { Path } from '../replica/cursors'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
 import { partScope } from '../types/product'

@@ -5,7 +5,7 @@
 
 import { pathText, show } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
-import { logWarning } from '../store/platform'
+import { logWarning } from '../runtime/platform'
 import type { AnyCrdt } from '../types/contract'
 import { shapeOf } from '../types/shape'
 import { classState, partAt } from './field'

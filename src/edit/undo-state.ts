@@ -4,11 +4,11 @@ import { type CausalContext, hasSeen, highestOf, rangeContext } from '../clocks/
 import type { ReplicaId } from '../clocks/replica-id'
 import type { Json } from '../codec/value'
 import type { OperationId } from '../core/base/outcome'
-import type { Ledger } from '../node/outbox/ledger'
+import type { Ledger } from '../protocol/base/ledger'
 import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'
-import type { StoreContext } from '../store/context'
-import type { LocalField } from '../store/plan'
+import type { StoreContext } from '../runtime/context'
+import type { LocalField } from '../runtime/plan'
 import type { AnyCrdt, Facets, Restored } from '../types/contract'
 
 /** How a change is recorded. */

@@ -3,8 +3,8 @@
 import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../rooms/client/types'
-import type { StoreStatus } from '../store/status'
-import type { Subscribe } from '../store/watchers'
+import type { StoreStatus } from '../runtime/status'
+import type { Subscribe } from '../runtime/watchers'
 
 /**
  * A value that a component can subscribe to: a store, or any field except a session field, which is read with a token.

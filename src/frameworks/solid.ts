@@ -6,7 +6,7 @@
  */
 import { createMemo, createSignal, onCleanup } from 'solid-js'
 import type { RoomPath, RoomState } from '../rooms/client/types'
-import type { StoreStatus } from '../store/status'
+import type { StoreStatus } from '../runtime/status'
 import {
   type AnyStatus,
   checkedField,

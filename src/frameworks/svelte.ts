@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 import type { RoomPath, RoomState } from '../rooms/client/types'
-import type { StoreStatus } from '../store/status'
+import type { StoreStatus } from '../runtime/status'
 import {
   type AnyStatus,
   checkedField,

@@ -8,7 +8,7 @@ import type { ComputedRef, MaybeRefOrGetter } from 'vue'
 import * as vue from 'vue'
 import { checkPeerVersion } from '../core/base/peer-version'
 import type { RoomPath, RoomState } from '../rooms/client/types'
-import type { StoreStatus } from '../store/status'
+import type { StoreStatus } from '../runtime/status'
 import {
   type AnyStatus,
   checkedField,

@@ -2,10 +2,10 @@
  * The table from which `open` loads the code of each guarantee in a schema.
  */
 
+import type { Runtime } from '../runtime/context'
+import type { Lazy } from '../runtime/lazy'
+import { lazy, present } from '../runtime/lazy'
 import type { Guarantee } from '../schema/catalog'
-import type { Runtime } from '../store/context'
-import type { Lazy } from '../store/lazy'
-import { lazy, present } from '../store/lazy'
 import { localRuntime } from './eventual/handle'
 
 /** The facts about a guarantee that a store needs before its code is loaded. */

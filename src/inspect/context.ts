@@ -2,9 +2,9 @@
 
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import type { OpenStore } from '../open/open-store'
-import { contextBehind, isThenable, type StoreContext } from '../store/context'
-import { quietly } from '../store/platform'
+import { contextBehind, isThenable, type StoreContext } from '../runtime/context'
+import { quietly } from '../runtime/platform'
+import type { OpenStore } from '../store/open-store'
 
 export type Context = OpenStore & Pick<StoreContext, 'onUpdate'>
 

@@ -2,7 +2,7 @@
 
 import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import { quietly } from '../store/platform'
+import { quietly } from '../runtime/platform'
 import { type Context, contextOf, onClosed } from './context'
 import { entryOf, subscribeLog } from './log'
 import { setOffline } from './offline'

@@ -1,7 +1,7 @@
 /** The log of a store: changes, calls, rejections and connections as they happen. */
 
 import { invariant, show } from '../core/base/error'
-import { quietly } from '../store/platform'
+import { quietly } from '../runtime/platform'
 import { changeSources, type Source } from './changes'
 import { type Context, contextOf, onBatch, onClosed } from './context'
 import { isSwitchedOff } from './offline'

@@ -1,12 +1,12 @@
 /**
  * The offline switch. It replaces the transports in the store's own copy of its options, so a restarted node stays
- * offline too. `open/engine-switch.ts` does the same for engines.
+ * offline too. `store/engine-switch.ts` does the same for engines.
  */
 
 import { invariant, show } from '../core/base/error'
 import { ok } from '../core/base/outcome'
-import { awaitsServer } from '../node/outbox/queries'
-import type { Transport } from '../store/adapter'
+import { awaitsServer } from '../protocol/outbox/client/queries'
+import type { Transport } from '../runtime/adapter'
 import { type Context, contextOf, onClosed } from './context'
 import { pendingCallsIn } from './pending'
 import type { InspectedStore } from './types'

@@ -1,8 +1,8 @@
 /** The data that the inspector's functions take and return. */
 
 import type { Scalar } from '../core/collections/key'
+import type { StoreStatus } from '../runtime/status'
 import type { Guarantee } from '../schema/catalog'
-import type { StoreStatus } from '../store/status'
 
 /** Any store, from `open`, a room client or a room server. */
 export interface InspectedStore {

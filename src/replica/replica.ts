@@ -2,7 +2,7 @@
  * Replicas as immutable values: the changes seen, the resulting state, and the writer's id.
  *
  * A delta is the same without an id, and `merge` accepts both. Every version can still be read, compared, merged and
- * branched. Storage and sync are in `node/`.
+ * branched. Storage and sync are in `protocol/`.
  */
 
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'

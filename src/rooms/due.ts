@@ -11,7 +11,7 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import type { Clock } from '../store/platform'
+import type { Clock } from '../runtime/platform'
 import type { Cluster } from './cluster/cluster'
 import type { Registration, Registry } from './registry'
 import type { Room } from './room'

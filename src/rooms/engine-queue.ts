@@ -6,8 +6,8 @@
 import { admit, afterRound, allowedMs, newPace, type Pace, type Timing } from '../core/base/admission'
 import { memoByIdentity } from '../core/base/memo'
 import type { Turn, TurnEnd } from '../guarantees/actions/state'
-import type { RelayEngine } from '../store/engine-adapter'
-import type { Clock } from '../store/platform'
+import type { RelayEngine } from '../runtime/engine-adapter'
+import type { Clock } from '../runtime/platform'
 
 /** Each kind of work has its own queue, so that none starves another. Notices wait in none. */
 export interface EngineQueues {

@@ -1,7 +1,7 @@
 /** The two most common errors of a room server. */
 
 import { invariant } from '../core/base/error'
-import { StorageError } from '../store/adapter'
+import { StorageError } from '../runtime/adapter'
 
 /** @throws InvariantError `argument` */
 export function checkArgument(fact: boolean, message: () => string): asserts fact {

@@ -8,12 +8,12 @@
  */
 
 import { DecodeError, type FreeHeap } from '../codec/format'
-import type { NodeMessage } from '../node/node-message'
-import type { OutboxMessage } from '../node/outbox/messages'
-import type { Connection, Intake } from '../store/adapter'
-import type { StoreContext } from '../store/context'
-import type { Plan } from '../store/plan'
-import type { Clock } from '../store/platform'
+import type { NodeMessage } from '../protocol/wire/node-message'
+import type { OutboxMessage } from '../protocol/wire/outbox-messages'
+import type { Connection, Intake } from '../runtime/adapter'
+import type { StoreContext } from '../runtime/context'
+import type { Plan } from '../runtime/plan'
+import type { Clock } from '../runtime/platform'
 import type { AnyCrdt } from '../types/contract'
 import { decodeOnTrial, encodedIn, isWrite } from './client-writes'
 import type { HeapGauge } from './heap'

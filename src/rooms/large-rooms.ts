@@ -6,7 +6,7 @@
  * loading have less than 2.4 times the bytes of the largest.
  */
 
-import { sliceCost } from '../store/slices'
+import { sliceCost } from '../runtime/slices'
 import { ignore, type Lanes } from './scheduling'
 
 /** Resolves when a room with so many stored bytes may load. Call the result once its memory is counted. */

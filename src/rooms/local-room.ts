@@ -9,22 +9,29 @@
 
 import { roomLinks } from '../guarantees/actions/handle-host'
 import type { RecoveryRequest } from '../guarantees/recovery/part'
-import type { NodeState } from '../node/node-state'
-import { shownOf } from '../node/outbox/context'
-import { keysChangedIn } from '../node/part'
-import { serversOwn } from '../open/guards/permissions'
-import { saved } from '../open/node-instance'
-import { type Opened, openWithParts } from '../open/open'
-import type { Store } from '../open/store'
+import { shownOf } from '../protocol/kernel/outbox-context'
+import { keysChangedIn } from '../protocol/kernel/part'
+import type { NodeState } from '../protocol/state/node-state'
+import type {
+  Connection,
+  ConnectionHandlers,
+  RecordChange,
+  Storage,
+  Transport,
+  TransportHost,
+} from '../runtime/adapter'
+import { loadedTransfers } from '../runtime/connections/framing'
+import type { Permissions } from '../runtime/connections/handshake'
+import type { StoreContext } from '../runtime/context'
+import type { StoreOptions } from '../runtime/options'
+import { roomNameIn } from '../runtime/persistence/identity'
+import { shownFields } from '../runtime/plan'
+import type { Clock } from '../runtime/platform'
 import type { Schema } from '../schema/schema'
-import type { Connection, ConnectionHandlers, RecordChange, Storage, Transport, TransportHost } from '../store/adapter'
-import { loadedTransfers } from '../store/connections/framing'
-import type { Permissions } from '../store/connections/handshake'
-import type { StoreContext } from '../store/context'
-import type { StoreOptions } from '../store/options'
-import { roomNameIn } from '../store/persistence/identity'
-import { shownFields } from '../store/plan'
-import type { Clock } from '../store/platform'
+import { serversOwn } from '../store/guards/permissions'
+import { saved } from '../store/node-instance'
+import { type Opened, openWithParts } from '../store/open'
+import type { Store } from '../store/store'
 import type { StructState } from '../types/struct'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
 import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups'

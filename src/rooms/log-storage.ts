@@ -12,7 +12,7 @@
 import { show } from '../core/base/error'
 import { noDeadline } from '../guarantees/actions/rounds'
 import type { TurnEnd } from '../guarantees/actions/state'
-import { type RecordChange, StorageError } from '../store/adapter'
+import { type RecordChange, StorageError } from '../runtime/adapter'
 import { queuesOf } from './engine-queue'
 import { storageFailure } from './errors'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'

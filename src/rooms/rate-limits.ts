@@ -5,10 +5,10 @@
  * merged. Its datagrams are dropped.
  */
 
-import type { Connection } from '../store/adapter'
-import { Queue } from '../store/collections'
-import { isWithinTransfer } from '../store/connections/frame'
-import type { Clock } from '../store/platform'
+import type { Connection } from '../runtime/adapter'
+import { Queue } from '../runtime/collections'
+import { isWithinTransfer } from '../runtime/connections/frame'
+import type { Clock } from '../runtime/platform'
 
 /** A sustained rate. One second's worth may arrive at once. */
 export interface RateLimit {

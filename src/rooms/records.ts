@@ -1,17 +1,17 @@
 /**
  * The records of a room's storage, and their encoding.
  *
- * Format: a checksum (4 bytes); then, as in `node/wire/blobs.ts`, the count, and for each record its key, whether it
+ * Format: a checksum (4 bytes); then, as in `protocol/wire/blobs.ts`, the count, and for each record its key, whether it
  * has a value, and the value. The bytes for `save` are prefixed with `MR` and the version 1.
  */
 
 import { concatBytes, isBytes } from '../codec/byte-values'
 import { DecodeError } from '../codec/format'
-import { checked, opened, readText, writeText } from '../node/wire/blobs'
-import { bytes, type Format, listOf, optional, recordOf } from '../node/wire/formats'
-import type { RecordChange } from '../store/adapter'
-import { textRecord } from '../store/persistence/disk'
-import { generationMark, roomKey } from '../store/persistence/identity'
+import { checked, opened, readText, writeText } from '../protocol/wire/blobs'
+import { bytes, type Format, listOf, optional, recordOf } from '../protocol/wire/formats'
+import type { RecordChange } from '../runtime/adapter'
+import { textRecord } from '../runtime/persistence/disk'
+import { generationMark, roomKey } from '../runtime/persistence/identity'
 
 /** The records of a room, by key. */
 export type Records = Map<string, Uint8Array>

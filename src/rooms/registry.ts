@@ -5,7 +5,7 @@
  */
 
 import { InvariantError } from '../core/base/error'
-import type { Clock } from '../store/platform'
+import type { Clock } from '../runtime/platform'
 import { ignore, setTail } from './scheduling'
 
 /** An entry in the list of rooms with unfinished work (`due.ts`). */

@@ -5,8 +5,8 @@
  * A *feed* copies the changed rows of rooms to another system, such as SQL tables.
  */
 
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { trialKey } from '../store/persistence/disk'
+import { type RecordChange, type Storage, StorageError, type StorageSession } from '../runtime/adapter'
+import { trialKey } from '../runtime/persistence/disk'
 import { storageFailure } from './errors'
 import { identityIn } from './records'
 import type { Loaded, RoomSession } from './saved-storage'

@@ -1,8 +1,8 @@
 /** A room as its server sees it. `local-room.ts` has one in this process, and `cluster/forward.ts` one in another. */
 
-import type { Opened } from '../open/open'
-import type { Connection, ConnectionHandlers } from '../store/adapter'
-import type { Permissions } from '../store/connections/handshake'
+import type { Connection, ConnectionHandlers } from '../runtime/adapter'
+import type { Permissions } from '../runtime/connections/handshake'
+import type { Opened } from '../store/open'
 import type { RoomFeeds } from './feeds/room-feeds'
 import type { RoomFollowUps } from './follow-ups'
 import type { Closable } from './registry'

@@ -2,7 +2,7 @@
  * Asynchronous helpers of a room server: timeouts, retries, and queues that keep the calls of hooks from overlapping.
  */
 
-import type { Clock } from '../store/platform'
+import type { Clock } from '../runtime/platform'
 
 /** Resolves after `ms`. It does not keep the process alive. */
 export const sleep = (clock: Clock, ms: number): Promise<void> =>

@@ -4,10 +4,10 @@
  */
 
 import { once } from '../core/base/memo'
-import type { Store } from '../open/store'
+import { StorageError } from '../runtime/adapter'
+import { contextBehind, type StoreContext } from '../runtime/context'
 import { eventual } from '../schema/fields/eventual'
-import { StorageError } from '../store/adapter'
-import { contextBehind, type StoreContext } from '../store/context'
+import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
 import { storageFailure } from './errors'
 import type { RoomCopies } from './room-copies'

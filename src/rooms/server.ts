@@ -1,8 +1,8 @@
 /** The type of a running room server. */
 
 import type { WebSocketServerTransport } from '../adapters/transport/websocket-listener'
-import type { Store } from '../open/store'
-import type { RoomsStatus } from '../store/observer'
+import type { RoomsStatus } from '../runtime/observer'
+import type { Store } from '../store/store'
 import type { ClientFilter } from './options'
 import type { RoomVersions } from './versions'
 

@@ -1,7 +1,7 @@
 /** A server of rooms on WebSockets. */
 
-import type { CheckedSchema } from '../open/store'
 import type { Schema } from '../schema/schema'
+import type { CheckedSchema } from '../store/store'
 import { cluster } from './cluster/cluster'
 import { openEntrance } from './entrance'
 import type { RoomServerOptions } from './options'

@@ -9,10 +9,9 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { DecodeError } from '../codec/format'
 import { isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import { checkedGrant, checkedRefusal } from '../open/guards/permissions'
-import type { Actions } from '../store/action-types'
-import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
-import { FrameReader } from '../store/connections/frame'
+import type { Actions } from '../runtime/action-types'
+import type { CloseCode, Connection, ConnectionHandlers } from '../runtime/adapter'
+import { FrameReader } from '../runtime/connections/frame'
 import {
   decodeHello,
   type Hello,
@@ -21,13 +20,14 @@ import {
   protocol,
   type Refusal,
   type RoomHello,
-} from '../store/connections/handshake'
-import type { LinksLimits } from '../store/connections/link-options'
-import type { PendingPeer, PendingPeers } from '../store/connections/pending-peers'
-import type { RefusalCause } from '../store/observer'
-import { otherRoom, roomNameIn } from '../store/persistence/identity'
-import type { Plan } from '../store/plan'
-import type { Clock } from '../store/platform'
+} from '../runtime/connections/handshake'
+import type { LinksLimits } from '../runtime/connections/link-options'
+import type { PendingPeer, PendingPeers } from '../runtime/connections/pending-peers'
+import type { RefusalCause } from '../runtime/observer'
+import { otherRoom, roomNameIn } from '../runtime/persistence/identity'
+import type { Plan } from '../runtime/plan'
+import type { Clock } from '../runtime/platform'
+import { checkedGrant, checkedRefusal } from '../store/guards/permissions'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import type { ClientFilter, RoomPermissions, RoomRequest, RoomServerOptions } from './options'
 import { type Limiter, Throttle } from './rate-limits'

@@ -4,9 +4,9 @@ import { champEach, champGet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import { itemChanges } from './item-tree'
-import type { Sorted } from './rows'
 import { isSorted } from './sorted-table'
 import { findTable, newSeries, type Table, tableOf } from './table'
+import type { Sorted } from './view-types'
 
 /** One row that differs, from {@link changedRows}. */
 export type ChangedRow<Key, Value> =

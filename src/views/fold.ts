@@ -3,7 +3,7 @@ import { invariant, show as showValue } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import { folding } from './folding'
 import { compareRanks, isMissing, type PlainRank, plainRank, type SortKey } from './rank'
-import type { ViewInput } from './rows'
+import type { ViewInput } from './view-types'
 
 /**
  * A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its

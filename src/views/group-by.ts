@@ -6,8 +6,8 @@ import { champFrom } from '../core/collections/champ-build'
 import type { Scalar } from '../core/collections/key'
 import { type GroupTable, groupTable, written } from './group-table'
 import { incremental, updateResults } from './incremental'
-import type { ViewInput } from './rows'
 import { newSeries, publish, rowOf, type Table, tableOf, viewOf, withRows } from './table'
+import type { ViewInput } from './view-types'
 
 /**
  * Creates a function that groups a replicated map or set by `keyOf`, and moves only changed entries.

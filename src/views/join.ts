@@ -5,8 +5,8 @@ import type { Scalar } from '../core/collections/key'
 import { cellReplacer, cellSeries } from './cells'
 import { checkedKey, emptyGrouping, type Grouping, type Moves, moveRow, regrouped } from './group-by'
 import { type Computed, eachChange, incremental, updateResults } from './incremental'
-import type { KeyOfEntries, Sorted, SortedRows, ViewInput } from './rows'
 import { publish, type Table, tableOf, withRows } from './table'
+import type { KeyOfEntries, Sorted, SortedRows, ViewInput } from './view-types'
 
 /**
  * Creates a function that combines each row of a replicated map with the row of a second map that `keyOf` names.

@@ -2,8 +2,8 @@
 import type { Scalar } from '../core/collections/key'
 import { cellReplacer, cellSeries } from './cells'
 import { incremental, updateResults } from './incremental'
-import type { Sorted, SortedRows, ViewInput } from './rows'
 import { newSeries, publish, rowOf, stepOf, type Table, tableOf, viewOf, withRows } from './table'
+import type { Sorted, SortedRows, ViewInput } from './view-types'
 
 /**
  * Creates a function that maps the values of a replicated map, and computes each entry when it is first read.

@@ -7,10 +7,10 @@ import { isGroup } from './group-table'
 import { joinStep } from './join'
 import { filter, mapValues } from './map-values'
 import type { MissingAt, SortKey, SortOrder } from './rank'
-import type { KeyOfEntries, RangeOptions, SortedRows, ViewInput } from './rows'
 import { limit, range, sortBy } from './sort-by'
 import { isSorted } from './sorted-table'
 import { findTable, isTable, publish, type Step, stepOf, viewOf } from './table'
+import type { KeyOfEntries, RangeOptions, SortedRows, ViewInput } from './view-types'
 
 type AnyRows = ReadonlyMap<Scalar, unknown> | ReadonlySet<Scalar>
 type KeyOf<Rows> = KeyOfEntries<Rows> & Scalar

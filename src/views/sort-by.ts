@@ -5,10 +5,10 @@ import { memoByIdentity } from '../core/base/memo'
 import type { Scalar } from '../core/collections/key'
 import { incremental, updateResults } from './incremental'
 import { type MissingAt, orderOf, type SortKey, type SortOrder } from './rank'
-import type { KeyOfEntries, RangeOptions, Sorted, SortedRows, ViewInput } from './rows'
 import { edited, isSorted, type Parts, partOf, sortedSeries } from './sorted-table'
 import { limitSpan, rangeSpan, type Span } from './span'
 import { findTable, tableOf, viewOf } from './table'
+import type { KeyOfEntries, RangeOptions, Sorted, SortedRows, ViewInput } from './view-types'
 
 /**
  * Creates a function that sorts a replicated map or set by `rankOf`, and moves only changed entries.

@@ -8,9 +8,9 @@ import { bTreeGet } from '../core/collections/b-tree'
 import { bTreeItems } from '../core/collections/b-tree-search'
 import type { Scalar } from '../core/collections/key'
 import type { Entry, Item, ItemTree } from './item-tree'
-import type { SortedRows } from './rows'
 import { limitSpan, rangeSpan, type Span, spanName } from './span'
 import { publish, type Table } from './table'
+import type { SortedRows } from './view-types'
 
 /** The table behind a list. */
 export interface Listed extends Table {

@@ -4,7 +4,7 @@ import { invariant, show } from '../core/base/error'
 import { bTreeBisect } from '../core/collections/b-tree-search'
 import type { ItemTree } from './item-tree'
 import type { Order, SortKey } from './rank'
-import type { RangeOptions } from './rows'
+import type { RangeOptions } from './view-types'
 
 /** Selects the rows from the index `start` up to before `end`. */
 export type Span = (tree: ItemTree, order: Order) => readonly [start: number, end: number]

@@ -16,8 +16,8 @@ import {
   weightOf,
 } from '../../src/guarantees/actions/messages'
 import { type Schedule, withItem, withoutFirst } from '../../src/guarantees/actions/schedule'
-import type { MessageCodec } from '../../src/node/part'
-import { type Codecs, decodeMessage, encodeMessage } from '../../src/node/wire/wire'
+import type { MessageCodec } from '../../src/protocol/kernel/part'
+import { type Codecs, decodeMessage, encodeMessage } from '../../src/protocol/wire/wire'
 import { A1, callsTo, contentOf, queue, withShop } from './shop'
 
 const codecs: Codecs = name => ({ actions: actionsCodec, calls: callsCodec })[name] as MessageCodec | undefined

@@ -5,7 +5,7 @@ import { action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { callsCode } from '../../src/guarantees/runtimes'
-import { contextBehind } from '../../src/store/context'
+import { contextBehind } from '../../src/runtime/context'
 import { A1, callsTo, queue, type Shop, schema, type World, withShop } from './shop'
 import { openTab } from './tabs'
 

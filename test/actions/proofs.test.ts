@@ -5,7 +5,7 @@ import type { Connection } from 'meldkit/store'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { secretRecord, sipHash } from '../../src/guarantees/recovery/proofs'
 import { decodeReport, encodeReport, type Mark, noWrites, recoveryCodec } from '../../src/guarantees/recovery/report'
-import { encodeMessage } from '../../src/node/wire/wire'
+import { encodeMessage } from '../../src/protocol/wire/wire'
 import { alterations, markIn, storageWith, witnessOf } from './marks'
 import { callsTo, type Shop, type World, withShop } from './shop'
 

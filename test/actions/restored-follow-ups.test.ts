@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { operationId } from '../../src/core/base/outcome'
 import * as ids from '../../src/guarantees/actions/follow-up-ids'
 import { callerOf, encodeRecord } from '../../src/guarantees/actions/messages'
-import { number } from '../../src/node/wire/formats'
+import { number } from '../../src/protocol/wire/formats'
 import { decodeBackup, encodeBackup } from '../../src/rooms/records'
 
 const slow = { tags: ['slow'] }

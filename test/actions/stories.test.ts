@@ -9,7 +9,7 @@ import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { callsCode } from '../../src/guarantees/runtimes'
-import { storeContexts } from '../../src/store/context'
+import { storeContexts } from '../../src/runtime/context'
 import { internal } from '../support/depth'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 

@@ -25,8 +25,8 @@ import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { champGet } from '../../src/core/collections/champ'
-import { type RowMap, withoutPast } from '../../src/node/rows/fields'
-import { filterOf, matches } from '../../src/node/selection/filter'
+import { type RowMap, withoutPast } from '../../src/protocol/partial-sync/fields'
+import { filterOf, matches } from '../../src/protocol/selection/filter'
 import { inScope } from './support'
 
 const custom = (validate: (value: never) => unknown) =>

@@ -6,7 +6,7 @@ import { build } from 'esbuild'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { root } from '../support/source'
 
-type Copy = typeof import('../../src/index') & Pick<typeof import('../../src/open/index'), 'open'>
+type Copy = typeof import('../../src/index') & Pick<typeof import('../../src/store/index'), 'open'>
 
 const warn = vi.spyOn(console, 'warn')
 beforeEach(() => void warn.mockReset().mockImplementation(() => {}))

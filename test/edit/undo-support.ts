@@ -6,8 +6,8 @@ import { open, type RecordChange, type StorageSession, type Store, type StoreOpt
 import { expect } from 'vitest'
 import { fieldOf } from '../../src/edit/field'
 import { undoStackOf } from '../../src/edit/undo-stack'
-import { features } from '../../src/open/features'
-import type { PageEvents } from '../../src/store/platform'
+import type { PageEvents } from '../../src/runtime/platform'
+import { features } from '../../src/store/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 export const Shop = {

@@ -1,10 +1,10 @@
 // Concurrent reads from lagging replicas, with a fake engine.
 
 import { expect, test } from 'vitest'
-import { copyReader } from '../../src/guarantees/strong/engine-copies'
-import type { EngineCopies } from '../../src/store/engine-adapter'
-import { systemClock } from '../../src/store/platform'
-import { Waiters } from '../../src/store/waiters'
+import { copyReader } from '../../src/guarantees/strong/engine/read-replicas'
+import type { EngineCopies } from '../../src/runtime/engine-adapter'
+import { systemClock } from '../../src/runtime/platform'
+import { Waiters } from '../../src/runtime/waiters'
 
 test("concurrent reads all wait for this store's own writes", async () => {
   const asked: (readonly string[])[] = []

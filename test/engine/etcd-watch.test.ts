@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import type { EtcdCluster } from '../../src/adapters/engine/etcd-cluster'
 import { type EtcdState, watchEtcd } from '../../src/adapters/engine/etcd-cluster'
-import type { EngineEntry } from '../../src/store/engine-adapter'
+import type { EngineEntry } from '../../src/runtime/engine-adapter'
 
 test('a watch reports the current value after a restore makes revisions go backwards', async () => {
   let isClosed = false

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import { ok } from 'meldkit'
 import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { expect, test, vi } from 'vitest'
-import type { EngineEntry } from '../../src/store/engine-adapter'
+import type { EngineEntry } from '../../src/runtime/engine-adapter'
 import { inVirtualTime } from '../support/virtual-time'
 import { deadline, entry, outcome, recorder } from './support'
 

@@ -7,7 +7,7 @@ import { type PostgresInProcess, postgresRelay, postgresStrong } from 'meldkit/e
 import { engineLaws } from 'meldkit/laws'
 import { open } from 'meldkit/store'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import type { EngineEntry } from '../../src/store/engine-adapter'
+import type { EngineEntry } from '../../src/runtime/engine-adapter'
 
 const database = new PGlite()
 // It boots in three seconds, and on a busy machine in many more.

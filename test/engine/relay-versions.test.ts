@@ -7,9 +7,9 @@ import { open, type RelayEngine, type Store, type StoreOptions } from 'meldkit/s
 import { expect, test } from 'vitest'
 import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../src/guarantees/eventual/engine-chunks'
 import { isLayoutPart, streamLayouts } from '../../src/guarantees/eventual/engine-codec'
-import { withBlobs } from '../../src/node/wire/blobs'
-import { features } from '../../src/open/features'
-import { planOf } from '../../src/open/make-plan'
+import { withBlobs } from '../../src/protocol/wire/blobs'
+import { features } from '../../src/store/features'
+import { planOf } from '../../src/store/make-plan'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 const [title, likes] = [lwwRegister(''), eventual(pnCounter())]

@@ -6,7 +6,7 @@ import { open, type StrongEngine } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { failed, unknown } from '../../src/core/base/outcome'
-import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/codec'
+import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/register/codec'
 import { slow } from '../support/depth'
 
 const schema = { doc: strong(register('')) }

@@ -2,7 +2,7 @@
 
 import { engineLaws } from 'meldkit/laws'
 import { expect, test } from 'vitest'
-import type { RelayListener } from '../../src/store/engine-adapter'
+import type { RelayListener } from '../../src/runtime/engine-adapter'
 import { inVirtualTime } from '../support/virtual-time'
 
 export const deadline = { deadlineMs: 1000 }

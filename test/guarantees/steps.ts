@@ -1,9 +1,9 @@
 // A minimal step context, for testing one part of a node in isolation.
 
-import type { NodeStart } from '../../src/node/node-event'
-import type { NodeState } from '../../src/node/node-state'
-import type { StepContext } from '../../src/node/part'
-import { noTraffic } from '../../src/node/traffic'
+import { noTraffic } from '../../src/protocol/base/traffic'
+import type { NodeStart } from '../../src/protocol/kernel/node-event'
+import type { StepContext } from '../../src/protocol/kernel/part'
+import type { NodeState } from '../../src/protocol/state/node-state'
 
 /** Returns the context of the node `a`, with the state that the tested part needs. */
 export function stepContext<Added>(state: Added, more: object = {}): StepContext & NodeState & Added {

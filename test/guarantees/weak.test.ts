@@ -17,7 +17,7 @@ import {
   slotOf,
   type WeakTimes,
 } from '../../src/guarantees/weak/state'
-import { rightClock } from '../../src/node/steady-clock'
+import { rightClock } from '../../src/protocol/base/steady-clock'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { stepContext, takeSent } from './steps'
 

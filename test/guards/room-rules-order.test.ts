@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { below, random } from '../../bench/random'
-import * as contentChecks from '../../src/open/guards/content-checks'
+import * as contentChecks from '../../src/store/guards/content-checks'
 import { type Recipe, type Rules, tracker, trackerRules } from './tracker'
 
 beforeEach(() => {

@@ -3,7 +3,7 @@
 import { eventual, groupBy, lwwRegister, orMap, pnCounter, strong, struct } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import * as rights from '../../src/node/selection/rights'
+import * as rights from '../../src/protocol/selection/rights'
 import { fill, guarantees, type Recipe, type Rules, tracker, trackerRules } from './tracker'
 
 const hidden = /no permission to change this row/

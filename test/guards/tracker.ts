@@ -4,7 +4,7 @@ import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { type Rejection, type RoomRules, rulesOf, type Store } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { onTestFinished } from 'vitest'
-import type { ClassEdit } from '../../src/open/store'
+import type { ClassEdit } from '../../src/store/store'
 
 export const guarantees = ['eventual', 'causal', 'strong'] as const
 type Guarantee = (typeof guarantees)[number]

@@ -26,7 +26,7 @@ const rules: readonly Rule[] = [
   {
     advice: 'instanceof misses maps and sets of other realms. Use isMapOrSet.',
     // These files test only what Meldkit or Immer has made.
-    except: /^(core\/base\/(realms|facade)|codec\/to-plain|guarantees\/rows\/used-keys|replica\/draft)\.ts/,
+    except: /^(core\/base\/(realms|facade)|codec\/to-plain|guarantees\/row-log\/used-keys|replica\/draft)\.ts/,
     isBrokenBy: node => isInstanceTest(node, /^(Map|Set)$/),
   },
   {
@@ -35,8 +35,8 @@ const rules: readonly Rule[] = [
     isBrokenBy: node => isName(node, /^Text(En|De)coder$/),
   },
   {
-    advice: 'This global may be missing, fake or a stub that throws. See store/platform.ts.',
-    except: /^(store\/platform|rooms\/testing\/time)\.ts/,
+    advice: 'This global may be missing, fake or a stub that throws. See runtime/platform.ts.',
+    except: /^(runtime\/platform|rooms\/testing\/time)\.ts/,
     isBrokenBy: node => isName(node, /^((set|clear)Immediate|MessageChannel|queueMicrotask|structuredClone)$/),
   },
   {

@@ -1,5 +1,5 @@
 import { afterEach, test, vi } from 'vitest'
-import { afterTurn } from '../../src/store/platform'
+import { afterTurn } from '../../src/runtime/platform'
 
 afterEach(() => {
   vi.unstubAllGlobals()

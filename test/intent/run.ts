@@ -5,7 +5,7 @@ import { causal, richDocument } from 'meldkit'
 import { open } from 'meldkit/store'
 import type { Node } from 'prosemirror-model'
 import { onTestFinished } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { type Commands, type Driver, drivers, tiptapOn } from './editors'
 import type { Case, Edit } from './laws'
 

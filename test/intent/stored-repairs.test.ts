@@ -5,7 +5,7 @@ import { editable, richModel } from 'meldkit/edit'
 import { open, type Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { applied } from '../../src/edit/changes'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { seededDice } from '../editors/support/dice'
 import { byDepth, slow } from '../support/depth'
 

@@ -4,7 +4,7 @@
 import { causal, eventual, pnCounter, quorum, strong } from 'meldkit'
 import { checkInvariant, plainOf } from 'meldkit/laws'
 import { expect, test } from 'vitest'
-import { containsType } from '../../src/store/plan'
+import { containsType } from '../../src/runtime/plan'
 import { fixtures } from '../arbitraries/index'
 import { byDepth } from '../support/depth'
 

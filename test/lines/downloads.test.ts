@@ -1,7 +1,7 @@
 import { type AnyCrdt, encode, lwwMap, openStruct, type SyncOptions, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { SyncState } from '../../src/node/sync/sync-state'
-import type { PartOfTransfer } from '../../src/node/traffic'
+import type { PartOfTransfer } from '../../src/protocol/base/traffic'
+import type { SyncState } from '../../src/protocol/sync/core/sync-state'
 import { deltaOf } from '../../src/replica/replica'
 import { type Envelope, network } from '../sync/support/by-hand'
 

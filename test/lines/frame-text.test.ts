@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FrameWriter, frameHeaderBytes, isLastPiece } from '../../src/store/connections/frame'
+import { FrameWriter, frameHeaderBytes, isLastPiece } from '../../src/runtime/connections/frame'
 import { FrameText } from '../outbox/model/frame-text'
 import { tokenPattern } from '../outbox/model/tokens'
 

@@ -2,7 +2,7 @@
 
 import { eventual, lwwMap } from 'meldkit'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { transfersCode } from '../../src/store/connections/framing'
+import { transfersCode } from '../../src/runtime/connections/framing'
 import { inVirtualTime } from '../support/virtual-time'
 import { slowWorld } from './rows-support'
 

@@ -1,12 +1,12 @@
 // The connection layers of a server and a client, on a line with finite speed and unlimited hidden buffers.
 
-import type { NodeMessage } from '../../src/node/node-message'
-import type { ConnectionHandlers } from '../../src/store/adapter'
-import type { Admission, LinksLimits } from '../../src/store/connections/link-options'
-import { NodeLinks } from '../../src/store/connections/links'
-import { nodeLinks } from '../../src/store/connections/standalone-links'
-import { budgetOf } from '../../src/store/connections/transfers/resume-budget'
-import { progressOf } from '../../src/store/connections/transfers/transfers'
+import type { NodeMessage } from '../../src/protocol/wire/node-message'
+import type { ConnectionHandlers } from '../../src/runtime/adapter'
+import type { Admission, LinksLimits } from '../../src/runtime/connections/link-options'
+import { NodeLinks } from '../../src/runtime/connections/links'
+import { nodeLinks } from '../../src/runtime/connections/standalone-links'
+import { budgetOf } from '../../src/runtime/connections/transfers/resume-budget'
+import { progressOf } from '../../src/runtime/connections/transfers/transfers'
 import { hello, testTimers } from '../store/wires'
 
 export function seeded(seed: number): () => number {

@@ -2,8 +2,8 @@
 
 import { encode, hlcParts, register, type Stamp, stampMax, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { shownOf } from '../../src/node/outbox/context'
-import { clockAt, rightClock, stampTime, steadyMs } from '../../src/node/steady-clock'
+import { clockAt, rightClock, stampTime, steadyMs } from '../../src/protocol/base/steady-clock'
+import { shownOf } from '../../src/protocol/kernel/outbox-context'
 import { asClient } from './support/full-node'
 import { type Network, network } from './support/pair'
 

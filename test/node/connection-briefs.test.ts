@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/clocks/replica-id'
-import { lastShort } from '../../src/node/wire/connection-codec'
+import { lastShort } from '../../src/protocol/wire/connection-codec'
 import type { NodeMessage } from './support/full-node'
 import { connectionCodec } from './support/full-node'
 

@@ -2,7 +2,7 @@
 
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
-import { lastShort } from '../../src/node/wire/connection-codec'
+import { lastShort } from '../../src/protocol/wire/connection-codec'
 import { byDepth } from '../support/depth'
 import type { NodeMessage } from './support/full-node'
 import { connectionCodec } from './support/full-node'

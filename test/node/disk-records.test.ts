@@ -1,6 +1,6 @@
 import { change, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { emptyDisk, gather, nextRecord, recordOf } from '../../src/node/replicated/disk'
+import { emptyDisk, gather, nextRecord, recordOf } from '../../src/protocol/storage/record-log'
 
 test.each([
   [3, 1],

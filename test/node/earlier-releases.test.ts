@@ -3,7 +3,7 @@
 import { type Edit, type Json, lwwMap, openStruct, operationId, pnCounter, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import type { Reader } from '../../src/codec/format'
-import { lastShort } from '../../src/node/wire/connection-codec'
+import { lastShort } from '../../src/protocol/wire/connection-codec'
 import type { NodeMessage, NodeRequest } from './support/full-node'
 import { connectionCodec, decodeMessage } from './support/full-node'
 import { network } from './support/pair'

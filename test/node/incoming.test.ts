@@ -18,7 +18,7 @@ import {
   text,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { incomingOf } from '../../src/node/change-filter'
+import { incomingOf } from '../../src/protocol/base/change-filter'
 
 const Board = openStruct({ likes: pnCounter(), notes: text(), tags: addWinsSet<string>() })
 const empty = replica(Board, 'server')

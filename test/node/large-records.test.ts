@@ -2,7 +2,7 @@
 
 import { change, encode, fromJson, type Json, lwwRegister, openStruct, replica, toJson } from 'meldkit'
 import { expect, test } from 'vitest'
-import { load } from '../../src/node/replicated/load'
+import { load } from '../../src/protocol/storage/load'
 
 test('a record beyond the decoding limits still loads', () => {
   const Notes = openStruct({ note: lwwRegister<Json>('') })

@@ -2,7 +2,7 @@
 
 import { addWinsSet, operationId } from 'meldkit'
 import { expect, test } from 'vitest'
-import { status } from '../../src/node/status'
+import { status } from '../../src/protocol/status'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 

@@ -2,7 +2,7 @@
 
 import { addWinsSet, change, encode, openStruct, pnCounter, replica, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { load, numbersOf } from '../../src/node/replicated/load'
+import { load, numbersOf } from '../../src/protocol/storage/load'
 
 const Data = openStruct({ tags: addWinsSet<string>() })
 const Newer = openStruct({ tags: addWinsSet<string>(), likes: pnCounter() })

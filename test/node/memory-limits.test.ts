@@ -3,8 +3,8 @@
 import { change, type Edit, lwwMap, openStruct, replica } from 'meldkit'
 import { expect, test } from 'vitest'
 import { heapSize } from '../../src/core/base/heap-size'
-import { heldLimits, type StoreLimits } from '../../src/node/node-state'
-import { sizeOfVersion, sizeProblem } from '../../src/node/replicated/memory-limits'
+import { sizeOfVersion, sizeProblem } from '../../src/protocol/replicated/memory-limits'
+import { heldLimits, type StoreLimits } from '../../src/protocol/state/node-state'
 
 const type = openStruct({ large: lwwMap<string>(), small: lwwMap<string>() })
 const [filled] = change(type, replica(type, 'ann'), ({ large }) => large.set('a', 'x'.repeat(5000)))

@@ -2,7 +2,7 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import type { NodeCode } from '../../src/node/node'
+import type { NodeCode } from '../../src/protocol/node'
 import { byDepth } from '../support/depth'
 import { mixedRun } from './support/mixed-run'
 

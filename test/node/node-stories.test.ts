@@ -13,9 +13,9 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { valueIn, withChange } from '../../src/guarantees/strong/field-data'
-import type { NodeReply } from '../../src/node/node-event'
-import { receiptIn, status } from '../../src/node/status'
+import { valueIn, withChange } from '../../src/guarantees/strong/register/field-data'
+import type { NodeReply } from '../../src/protocol/kernel/node-event'
+import { receiptIn, status } from '../../src/protocol/status'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 

@@ -2,7 +2,7 @@
 
 import { change, type Edit, list, merge, record, replica, text, undo, undoHistory } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { isPlainEdit, needsReset } from '../../src/node/replicated/partial-copies'
+import { isPlainEdit, needsReset } from '../../src/protocol/replicated/partial-copies'
 
 const Notes = list(text())
 const [start] = change(Notes, replica(Notes, 'author'), notes => notes.push().insert(0, 'hi'))

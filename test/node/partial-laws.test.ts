@@ -4,8 +4,8 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { noFields } from '../../src/node/field-set'
-import type { Body } from '../../src/node/outbox/messages'
+import { noFields } from '../../src/protocol/base/field-set'
+import type { Body } from '../../src/protocol/wire/outbox-messages'
 import { byDepth } from '../support/depth'
 import type { NodeEvent } from './support/full-node'
 import { histories, play } from './support/partial-histories'

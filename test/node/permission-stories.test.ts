@@ -3,7 +3,7 @@
 import { addWinsSet, struct, view } from 'meldkit'
 import { runSchedule, scheduleOf, usualFaults } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
-import type { ChangeFilter } from '../../src/node/change-filter'
+import type { ChangeFilter } from '../../src/protocol/base/change-filter'
 import { slow } from '../support/depth'
 import { network } from './support/pair'
 import { permissionCluster } from './support/permission-cluster'

@@ -2,9 +2,9 @@
 
 import { change, encode, openStruct, operationId, pnCounter, replica, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { jointMembers, membersOf } from '../../src/node/members'
-import { fitsEdition } from '../../src/node/old-storage/edition'
-import { filterDelta } from '../../src/node/replicated/class-settings'
+import { jointMembers, membersOf } from '../../src/protocol/base/members'
+import { filterDelta } from '../../src/protocol/kernel/class-settings'
+import { fitsEdition } from '../../src/protocol/storage/old-editions'
 import { node } from './support/full-node'
 
 const Data = openStruct({ likes: pnCounter(), views: pnCounter() })

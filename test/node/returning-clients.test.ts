@@ -2,7 +2,7 @@
 
 import { change, compact, diff, type Edit, encode, merge, operationId, replica, text, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { shownOf } from '../../src/node/outbox/context'
+import { shownOf } from '../../src/protocol/kernel/outbox-context'
 import { connections } from './support/connections'
 import { asClient, type NodeOptions } from './support/full-node'
 import { pages } from './support/mixed-edits'

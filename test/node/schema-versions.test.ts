@@ -1,9 +1,9 @@
 // How a node records, announces and compares versions of the schema.
 
 import { describe, expect, test } from 'vitest'
-import type { StepContext } from '../../src/node/part'
-import { schemaPart, schemaRecord } from '../../src/node/schema/part'
-import { type Description, hasMoreFields, parseDescription, versionOfPeer } from '../../src/node/schema/state'
+import type { StepContext } from '../../src/protocol/kernel/part'
+import { schemaPart, schemaRecord } from '../../src/protocol/schema-versions/part'
+import { type Description, hasMoreFields, parseDescription, versionOfPeer } from '../../src/protocol/state/schema-state'
 
 const described = (...names: string[]): Description => ({
   version: 0,

@@ -1,7 +1,7 @@
 // The limits of clock correction.
 
 import { expect, test } from 'vitest'
-import { clockAt, rightClock, stampTime, timeSpan } from '../../src/node/steady-clock'
+import { clockAt, rightClock, stampTime, timeSpan } from '../../src/protocol/base/steady-clock'
 
 const monthMs = 30 * 86_400_000
 /** A moment at which the wall clock is `aheadMs` ahead of the monotonic one. */

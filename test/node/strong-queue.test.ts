@@ -2,8 +2,8 @@
 
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import type { StrongAsk } from '../../src/guarantees/strong/messages'
-import type { ChangeFilter } from '../../src/node/change-filter'
+import type { StrongAsk } from '../../src/guarantees/strong/register/messages'
+import type { ChangeFilter } from '../../src/protocol/base/change-filter'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 

@@ -2,14 +2,19 @@
 
 import { DecodeError, decode, type Edit, lwwMap, operationId, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { appended, extended, logOf, ownTail, type RowLog, tailSince } from '../../src/guarantees/rows/row-log'
-import { valueIn, withChange } from '../../src/guarantees/strong/field-data'
-import type { RowsAsk, StrongMessage } from '../../src/guarantees/strong/messages'
-import type { RegisterValue } from '../../src/guarantees/strong/register-value'
-import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
-import type { StrongAcceptor } from '../../src/guarantees/strong/state'
-import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/state-diff'
-import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
+import { appended, extended, logOf, ownTail, type RowLog, tailSince } from '../../src/guarantees/row-log/row-log'
+import {
+  nothingSaved,
+  readRegister,
+  recordsByKey,
+  writeRegister,
+} from '../../src/guarantees/strong/consensus/vote-records'
+import { valueIn, withChange } from '../../src/guarantees/strong/register/field-data'
+import type { RowsAsk, StrongMessage } from '../../src/guarantees/strong/register/messages'
+import type { RegisterValue } from '../../src/guarantees/strong/register/register-value'
+import type { StrongAcceptor } from '../../src/guarantees/strong/register/state'
+import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/register/state-diff'
+import { attemptOnRows } from '../../src/guarantees/strong/rows/row-attempt'
 import { ballotOf } from '../../src/quorum/protocols/acceptor'
 import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { slow } from '../support/depth'

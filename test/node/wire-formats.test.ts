@@ -2,12 +2,12 @@
 
 import { operationId } from 'meldkit'
 import { expect, test } from 'vitest'
-import { membersOf } from '../../src/node/members'
-import { schemaCodec } from '../../src/node/schema/part'
-import { type BlobReader, checked, opened, readBlobs, tryDecode, withBlobs } from '../../src/node/wire/blobs'
-import { bytes, flag, isSameAsk, oneOf, readName, text } from '../../src/node/wire/formats'
-import { decodeMembers, encodeMembers, readMembers } from '../../src/node/wire/members-codec'
-import { readSync } from '../../src/node/wire/sync-codec'
+import { membersOf } from '../../src/protocol/base/members'
+import { schemaCodec } from '../../src/protocol/schema-versions/part'
+import { type BlobReader, checked, opened, readBlobs, tryDecode, withBlobs } from '../../src/protocol/wire/blobs'
+import { bytes, flag, isSameAsk, oneOf, readName, text } from '../../src/protocol/wire/formats'
+import { decodeMembers, encodeMembers, readMembers } from '../../src/protocol/wire/members-codec'
+import { readSync } from '../../src/protocol/wire/sync-codec'
 import { decodeMessage, encodeMessage } from './support/full-node'
 
 const withCode = (code: string, cause = '') =>

@@ -2,9 +2,9 @@
 
 import { addWinsSet, DecodeError, emptyContext, operationId, struct, versionVector } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { decodeAcceptor, encodeAcceptor } from '../../src/guarantees/strong/codec'
+import { decodeAcceptor, encodeAcceptor } from '../../src/guarantees/strong/register/codec'
 import { contentBytesMax, decodeNews, encodeNews } from '../../src/guarantees/weak/codec'
-import { membersOf } from '../../src/node/members'
+import { membersOf } from '../../src/protocol/base/members'
 import { diceFrom, seed } from '../check/support/dice'
 import { byDepth } from '../support/depth'
 import type { NodeMessage } from './support/full-node'

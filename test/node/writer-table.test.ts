@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { change, DecodeError, encode, merge, pnCounter, type Replica, replica, versionOf } from 'meldkit'
 import { expect, test } from 'vitest'
-import { lastShort, type Tables } from '../../src/node/wire/connection-codec'
+import { lastShort, type Tables } from '../../src/protocol/wire/connection-codec'
 import { connectionCodec, encodeMessage, type NodeMessage } from './support/full-node'
 
 const Visits = pnCounter()

@@ -4,7 +4,8 @@
 import { expect, test } from 'vitest'
 import { rangeContext } from '../../src/clocks/causal-context'
 import { replicaId } from '../../src/clocks/replica-id'
-import { fieldSet, noFields } from '../../src/node/field-set'
+import { fieldSet, noFields } from '../../src/protocol/base/field-set'
+import { emptyLedger, missingIn, withVoids } from '../../src/protocol/base/ledger'
 import {
   agree,
   announced,
@@ -14,8 +15,7 @@ import {
   markedDots,
   markersOf,
   withoutHidden,
-} from '../../src/node/outbox/agreement'
-import { emptyLedger, missingIn, withVoids } from '../../src/node/outbox/ledger'
+} from '../../src/protocol/outbox/common/agreement'
 
 const dots = (from: number, to: number) => rangeContext(replicaId('ann', 1), from, to)
 const early = announced({ ...emptyLedger, missing: new Map([['tags', dots(1, 3)]]) })

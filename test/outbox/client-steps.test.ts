@@ -1,8 +1,8 @@
 // Single steps of a client. *Dots* are the ids of changes, and the ledger's *voids* are those of rejected changes.
 
 import { describe, expect, test } from 'vitest'
-import { fieldSet, noFields } from '../../src/node/field-set'
-import type { NodeState } from '../../src/node/node-state'
+import { fieldSet, noFields } from '../../src/protocol/base/field-set'
+import { emptyLedger } from '../../src/protocol/base/ledger'
 import {
   contactOf,
   ledgerIn,
@@ -14,18 +14,18 @@ import {
   setFollower,
   setOutbox,
   syncedOf,
-} from '../../src/node/outbox/context'
-import { endLink, endLinksAndResets, receiveAnswer, requestSavedReports } from '../../src/node/outbox/follow'
-import { emptyLedger } from '../../src/node/outbox/ledger'
-import { opened } from '../../src/node/outbox/link-receiving'
-import { skippedTo, split } from '../../src/node/outbox/link-sending'
-import type { Verdict } from '../../src/node/outbox/messages'
-import { allEntries, emptyOutbox, joinOf, withPage } from '../../src/node/outbox/pages'
-import { fateIn, isConfirmedSynced } from '../../src/node/outbox/queries'
-import { compareTakenOver, finishReset, repairOrReset, restartSync } from '../../src/node/outbox/reset'
-import { dropEntry, settleOutbox } from '../../src/node/outbox/settle'
-import { dropSaved, trimOutbox } from '../../src/node/outbox/shown'
-import type { Reset } from '../../src/node/outbox/state'
+} from '../../src/protocol/kernel/outbox-context'
+import { endLink, endLinksAndResets, receiveAnswer, requestSavedReports } from '../../src/protocol/outbox/client/follow'
+import { fateIn, isConfirmedSynced } from '../../src/protocol/outbox/client/queries'
+import { dropSaved, trimOutbox } from '../../src/protocol/outbox/client/shown'
+import { opened } from '../../src/protocol/outbox/common/link-receiving'
+import { skippedTo, split } from '../../src/protocol/outbox/common/link-sending'
+import { dropEntry, settleOutbox } from '../../src/protocol/outbox/rejections/rebase-outbox'
+import { compareTakenOver, finishReset, repairOrReset, restartSync } from '../../src/protocol/outbox/repair/reset'
+import type { NodeState } from '../../src/protocol/state/node-state'
+import type { Reset } from '../../src/protocol/state/outbox-state'
+import { allEntries, emptyOutbox, joinOf, withPage } from '../../src/protocol/state/pages'
+import type { Verdict } from '../../src/protocol/wire/outbox-messages'
 import { decode } from '../../src/replica/encode'
 import { replica } from '../../src/replica/replica'
 import { asClient } from '../node/support/full-node'

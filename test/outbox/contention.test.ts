@@ -4,7 +4,7 @@
 // @module-tag slow
 
 import { expect, onTestFinished, test } from 'vitest'
-import * as settleStep from '../../src/node/outbox/settle-step'
+import * as settleStep from '../../src/protocol/outbox/rejections/rebase-entry'
 import { byDepth } from '../support/depth'
 import { runContention } from './model/contention'
 import { replacing } from './model/mutants'

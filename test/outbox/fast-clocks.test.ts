@@ -4,7 +4,7 @@ import { change, decode, encode, merge, pnCounter, replica } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { pendingChanges, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { briefOf } from '../../src/node/sync/brief'
+import { briefOf } from '../../src/protocol/sync/core/brief'
 import { story, variants } from './stories'
 
 const aheadMs = 365 * 24 * 3_600_000

@@ -3,8 +3,8 @@
 
 import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica, resettableCounter } from 'meldkit'
 import { expect, test } from 'vitest'
-import { fieldSet } from '../../src/node/field-set'
-import { needsHidden } from '../../src/node/outbox/settle'
+import { fieldSet } from '../../src/protocol/base/field-set'
+import { needsHidden } from '../../src/protocol/outbox/rejections/rebase-outbox'
 import type { AnyEdit } from './stories'
 
 const type = openStruct({

@@ -2,8 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clocks/causal-context'
-import { asked, type Flight, type Link, newLink, type Parked } from '../../src/node/outbox/link'
-import { acknowledged, launched, rebased } from '../../src/node/outbox/link-flights'
+import { acknowledged, launched, rebased } from '../../src/protocol/outbox/common/link-flights'
 import {
   awaitingHolds,
   blocked,
@@ -15,8 +14,9 @@ import {
   parked,
   released,
   takesSubmit,
-} from '../../src/node/outbox/link-receiving'
-import { restarted, skippedTo, submitted } from '../../src/node/outbox/link-sending'
+} from '../../src/protocol/outbox/common/link-receiving'
+import { restarted, skippedTo, submitted } from '../../src/protocol/outbox/common/link-sending'
+import { asked, type Flight, type Link, newLink, type Parked } from '../../src/protocol/state/link'
 
 type Transition = (link: Link) => Link
 

@@ -5,7 +5,7 @@
 // @module-tag slow
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import * as pages from '../../src/node/outbox/pages'
+import * as pages from '../../src/protocol/state/pages'
 import { byDepth, isLong } from '../support/depth'
 import combined from './combined.json'
 import { feedFault } from './model/cluster'

@@ -3,7 +3,7 @@
 
 import { addWinsSet, change, type Delta, encode, lwwMap, merge, pnCounter, replica, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { dotsOfAll } from '../../src/node/outbox/entry'
+import { dotsOfAll } from '../../src/protocol/state/entry'
 import {
   allEntries,
   emptyOutbox,
@@ -12,7 +12,7 @@ import {
   standingDots,
   withEntry,
   withoutFirst,
-} from '../../src/node/outbox/pages'
+} from '../../src/protocol/state/pages'
 import { isDeep } from '../support/depth'
 
 const Doc = struct({ count: pnCounter(), notes: text(), rows: lwwMap<number>(), tags: addWinsSet<number>() })

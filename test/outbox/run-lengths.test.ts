@@ -1,6 +1,6 @@
 import { addWinsSet, change, pnCounter, replica, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import { runLengths } from '../../src/node/outbox/run-lengths'
+import { runLengths } from '../../src/protocol/outbox/server/run-lengths'
 
 const Shop = struct({ count: pnCounter(), tags: addWinsSet<string>() })
 

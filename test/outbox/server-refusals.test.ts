@@ -1,9 +1,8 @@
 // The checks of edge servers and servers of equal rank. The ledger's *voids* are the ids of rejected changes.
 
 import { describe, expect, test } from 'vitest'
-import { fieldSet } from '../../src/node/field-set'
-import { disputesIn } from '../../src/node/outbox/agreement'
-import { checkAtEdge } from '../../src/node/outbox/checks'
+import { fieldSet } from '../../src/protocol/base/field-set'
+import { emptyLedger } from '../../src/protocol/base/ledger'
 import {
   contactOf,
   ledgerIn,
@@ -12,12 +11,13 @@ import {
   setContact,
   setOutbox,
   syncedOf,
-} from '../../src/node/outbox/context'
-import { updateDirect } from '../../src/node/outbox/direct-peers'
-import { receiveFromEqual, receiveNotice } from '../../src/node/outbox/equal-servers'
-import { emptyLedger } from '../../src/node/outbox/ledger'
-import type { Body } from '../../src/node/outbox/messages'
-import { assumedHello, connected } from '../../src/node/outbox/roles'
+} from '../../src/protocol/kernel/outbox-context'
+import { assumedHello, connected } from '../../src/protocol/outbox/client/roles'
+import { disputesIn } from '../../src/protocol/outbox/common/agreement'
+import { updateDirect } from '../../src/protocol/outbox/peers/direct-peers'
+import { receiveFromEqual, receiveNotice } from '../../src/protocol/outbox/peers/equal-servers'
+import { checkAtEdge } from '../../src/protocol/outbox/server/checks'
+import type { Body } from '../../src/protocol/wire/outbox-messages'
 import { encodeQuickly } from '../../src/replica/encode'
 import type { NodeOptions } from '../node/support/full-node'
 import { dots, first, noClaim, none, of, openStep, reasonFor, second, type } from './open-step'

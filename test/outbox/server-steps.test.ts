@@ -5,7 +5,6 @@ import { describe, expect, test, vi } from 'vitest'
 import { emptyContext, rangeContext } from '../../src/clocks/causal-context'
 import { replicaMapOf } from '../../src/clocks/checked/replica-map'
 import { replicaId } from '../../src/clocks/replica-id'
-import { mayVoid } from '../../src/node/outbox/checks'
 import {
   contactOf,
   moveLink,
@@ -15,8 +14,14 @@ import {
   setDisk,
   setOutbox,
   setServers,
-} from '../../src/node/outbox/context'
-import { refusesEarlier } from '../../src/node/outbox/direct-peers'
+} from '../../src/protocol/kernel/outbox-context'
+import { assumedHello } from '../../src/protocol/outbox/client/roles'
+import { refuseFork } from '../../src/protocol/outbox/client/shown'
+import { postInOrder, submitTo } from '../../src/protocol/outbox/client/submit'
+import { uploading } from '../../src/protocol/outbox/client/uploading'
+import { parked } from '../../src/protocol/outbox/common/link-receiving'
+import type { Inbound } from '../../src/protocol/outbox/common/settings'
+import { refusesEarlier } from '../../src/protocol/outbox/peers/direct-peers'
 import {
   addHolds,
   advanceHolds,
@@ -26,18 +31,13 @@ import {
   receiveHold,
   repeatHolds,
   requestHolds,
-} from '../../src/node/outbox/holds'
-import { newLink } from '../../src/node/outbox/link'
-import { parked } from '../../src/node/outbox/link-receiving'
-import { stopAwaitingAuthors } from '../../src/node/outbox/lost-entries'
-import type { Held, Hold } from '../../src/node/outbox/messages'
-import { assumedHello } from '../../src/node/outbox/roles'
-import { addAwaited, reportSaved } from '../../src/node/outbox/saved-reports'
-import type { Inbound } from '../../src/node/outbox/settings'
-import { refuseFork } from '../../src/node/outbox/shown'
-import { emptyOutboxState, newContact } from '../../src/node/outbox/state'
-import { postInOrder, submitTo } from '../../src/node/outbox/submit'
-import { uploading } from '../../src/node/outbox/uploading'
+} from '../../src/protocol/outbox/peers/holds'
+import { stopAwaitingAuthors } from '../../src/protocol/outbox/repair/lost-entries'
+import { mayVoid } from '../../src/protocol/outbox/server/checks'
+import { addAwaited, reportSaved } from '../../src/protocol/outbox/server/saved-reports'
+import { newLink } from '../../src/protocol/state/link'
+import { emptyOutboxState, newContact } from '../../src/protocol/state/outbox-state'
+import type { Held, Hold } from '../../src/protocol/wire/outbox-messages'
 
 const [of, type, none] = ['eventual' as const, struct({ cells: lwwMap() }), emptyContext()]
 const ann = replicaId('ann', 1)

@@ -14,7 +14,7 @@ import {
 } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { decodeOwner, idOf } from '../../src/store/access/owner'
+import { decodeOwner, idOf } from '../../src/runtime/access/owner'
 import type { Peer } from './world/network'
 import { inWorld, type OpenOptions, type World } from './world/world'
 

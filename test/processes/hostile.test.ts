@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ReplicaId, replicaId } from 'meldkit'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { encodeHello } from '../../src/store/connections/handshake'
+import { encodeHello } from '../../src/runtime/connections/handshake'
 import { type Dice, diceFrom, seed } from '../check/support/dice'
 import type { NodeMessage } from '../node/support/full-node'
 import { encodeMessage } from '../node/support/full-node'

@@ -7,7 +7,7 @@ import { type Browser, type BrowserContext, chromium as engine, type Page } from
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
-import { open } from '../../src/open/index'
+import { open } from '../../src/store/index'
 import { pageScript } from './support/page-script'
 import { type PageStore, schema } from './support/presence-schema'
 

@@ -9,7 +9,7 @@ import { EditorState, type Plugin } from 'prosemirror-state'
 import { EditorView } from 'prosemirror-view'
 import { onTestFinished } from 'vitest'
 import type { Values } from '../../src/edit/blocks'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { type Field, schema as fields } from '../editors/support/schema'
 import { kit, listSchema } from './editors'
 

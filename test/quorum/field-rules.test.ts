@@ -18,15 +18,22 @@ import {
   isRenewed,
   membersFromJson,
   renewal,
-} from '../../src/guarantees/strong/members-register'
-import { strongCodec } from '../../src/guarantees/strong/message-codec'
-import { repeats, type StrongMessage } from '../../src/guarantees/strong/messages'
-import { classifyProposal, isReadOnly } from '../../src/guarantees/strong/permissions'
-import type { RegisterValue } from '../../src/guarantees/strong/register-value'
-import { digestOf, keepRuns, takeRuns, trimRows, withDigest, withinBytes } from '../../src/guarantees/strong/results'
-import { diffOf, isSameState, withDiffs } from '../../src/guarantees/strong/state-diff'
-import { membersKey, membersOf } from '../../src/node/members'
-import { noTraffic } from '../../src/node/traffic'
+} from '../../src/guarantees/strong/register/members-register'
+import { strongCodec } from '../../src/guarantees/strong/register/message-codec'
+import { repeats, type StrongMessage } from '../../src/guarantees/strong/register/messages'
+import { classifyProposal, isReadOnly } from '../../src/guarantees/strong/register/permissions'
+import type { RegisterValue } from '../../src/guarantees/strong/register/register-value'
+import {
+  digestOf,
+  keepRuns,
+  takeRuns,
+  trimRows,
+  withDigest,
+  withinBytes,
+} from '../../src/guarantees/strong/register/results'
+import { diffOf, isSameState, withDiffs } from '../../src/guarantees/strong/register/state-diff'
+import { membersKey, membersOf } from '../../src/protocol/base/members'
+import { noTraffic } from '../../src/protocol/base/traffic'
 import type { CasState } from '../../src/quorum/protocols/cas-state'
 import { decodeMessage, encodeMessage } from '../node/support/full-node'
 

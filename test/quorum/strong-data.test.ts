@@ -2,10 +2,16 @@
 
 import { type Edit, lwwMap } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { appended, LogTail, logOf, type RowLog } from '../../src/guarantees/rows/row-log'
-import { digestOfWhole, layoutHash, withChange } from '../../src/guarantees/strong/field-data'
-import type { FieldUse } from '../../src/guarantees/strong/messages'
-import { checkChange } from '../../src/guarantees/strong/permissions'
+import { appended, LogTail, logOf, type RowLog } from '../../src/guarantees/row-log/row-log'
+import {
+  nothingSaved,
+  readRegister,
+  recordsByKey,
+  writeRegister,
+} from '../../src/guarantees/strong/consensus/vote-records'
+import { digestOfWhole, layoutHash, withChange } from '../../src/guarantees/strong/register/field-data'
+import type { FieldUse } from '../../src/guarantees/strong/register/messages'
+import { checkChange } from '../../src/guarantees/strong/register/permissions'
 import {
   bytesOfAll,
   checkSize,
@@ -13,13 +19,12 @@ import {
   layoutEntry,
   memoryOf,
   type RegisterValue,
-} from '../../src/guarantees/strong/register-value'
-import { applyBatch, dataFor, type Served, verdictOn } from '../../src/guarantees/strong/row-batch'
-import { answeredFields, type RowRequest } from '../../src/guarantees/strong/row-state'
-import type { StrongAcceptor } from '../../src/guarantees/strong/state'
-import { diffOf, withDiffs } from '../../src/guarantees/strong/state-diff'
-import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
-import { messageBytesDefault } from '../../src/node/sync/item-size'
+} from '../../src/guarantees/strong/register/register-value'
+import { answeredFields, type RowRequest } from '../../src/guarantees/strong/register/row-state'
+import type { StrongAcceptor } from '../../src/guarantees/strong/register/state'
+import { diffOf, withDiffs } from '../../src/guarantees/strong/register/state-diff'
+import { applyBatch, dataFor, type Served, verdictOn } from '../../src/guarantees/strong/rows/row-batch'
+import { messageBytesDefault } from '../../src/protocol/sync/core/item-size'
 import { ballotOf } from '../../src/quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { requestName, scriptedNode } from './support/scripted-node'

@@ -3,11 +3,11 @@
 import { failed, ok, operationId, unknown } from 'meldkit'
 import { expect, test } from 'vitest'
 import type { OperationId } from '../../src/core/base/outcome'
-import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/codec'
-import { engineStrong } from '../../src/guarantees/strong/engine'
-import { bytesOfRegister } from '../../src/guarantees/strong/engine-operation'
-import type { RegisterChange } from '../../src/guarantees/strong/messages'
-import { Waiters } from '../../src/store/waiters'
+import { engineStrong } from '../../src/guarantees/strong/engine/engine'
+import { bytesOfRegister } from '../../src/guarantees/strong/engine/operation'
+import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/register/codec'
+import type { RegisterChange } from '../../src/guarantees/strong/register/messages'
+import { Waiters } from '../../src/runtime/waiters'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 interface Entry {

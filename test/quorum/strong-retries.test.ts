@@ -11,7 +11,7 @@ import {
   setHint,
   setProxy,
   setServedHint,
-} from '../../src/guarantees/strong/proxies'
+} from '../../src/guarantees/strong/consensus/proxies'
 import {
   afterProgress,
   afterTimeout,
@@ -21,14 +21,14 @@ import {
   holdBackMs,
   outbidding,
   reasonToGiveUp,
-} from '../../src/guarantees/strong/retries'
+} from '../../src/guarantees/strong/consensus/retries'
 import {
   type RunningOperation,
   type StrongContext,
   type StrongWork,
   setQueue,
   setStrong,
-} from '../../src/guarantees/strong/state'
+} from '../../src/guarantees/strong/register/state'
 import { ballotOf } from '../../src/quorum/protocols/acceptor'
 import { emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { scriptedNode } from './support/scripted-node'

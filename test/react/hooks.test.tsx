@@ -7,7 +7,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import type { Live } from '../../src/frameworks/react/index'
 import { useDatum, useField, useStatus, useView } from '../../src/frameworks/react/index'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { doing, openShop, type ShopStore, show, type } from './support'
 
 /** A component that shows a hook's result, and remembers each one. */

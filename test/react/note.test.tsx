@@ -7,7 +7,7 @@ import { Note } from '../../examples/vite/note'
 import { carets } from '../../src/edit/index'
 import { useTextarea } from '../../src/frameworks/react/index'
 import { causal, text, weak } from '../../src/index'
-import { open } from '../../src/open/index'
+import { open } from '../../src/store/index'
 import { doing, show } from './support'
 
 test('the caret stays at its character during remote edits', async () => {

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { usePendingCalls } from '../../src/frameworks/react/index'
-import { action, actionsOf, callsOf } from '../../src/open/index'
+import { action, actionsOf, callsOf } from '../../src/store/index'
 import { doing, openShop, Shop, show, shows } from './support'
 
 const actions = actionsOf(Shop)({ add: action(z.string(), ({ edit }, item) => edit.cart.add(item)) })

@@ -16,7 +16,7 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/open/index'
+import { open, type Store, type StoreOptions } from '../../src/store/index'
 
 /** React warns where a test forgets `act`. */
 Object.assign(globalThis, { IS_REACT_ACT_ENVIRONMENT: true })

@@ -17,7 +17,7 @@ import {
   text,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { briefOf, deltaOfBrief } from '../../src/node/sync/brief'
+import { briefOf, deltaOfBrief } from '../../src/protocol/sync/core/brief'
 import { byDepth } from '../support/depth'
 
 const Note = struct({ body: text(), votes: orMap(pnCounter()) })

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { versionOf } from '../../src/clocks/causal-context'
-import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
+import { decodeState, encodeState } from '../../src/protocol/sync/fragments/fragment'
 import { change } from '../../src/replica/change'
 import { compact } from '../../src/replica/compact'
 import { diff } from '../../src/replica/diff'

@@ -4,7 +4,7 @@ import { eventual, register } from 'meldkit'
 import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { onTestFinished } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { manualClock } from './clock'
 
 const schema = { title: eventual(register('empty')) }

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { localLocks } from '../../src/rooms/client/host'
 import { clear } from '../../src/rooms/client/room-list'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { manualClock } from './clock'
 import { type Schema, schema } from './server'
 

@@ -1,7 +1,7 @@
 // A clock for a client's own timers, which run only in `pass`. Its stores get real time through their path.
 
 import type { Clock } from 'meldkit/store'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 
 export function manualClock() {
   const timers = new Set<{ atMs: number; run: () => void }>()

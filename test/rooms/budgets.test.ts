@@ -1,8 +1,8 @@
 // The exact thresholds of a server's memory budgets. `limits.test.ts` has them with real clients.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { openWithParts } from '../../src/open/open'
 import { bufferBudget, memoryBudget } from '../../src/rooms/memory-budget'
+import { openWithParts } from '../../src/store/open'
 import type { AnyEdit } from '../outbox/stories'
 import { fakeClock, pass } from './fake-time'
 import { schema } from './schema'

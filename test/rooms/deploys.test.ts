@@ -4,7 +4,7 @@ import { addWinsSet, eventual } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RelayEngine, rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { member, two } from './members'
 import {
   deadline,

@@ -5,7 +5,7 @@ import { EventEmitter } from 'node:events'
 import { eventual, lwwMap } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { features } from '../../src/open/features'
+import { features } from '../../src/store/features'
 import { stepsOfAsync } from '../support/steps'
 
 async function start() {

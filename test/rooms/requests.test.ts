@@ -8,7 +8,7 @@ import { action, actionsOf, callsOf, type Store } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { fieldBehind } from '../../src/guarantees/eventual/handle'
-import { shownOf } from '../../src/node/outbox/context'
+import { shownOf } from '../../src/protocol/kernel/outbox-context'
 import { contextOf } from '../../src/rooms/server-stores'
 import { member, two } from './members'
 import {

@@ -9,7 +9,7 @@ import { MemoryLevel } from 'memory-level'
 import { describe, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { savedStorage } from '../../src/rooms/saved-storage'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import {
   connect,
   deadline,

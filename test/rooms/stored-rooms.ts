@@ -4,8 +4,8 @@ import { EventEmitter } from 'node:events'
 import { type RoomServerOptions, rooms } from 'meldkit/rooms'
 import type { Clock } from 'meldkit/store'
 import { expect, onTestFinished } from 'vitest'
+import { systemClock } from '../../src/runtime/platform'
 import type { Schema } from '../../src/schema/schema'
-import { systemClock } from '../../src/store/platform'
 
 /** Starts a server without a port. */
 export async function serverOf<S extends Schema>(schema: S, options: RoomServerOptions<S>) {

@@ -5,7 +5,7 @@ import { type Clock, open, type Store, type StoreOptions } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { schema } from './schema'
 
 export { pause, until } from '../store/support'

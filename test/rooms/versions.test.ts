@@ -9,7 +9,7 @@ import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/versions'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { slow } from '../support/depth'
 import { deadline, items, serve, table, until } from './support'
 

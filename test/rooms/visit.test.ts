@@ -4,7 +4,7 @@ import { open, type Transport } from 'meldkit/store'
 import { beforeAll, expect, test, vi } from 'vitest'
 import { signal } from '../../src/rooms/scheduling'
 import { visit } from '../../src/rooms/visit'
-import { linkLimits } from '../../src/store/connections/link-options'
+import { linkLimits } from '../../src/runtime/connections/link-options'
 import { fakeClock, pass } from './fake-time'
 import { schema } from './schema'
 

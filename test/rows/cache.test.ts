@@ -3,9 +3,9 @@
 import { change, orMap, pnCounter, replica } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clocks/causal-context'
-import { shownOf } from '../../src/node/outbox/context'
-import { emptyOutboxState } from '../../src/node/outbox/state'
-import { type Draft, removeUnconfirmed } from '../../src/node/rows/cache'
+import { shownOf } from '../../src/protocol/kernel/outbox-context'
+import { type Draft, removeUnconfirmed } from '../../src/protocol/partial-sync/cache'
+import { emptyOutboxState } from '../../src/protocol/state/outbox-state'
 
 const type = orMap(pnCounter())
 const [ann] = change(type, replica(type, 'ann'), rows => rows.at('a').increment())

@@ -1,13 +1,13 @@
 // The rows that a filter selects, and the limits on the filters that a store keeps.
 
 import { expect, test } from 'vitest'
-import { keepRows } from '../../src/node/rows/demand'
-import type { RowsSettings } from '../../src/node/rows/fields'
-import { filtersIn, receiveFilters } from '../../src/node/rows/sinks'
-import { emptyRows, filtersOf, type RowsContext } from '../../src/node/rows/state'
-import { endIdle, inheritFilters, keepMsDefault, subscribe } from '../../src/node/rows/subscriptions'
-import { filterOf, isCovered, matches } from '../../src/node/selection/filter'
-import type { RowFilter } from '../../src/node/selection/query-types'
+import { keepRows } from '../../src/protocol/partial-sync/demand'
+import type { RowsSettings } from '../../src/protocol/partial-sync/fields'
+import { filtersIn, receiveFilters } from '../../src/protocol/partial-sync/sinks'
+import { emptyRows, filtersOf, type RowsContext } from '../../src/protocol/partial-sync/state'
+import { endIdle, inheritFilters, keepMsDefault, subscribe } from '../../src/protocol/partial-sync/subscriptions'
+import { filterOf, isCovered, matches } from '../../src/protocol/selection/filter'
+import type { RowFilter } from '../../src/protocol/selection/query-types'
 
 const cards = (filter: RowFilter) => filterOf('cards', filter)
 const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)

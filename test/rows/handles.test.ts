@@ -5,7 +5,7 @@ import { evolve, inside, renamed } from 'meldkit/schema'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { rowsCode } from '../../src/guarantees/eventual/handle'
-import { lazy } from '../../src/store/lazy'
+import { lazy } from '../../src/runtime/lazy'
 import { story } from '../outbox/stories'
 import { keysOf, rowStory, schema } from './stories'
 

@@ -4,7 +4,7 @@ import { change, lwwMap, replica } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { rangeContext } from '../../src/clocks/causal-context'
 import { replicaId } from '../../src/clocks/replica-id'
-import { fits, strongWriter, withState } from '../../src/guarantees/rows/patch'
+import { fits, strongWriter, withState } from '../../src/guarantees/row-log/patch'
 import {
   appended,
   extended,
@@ -14,8 +14,8 @@ import {
   recentIds,
   tailSince,
   withSnapshot,
-} from '../../src/guarantees/rows/row-log'
-import { noKeysUsed, recording } from '../../src/guarantees/rows/used-keys'
+} from '../../src/guarantees/row-log/row-log'
+import { noKeysUsed, recording } from '../../src/guarantees/row-log/used-keys'
 
 /** Returns a log with a snapshot and patches of these sizes. */
 const logWith = (snapshot: number, ...patches: number[]) =>

@@ -29,7 +29,7 @@ import { evolve, inside, mapped, renamed, retyped } from 'meldkit/schema'
 import { action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { noKeysUsed, recording } from '../../src/guarantees/rows/used-keys'
+import { noKeysUsed, recording } from '../../src/guarantees/row-log/used-keys'
 import { network } from './support'
 
 const Card = struct({

@@ -4,7 +4,7 @@ import { causal, eventual, lwwMap, lwwRegister, mvMap, orMap, struct } from 'mel
 import { open, type RowWindow, rulesOf, type Store, type WindowQuery } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
-import * as rowState from '../../src/node/rows/state'
+import * as rowState from '../../src/protocol/partial-sync/state'
 import { type Story, story } from '../outbox/stories'
 import type { OpenOptions } from '../outbox/world/world'
 import { bytesOf, contains } from './stories'

@@ -25,7 +25,7 @@ import { added, evolve, inside, mapped, removed, renamed, retyped, withGuarantee
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StorageSession } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { planOf } from '../../src/open/make-plan'
+import { planOf } from '../../src/store/make-plan'
 import { withVersions } from './support'
 
 const inCents = { to: (euros: number) => euros * 100, back: (cents: number) => cents / 100 }

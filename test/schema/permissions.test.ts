@@ -17,7 +17,7 @@ import {
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { isHidden, ruleOf } from '../../src/node/field-set'
+import { isHidden, ruleOf } from '../../src/protocol/base/field-set'
 import { address } from './servers'
 import { withVersions } from './support'
 

@@ -3,7 +3,7 @@
 import { type AnyCrdt, type Delta, encode, list, reconcile, replica, richText } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clocks/causal-context'
-import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
+import { decodeState, encodeState } from '../../src/protocol/sync/fragments/fragment'
 import { makeDelta } from '../../src/replica/replica'
 import { history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'

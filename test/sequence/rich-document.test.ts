@@ -25,7 +25,7 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/node/sync/fragments/fragment'
+} from '../../src/protocol/sync/fragments/fragment'
 
 const Page = richDocument()
 

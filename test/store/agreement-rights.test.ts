@@ -4,7 +4,7 @@ import { type Outcome, pnCounter, quorum, register, type Schema, strong } from '
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { IncomingChange } from '../../src/node/change-filter'
+import type { IncomingChange } from '../../src/protocol/base/change-filter'
 import { slow } from '../support/depth'
 import { quick } from './support'
 

@@ -3,7 +3,7 @@
 import { bounded, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { alarm } from '../../src/store/timers'
+import { alarm } from '../../src/runtime/timers'
 import { ownTime } from './support'
 
 test('an alarm fires once, at the earliest requested time, and keeps no process alive', async () => {

@@ -4,11 +4,11 @@ import { bounded, causal, eventual, pnCounter, quorum, register, weak } from 'me
 import { memoryStorage } from 'meldkit/storage/memory'
 import { action, actionsOf, checkToken, issueToken, open } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { checkedGrant, checkedRefusal } from '../../src/open/guards/permissions'
-import { hasSame, planOf } from '../../src/open/make-plan'
+import { engineName } from '../../src/runtime/engine-adapter'
+import { checkOptions } from '../../src/runtime/options'
 import { quorumLevel } from '../../src/schema/fields/quorum'
-import { engineName } from '../../src/store/engine-adapter'
-import { checkOptions } from '../../src/store/options'
+import { checkedGrant, checkedRefusal } from '../../src/store/guards/permissions'
+import { hasSame, planOf } from '../../src/store/make-plan'
 import { closedAfterEach } from './support'
 
 const schema = { likes: eventual(pnCounter()), votes: causal(pnCounter()) }

@@ -2,12 +2,12 @@
 
 import { expect, test, vi } from 'vitest'
 import { failed, type OperationId, operationId, unknown } from '../../src/core/base/outcome'
-import { askMembers, type MemberRequest, startOnNode } from '../../src/store/ask-members'
-import type { Protocol } from '../../src/store/calls/round'
-import type { StoreContext } from '../../src/store/context'
-import { afterTurn } from '../../src/store/platform'
-import type { AskOptions } from '../../src/store/receipt'
-import { Waiters } from '../../src/store/waiters'
+import { askMembers, type MemberRequest, startOnNode } from '../../src/runtime/ask-members'
+import type { Protocol } from '../../src/runtime/calls/round'
+import type { StoreContext } from '../../src/runtime/context'
+import { afterTurn } from '../../src/runtime/platform'
+import type { AskOptions } from '../../src/runtime/receipt'
+import { Waiters } from '../../src/runtime/waiters'
 import { fakeClock } from './fake-clock'
 
 const turn = () => new Promise<void>(afterTurn)

@@ -1,7 +1,7 @@
 // When a connection counts as slow, and when it has caught up.
 
 import { expect, test } from 'vitest'
-import { OutboundQueue, slowBytes } from '../../src/store/connections/outbound-queue'
+import { OutboundQueue, slowBytes } from '../../src/runtime/connections/outbound-queue'
 import { testTimers } from './wires'
 
 test('bytes that a port has not acknowledged yet do not keep a connection slow', () => {

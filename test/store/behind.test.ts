@@ -4,7 +4,7 @@ import { eventual, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 
 test.each([0, 3])(
   'a connected peer counts as lacking everything until its first message (%i ms per step)',

@@ -1,7 +1,7 @@
 // Which answers of canApply allow a change.
 
 import { expect, test, vi } from 'vitest'
-import { changeFilterOf } from '../../src/open/rules'
+import { changeFilterOf } from '../../src/store/rules'
 
 const change = { of: 'eventual', from: 'bob', writers: ['bob'], data: ['cart'], value: {} } as const
 

@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { change, eventual, lwwMap, pnCounter, replica } from '../../src/index'
-import { open } from '../../src/open/index'
+import { open } from '../../src/store/index'
 import { stepsOfAsync } from '../support/steps'
 import { ownTime, Shop } from './support'
 

@@ -2,10 +2,9 @@
 
 import { DecodeError } from 'meldkit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { planOf } from '../../src/open/make-plan'
-import type { Connection } from '../../src/store/adapter'
-import { patienceMs } from '../../src/store/ask-members'
-import { FrameWriter } from '../../src/store/connections/frame'
+import type { Connection } from '../../src/runtime/adapter'
+import { patienceMs } from '../../src/runtime/ask-members'
+import { FrameWriter } from '../../src/runtime/connections/frame'
 import {
   checkedRoom,
   decodeGrant,
@@ -15,13 +14,14 @@ import {
   encodeWelcome,
   everything,
   grantOf,
-} from '../../src/store/connections/handshake'
-import type { LinkEnd } from '../../src/store/connections/link-options'
-import { OutboundQueue, slowBytes } from '../../src/store/connections/outbound-queue'
-import { Peers } from '../../src/store/connections/peers'
-import { PendingPeers } from '../../src/store/connections/pending-peers'
-import { Refusals } from '../../src/store/connections/refusals'
-import { type LinksOptions, nodeLinks, publicLinks } from '../../src/store/connections/standalone-links'
+} from '../../src/runtime/connections/handshake'
+import type { LinkEnd } from '../../src/runtime/connections/link-options'
+import { OutboundQueue, slowBytes } from '../../src/runtime/connections/outbound-queue'
+import { Peers } from '../../src/runtime/connections/peers'
+import { PendingPeers } from '../../src/runtime/connections/pending-peers'
+import { Refusals } from '../../src/runtime/connections/refusals'
+import { type LinksOptions, nodeLinks, publicLinks } from '../../src/runtime/connections/standalone-links'
+import { planOf } from '../../src/store/make-plan'
 import { fakeClock } from './fake-clock'
 import { hello, testEnd, testTimers } from './wires'
 

@@ -1,9 +1,9 @@
 // The batches that a store writes, and the name and room that its storage remembers.
 
 import { expect, test, vi } from 'vitest'
-import type { RecordChange } from '../../src/store/adapter'
-import { Disk, recordsOf } from '../../src/store/persistence/disk'
-import { isEarly, keepName, storedName, storedRoom } from '../../src/store/persistence/identity'
+import type { RecordChange } from '../../src/runtime/adapter'
+import { Disk, recordsOf } from '../../src/runtime/persistence/disk'
+import { isEarly, keepName, storedName, storedRoom } from '../../src/runtime/persistence/identity'
 
 const byte = Uint8Array.of(1)
 

@@ -10,7 +10,7 @@ import { broadcastChannel } from '../../src/adapters/transport/broadcast-channel
 import { webSocket } from '../../src/adapters/transport/websocket'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { eventual, pnCounter } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/open/index'
+import { open, type Store, type StoreOptions } from '../../src/store/index'
 import { slow } from '../support/depth'
 import { pause, until } from './support'
 

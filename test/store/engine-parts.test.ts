@@ -3,13 +3,13 @@
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/outcome'
 import { assembly, cut, decodePart } from '../../src/guarantees/eventual/engine-chunks'
-import { copyReader } from '../../src/guarantees/strong/engine-copies'
-import { bytesOfRegister, changed, registerOf, runUpdate } from '../../src/guarantees/strong/engine-operation'
+import { bytesOfRegister, changed, registerOf, runUpdate } from '../../src/guarantees/strong/engine/operation'
+import { copyReader } from '../../src/guarantees/strong/engine/read-replicas'
 import { ok, unknown } from '../../src/index'
-import { withBlobs } from '../../src/node/wire/blobs'
-import type { EngineCopies } from '../../src/store/engine-adapter'
-import { systemClock } from '../../src/store/platform'
-import { Waiters } from '../../src/store/waiters'
+import { withBlobs } from '../../src/protocol/wire/blobs'
+import type { EngineCopies } from '../../src/runtime/engine-adapter'
+import { systemClock } from '../../src/runtime/platform'
+import { Waiters } from '../../src/runtime/waiters'
 
 type Change = Parameters<typeof runUpdate>[1]
 type Register = ReturnType<typeof registerOf>

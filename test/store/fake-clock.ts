@@ -1,6 +1,6 @@
 // A clock that tests of single classes advance synchronously.
 
-import type { Clock } from '../../src/store/platform'
+import type { Clock } from '../../src/runtime/platform'
 
 interface FakeClock extends Clock {
   readonly forward: (ms: number) => void

@@ -4,7 +4,7 @@
 import { eventual, pnCounter, text } from 'meldkit'
 import { open, type Store } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { fragments } from '../../src/node/sync/fragments/fragments'
+import { fragments } from '../../src/protocol/sync/fragments/fragments'
 import { address } from '../schema/servers'
 import { withVersions } from '../schema/support'
 

@@ -9,7 +9,7 @@ import {
   FrameWriter,
   frameHeaderBytes,
   isLastPiece,
-} from '../../src/store/connections/frame'
+} from '../../src/runtime/connections/frame'
 
 const limits: FrameLimits = { frameBytesMax: frameHeaderBytes + 16, messageBytesMax: 100 }
 const bodies = fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 6 })

@@ -8,7 +8,7 @@ import {
   membersFor,
   newName,
   storedRoom,
-} from '../../src/store/persistence/identity'
+} from '../../src/runtime/persistence/identity'
 
 function session(texts: object, more = {}) {
   const records = new Map(Object.entries(texts).map(([key, text]) => [key, new TextEncoder().encode(text)]))

@@ -2,8 +2,8 @@
 
 import type { StorageSession } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { storeContexts } from '../../src/store/context'
-import { NotLoadedError } from '../../src/store/lazy'
+import { storeContexts } from '../../src/runtime/context'
+import { NotLoadedError } from '../../src/runtime/lazy'
 import { A1, callsTo, contentOf, holdMs, oneSale, queue, type Shop, withShop } from '../actions/shop'
 import { slow } from '../support/depth'
 

@@ -1,10 +1,10 @@
 // How connections exchange room names, frame by frame.
 
 import { expect, test } from 'vitest'
-import { type FrameKind, FrameWriter } from '../../src/store/connections/frame'
-import { encodeGrant, encodeHello, encodeWelcome } from '../../src/store/connections/handshake'
-import type { NodeLinks } from '../../src/store/connections/links'
-import { nodeLinks, publicLinks } from '../../src/store/connections/standalone-links'
+import { type FrameKind, FrameWriter } from '../../src/runtime/connections/frame'
+import { encodeGrant, encodeHello, encodeWelcome } from '../../src/runtime/connections/handshake'
+import type { NodeLinks } from '../../src/runtime/connections/links'
+import { nodeLinks, publicLinks } from '../../src/runtime/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testTimers } from './wires'
 
 function node(name: string, room?: string): TestNode & { readonly inside: NodeLinks } {

@@ -3,9 +3,9 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { FrameWriter } from '../../src/store/connections/frame'
-import { decodeHello, encodeHello, type Hello } from '../../src/store/connections/handshake'
-import { links } from '../../src/store/connections/standalone-links'
+import { FrameWriter } from '../../src/runtime/connections/frame'
+import { decodeHello, encodeHello, type Hello } from '../../src/runtime/connections/handshake'
+import { links } from '../../src/runtime/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testNode, testTimers } from './wires'
 
 const bytes = (...numbers: number[]) => new Uint8Array(numbers)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { eventual, lwwMap, text } from '../../src'
-import { open } from '../../src/open'
+import { open } from '../../src/store'
 
 const schema = { notes: eventual(text()), rows: eventual(lwwMap<number>()) }
 

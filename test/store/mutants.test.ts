@@ -2,7 +2,7 @@
 // @module-tag slow
 
 import { describe, expect, test } from 'vitest'
-import { type Watched, Watchers } from '../../src/store/watchers'
+import { type Watched, Watchers } from '../../src/runtime/watchers'
 
 type Listeners = Pick<Watchers, 'watch' | 'notify'>
 

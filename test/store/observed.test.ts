@@ -1,8 +1,8 @@
 // The wrappers that report to an observer, around fake stores and engines.
 
 import { expect, test, vi } from 'vitest'
-import { observedOptions, observedStore } from '../../src/open/observed'
-import type { OwnObserver } from '../../src/store/host'
+import type { OwnObserver } from '../../src/runtime/host'
+import { observedOptions, observedStore } from '../../src/store/observed'
 
 const wrapped = (observer: OwnObserver, onError = vi.fn()) =>
   observedOptions({ observer }, onError).observer as OwnObserver

@@ -1,8 +1,8 @@
 // Long messages on slow connections are released gradually, and not duplicated while they are queued.
 
 import { expect, test } from 'vitest'
-import type { Connection } from '../../src/store/adapter'
-import { OutboundQueue } from '../../src/store/connections/outbound-queue'
+import type { Connection } from '../../src/runtime/adapter'
+import { OutboundQueue } from '../../src/runtime/connections/outbound-queue'
 import { testTimers } from './wires'
 
 const mebi = 1024 * 1024

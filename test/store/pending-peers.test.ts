@@ -3,9 +3,9 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { FrameWriter } from '../../src/store/connections/frame'
-import { encodeHello, type Hello } from '../../src/store/connections/handshake'
-import { PendingPeers } from '../../src/store/connections/pending-peers'
+import { FrameWriter } from '../../src/runtime/connections/frame'
+import { encodeHello, type Hello } from '../../src/runtime/connections/handshake'
+import { PendingPeers } from '../../src/runtime/connections/pending-peers'
 import { slow } from '../support/depth'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 

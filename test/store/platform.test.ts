@@ -1,7 +1,7 @@
 // The fallbacks for platforms without the globals of Node. All tests are synchronous, so no other code sees the stubs.
 
 import { expect, test, vi } from 'vitest'
-import { afterTurn, reportError, systemClock, systemRandom } from '../../src/store/platform'
+import { afterTurn, reportError, systemClock, systemRandom } from '../../src/runtime/platform'
 
 function withGlobals(globals: object, body: () => void): void {
   for (const [name, value] of Object.entries(globals)) vi.stubGlobal(name, value)

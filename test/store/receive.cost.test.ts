@@ -3,8 +3,8 @@
 
 import { expect, test } from 'vitest'
 import { eventual, text } from '../../src/index'
-import { open } from '../../src/open/index'
-import type { ConnectionHandlers, Transport, TransportHost } from '../../src/store/adapter'
+import type { ConnectionHandlers, Transport, TransportHost } from '../../src/runtime/adapter'
+import { open } from '../../src/store/index'
 import { stepsOfAsync } from '../support/steps'
 import { ownTime } from './support'
 

@@ -4,7 +4,7 @@ import { addWinsSet, eventual, lwwMap, pnCounter } from 'meldkit'
 import { open, type Rejection, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { Refusals } from '../../src/store/connections/refusals'
+import { Refusals } from '../../src/runtime/connections/refusals'
 import { closedAfterEach, ownTime, quick, until } from './support'
 
 const schema = { likes: eventual(pnCounter()) }

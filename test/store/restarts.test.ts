@@ -4,7 +4,7 @@ import { DecodeError, type OperationId } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { slow } from '../support/depth'
 import { pause, Shop, shopGroup, until } from './support'
 

@@ -5,7 +5,7 @@ import type { Permissions, Storage, StoreOptions } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { encodeReport, instancesMax, noWrites, recoveryCodec, reportRecord } from '../../src/guarantees/recovery/report'
 import { witnessedRecord } from '../../src/guarantees/recovery/witnesses'
-import { encodeMessage } from '../../src/node/wire/wire'
+import { encodeMessage } from '../../src/protocol/wire/wire'
 import { type FullStore, type Stores, withStores } from './virtual-stores'
 
 let warnings: string[] = []

@@ -1,7 +1,7 @@
 // A server opens a store per document, so stores with equal schemas must share the derived data (the plan).
 import { causal, eventual, lwwMap, lwwRegister, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { planOf } from '../../src/open/make-plan'
+import { planOf } from '../../src/store/make-plan'
 
 test('equal schemas share a plan, and different ones do not', () => {
   const schema = () => ({ notes: eventual(text()), rows: eventual(lwwMap<number>()) })

@@ -4,7 +4,7 @@ import { eventual, text } from 'meldkit'
 import type { Connection, Transport } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { open } from '../../src/open/index'
+import { open } from '../../src/store/index'
 import { closedAfterEach, until } from './support'
 
 const opened = closedAfterEach()

@@ -3,11 +3,11 @@
 import { expect, test } from 'vitest'
 import { type Outcome, ok, operationId, unknown } from '../../src/core/base/outcome'
 import { registerHandle } from '../../src/guarantees/strong/handle'
-import type { RegisterChange } from '../../src/guarantees/strong/messages'
+import type { RegisterChange } from '../../src/guarantees/strong/register/messages'
 import { register, strong } from '../../src/index'
-import type { NodeReply } from '../../src/node/node-event'
-import type { StoreContext } from '../../src/store/context'
-import { Waiters } from '../../src/store/waiters'
+import type { NodeReply } from '../../src/protocol/kernel/node-event'
+import type { StoreContext } from '../../src/runtime/context'
+import { Waiters } from '../../src/runtime/waiters'
 import { fakeClock } from './fake-clock'
 
 const operation = operationId('till-1', 1)

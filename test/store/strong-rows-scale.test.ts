@@ -3,7 +3,7 @@
 
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import * as rights from '../../src/node/selection/rights'
+import * as rights from '../../src/protocol/selection/rights'
 import { isDeep } from '../support/depth'
 import { inHall } from './quorum-maps'
 import { openServers, Shop, type User } from './strong-row-rules'

@@ -2,11 +2,11 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { eventual, lwwRegister } from '../../src/index'
-import { open } from '../../src/open/index'
-import type { OpenStore } from '../../src/open/open-store'
-import type { RecordChange } from '../../src/store/adapter'
-import { storeContexts } from '../../src/store/context'
-import { afterTurn, type PageEvent } from '../../src/store/platform'
+import type { RecordChange } from '../../src/runtime/adapter'
+import { storeContexts } from '../../src/runtime/context'
+import { afterTurn, type PageEvent } from '../../src/runtime/platform'
+import { open } from '../../src/store/index'
+import type { OpenStore } from '../../src/store/open-store'
 import { fakeClock } from './fake-clock'
 
 async function turns() {

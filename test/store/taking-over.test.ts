@@ -6,7 +6,7 @@ import type { Storage, StorageSession, StoreOptions, Transport } from 'meldkit/s
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/store/platform'
+import { systemClock } from '../../src/runtime/platform'
 import { inVirtualTime } from '../support/virtual-time'
 import { fakePage, pause, quick, until } from './support'
 import { virtualGroup } from './virtual-group'

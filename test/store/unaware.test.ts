@@ -4,8 +4,8 @@ import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { FrameWriter } from '../../src/store/connections/frame'
-import { encodeWelcome } from '../../src/store/connections/handshake'
+import { FrameWriter } from '../../src/runtime/connections/frame'
+import { encodeWelcome } from '../../src/runtime/connections/handshake'
 import { closedAfterEach, localFields, pause, quick, until } from './support'
 
 const schema = {

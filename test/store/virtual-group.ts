@@ -2,8 +2,8 @@
 
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { features } from '../../src/open/features'
-import { type Loadable, loadAll } from '../../src/store/lazy'
+import { type Loadable, loadAll } from '../../src/runtime/lazy'
+import { features } from '../../src/store/features'
 import type { VirtualTime } from '../support/virtual-time'
 
 /** Loads lazy code in advance. An import takes real time, during which virtual time would run ahead. */

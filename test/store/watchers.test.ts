@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from 'vitest'
 import { eventual, lwwRegister, presence, text, weak } from '../../src/index'
-import { open } from '../../src/open/index'
-import { Watchers } from '../../src/store/watchers'
+import { Watchers } from '../../src/runtime/watchers'
+import { open } from '../../src/store/index'
 
 const schema = { title: eventual(lwwRegister('')), note: eventual(text()), here: weak(presence<string>()) }
 

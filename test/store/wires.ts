@@ -1,10 +1,10 @@
 // Manually driven connections. Sent frames wait until the test delivers them, and can be altered first.
 
-import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
-import type { Hello } from '../../src/store/connections/handshake'
-import type { LinkEvents, LinksLimits } from '../../src/store/connections/link-options'
-import { type Links, type LinksOptions, links } from '../../src/store/connections/standalone-links'
-import { repeating } from '../../src/store/timers'
+import type { Connection, ConnectionHandlers } from '../../src/runtime/adapter'
+import type { Hello } from '../../src/runtime/connections/handshake'
+import type { LinkEvents, LinksLimits } from '../../src/runtime/connections/link-options'
+import { type Links, type LinksOptions, links } from '../../src/runtime/connections/standalone-links'
+import { repeating } from '../../src/runtime/timers'
 
 export const hello = (name: string, more: Partial<Hello> = {}): Hello => ({
   protocol: 1,

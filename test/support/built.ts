@@ -9,7 +9,7 @@ const inRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.m
 const folders = /^test\/(sync|rows|actions|store|guards)\//
 
 /** An import of code from src/, except for the system's clock and the names of records. */
-const internalImport = /^import (?!type)[^']*'[./]*\/src\/(?!store\/platform|core\/base\/protocol)/m
+const internalImport = /^import (?!type)[^']*'[./]*\/src\/(?!runtime\/platform|core\/base\/protocol)/m
 
 /** True if a file uses only the public API, or marks its other tests as `internal`. */
 function isPublic(path: string): boolean {
@@ -21,7 +21,7 @@ function isPublic(path: string): boolean {
 const withoutSourceStores = {
   name: 'without-source-stores',
   load(id: string) {
-    if (id.endsWith('/src/open/open.ts')) throw new Error("Import `open` from 'meldkit/store', not from src/.")
+    if (id.endsWith('/src/store/open.ts')) throw new Error("Import `open` from 'meldkit/store', not from src/.")
   },
 }
 

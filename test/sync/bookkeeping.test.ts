@@ -2,7 +2,6 @@
 
 import { addWinsSet, change, lwwRegister, replica, type SyncOptions, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type Fragment, partOf, withPart } from '../../src/node/sync/fragments/fragment'
 import {
   emptyOutbox,
   entriesFrom,
@@ -10,7 +9,7 @@ import {
   outboxFirst,
   outboxPosition,
   outboxPush,
-} from '../../src/node/sync/outbox'
+} from '../../src/protocol/sync/core/delta-buffer'
 import {
   acknowledge,
   addFlight,
@@ -19,7 +18,8 @@ import {
   emptyInbox,
   flightOf,
   hold,
-} from '../../src/node/sync/stream'
+} from '../../src/protocol/sync/core/stream'
+import { type Fragment, partOf, withPart } from '../../src/protocol/sync/fragments/fragment'
 import { network } from './support/by-hand'
 
 const Board = struct({ tags: addWinsSet<string>(), title: lwwRegister('') })

@@ -3,7 +3,7 @@
 import { addWinsSet, change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'
 import { DecodeError } from '../../src/codec/format'
-import { limitsOf } from '../../src/node/sync/item-size'
+import { limitsOf } from '../../src/protocol/sync/core/item-size'
 import { decode } from '../../src/replica/encode'
 
 const Doc = openStruct({ map: lwwMap<string>(), notes: text(), rows: list<null>(), tags: addWinsSet<number>() })

@@ -2,7 +2,13 @@
 
 import { addWinsSet, change, encode, lwwRegister, replica, type SyncOptions, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { changesFrom, hasIn, isReachable, withoutOldSnapshot, withoutOutbox } from '../../src/node/sync/queries'
+import {
+  changesFrom,
+  hasIn,
+  isReachable,
+  withoutOldSnapshot,
+  withoutOutbox,
+} from '../../src/protocol/sync/core/queries'
 import { network } from './support/by-hand'
 import { inner } from './support/checks'
 

@@ -4,9 +4,9 @@ import { build } from 'esbuild'
 import { type AnyCrdt, replica, type SyncEvent, type SyncOptions, sync } from 'meldkit'
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'
-import type { ExtensionName } from '../../src/node/sync/extensions'
-import { allExtensions } from '../../src/node/sync/full-sync'
-import { syncMachine } from '../../src/node/sync/sync-machine'
+import type { ExtensionName } from '../../src/protocol/sync/core/extensions'
+import { syncMachine } from '../../src/protocol/sync/core/sync-machine'
+import { allExtensions } from '../../src/protocol/sync/full-sync'
 import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { tampered } from './mutants/tampering'
@@ -86,7 +86,7 @@ function star(machineOf: typeof sync, role?: 'client', options: Partial<SyncOpti
 }
 
 test('the machine imports no extension and no sequence code', async () => {
-  const entryPoints = ['src/node/sync/sync-machine.ts']
+  const entryPoints = ['src/protocol/sync/core/sync-machine.ts']
   const { metafile } = await build({ entryPoints, absWorkingDir: root, bundle: true, write: false, metafile: true })
   expect(
     Object.keys(metafile.inputs).filter(path =>

@@ -27,7 +27,7 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/node/sync/fragments/fragment'
+} from '../../src/protocol/sync/fragments/fragment'
 import { goldenTypes, history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'
 import { same } from './support/same'

@@ -3,7 +3,7 @@
 import { equal, type ListEdit, list, lwwMap, type TextEdit, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import type { Writer } from '../../src/codec/format'
-import type { SyncState } from '../../src/node/sync/sync-state'
+import type { SyncState } from '../../src/protocol/sync/core/sync-state'
 import { network } from './support/by-hand'
 
 const Rows = lwwMap<number>()

@@ -3,7 +3,7 @@
 import { pnCounter, versionOf, view } from 'meldkit'
 import { countDots } from 'meldkit/clocks'
 import { expect, test } from 'vitest'
-import type { SyncState } from '../../src/node/sync/sync-state'
+import type { SyncState } from '../../src/protocol/sync/core/sync-state'
 import { type Envelope, network } from './support/by-hand'
 
 test('clients acknowledge the same message at different times', () => {

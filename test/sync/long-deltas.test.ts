@@ -3,8 +3,8 @@
 import { change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { type AnyChamp, champEntries } from '../../src/core/collections/champ'
-import { itemProblem } from '../../src/node/sync/item-size'
-import { emptyOutbox, outboxInterval, outboxPush } from '../../src/node/sync/outbox'
+import { emptyOutbox, outboxInterval, outboxPush } from '../../src/protocol/sync/core/delta-buffer'
+import { itemProblem } from '../../src/protocol/sync/core/item-size'
 
 const Notes = text()
 const reader = (peer: string) => ({ peer, life: 1, seen: replica(Notes, 'reader').seen })

@@ -3,8 +3,8 @@
 import { change, lwwMap, openStruct, replica } from 'meldkit'
 import type { Storable } from 'meldkit/rows'
 import { expect, test } from 'vitest'
-import { leafFieldsOf } from '../../src/node/sync/leaf-fields'
-import { answerWriter, decodeAnswer } from '../../src/node/sync/ranges/range-codec'
+import { leafFieldsOf } from '../../src/protocol/sync/core/leaf-fields'
+import { answerWriter, decodeAnswer } from '../../src/protocol/sync/ranges/range-codec'
 import { resealed } from '../codec/support'
 
 const type = openStruct({ rows: lwwMap<Storable>() })

@@ -25,8 +25,8 @@ import {
   fragmentsOf,
   nextFragment,
   withFragment,
-} from '../../src/node/sync/fragments/fragment'
-import { fingerprinterOf, samePrint } from '../../src/node/sync/ranges/fingerprint'
+} from '../../src/protocol/sync/fragments/fragment'
+import { fingerprinterOf, samePrint } from '../../src/protocol/sync/ranges/fingerprint'
 import { history, typeOf } from '../codec/golden'
 import { findOut, type RangeSteps, rightSteps } from './support/ranges'
 import { same } from './support/same'

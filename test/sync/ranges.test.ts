@@ -19,7 +19,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { warmFingerprints } from '../../src/node/sync/ranges/fingerprint'
+import { warmFingerprints } from '../../src/protocol/sync/ranges/fingerprint'
 import { goldenTypes, history, typeOf } from '../codec/golden'
 import { byDepth } from '../support/depth'
 import { findOut, rightSteps } from './support/ranges'

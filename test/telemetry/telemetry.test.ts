@@ -25,7 +25,7 @@ import { testRooms } from 'meldkit/testing'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { instruments } from '../../src/store/telemetry/instruments'
+import { instruments } from '../../src/runtime/telemetry/instruments'
 import { withStores } from '../store/virtual-stores'
 
 class Reader extends MetricReader {

@@ -4,7 +4,7 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { afterEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import type { NetworkEvent } from '../../src/store/adapter'
+import type { NetworkEvent } from '../../src/runtime/adapter'
 import { recordingHost, until } from './support'
 
 const stops: (() => Promise<void>)[] = []

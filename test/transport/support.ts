@@ -1,7 +1,7 @@
 // The contract that every transport must pass.
 
 import { expect } from 'vitest'
-import type { CloseCode, Connection, Transport, TransportHost } from '../../src/store/adapter'
+import type { CloseCode, Connection, Transport, TransportHost } from '../../src/runtime/adapter'
 
 /** A connection as a test sees it. */
 export interface Seen {

@@ -39,7 +39,7 @@ import type {
   StrongRegisterHandle,
   TooStale,
   WeakHandle,
-} from '../../src/open/index'
+} from '../../src/store/index'
 
 interface Point {
   readonly x: number

@@ -15,7 +15,7 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import type { BoundedRead, Store, StoreStatus } from '../../src/open/index'
+import type { BoundedRead, Store, StoreStatus } from '../../src/store/index'
 
 const schema = {
   where: weak(presence<number>()),

@@ -36,7 +36,7 @@ import {
   type StoreStatus,
   type StoreValue,
   type StoreVerbs,
-} from '../../src/open/index'
+} from '../../src/store/index'
 
 describe('field declarations', () => {
   test('keep the types of their arguments', () => {

@@ -16,7 +16,7 @@ import {
   text,
   weak,
 } from '../../src/index'
-import { type Applied, open, type Receipt, type Store } from '../../src/open/index'
+import { type Applied, open, type Receipt, type Store } from '../../src/store/index'
 
 const schema = {
   cart: eventual(addWinsSet<string>()),

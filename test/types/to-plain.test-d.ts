@@ -14,7 +14,7 @@ import {
   type TreeView,
   toPlain,
 } from '../../src/index'
-import { open } from '../../src/open/index'
+import { open } from '../../src/store/index'
 
 test('collections become mutable at every depth', async () => {
   const store = await open({ rows: eventual(orMap(struct({ tags: addWinsSet<string>(), days: list<Date>() }))) })

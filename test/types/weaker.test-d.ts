@@ -26,7 +26,7 @@ import {
   type Weaker,
   weak,
 } from '../../src/index'
-import type { LocalHandle, Store } from '../../src/open/index'
+import type { LocalHandle, Store } from '../../src/store/index'
 
 type Size = 's' | 'm'
 

@@ -11,7 +11,7 @@ import type {
   RowWindow,
   Store,
   WindowQuery,
-} from '../../src/open/index'
+} from '../../src/store/index'
 
 type Issue = { created: number; due?: Date; tags: string[]; position: { status: 'todo' | 'done'; rank: string } }
 type Issues = ReadonlyMap<string, Issue>

@@ -8,7 +8,7 @@
 import * as client from 'etcd3'
 import { invariant, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
-import type { EngineDeadline, EngineEntry, EngineOutcome } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineEntry, EngineOutcome } from '../../runtime/engine-adapter'
 import { absent, asRead, closedReason, countdown, lateReason, pendingRequests, uncertain } from './requests'
 
 /** Connection options of `etcd`. */

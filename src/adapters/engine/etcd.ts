@@ -6,7 +6,7 @@
  * never expires.
  */
 import { failed } from '../../core/base/outcome'
-import type { EngineDeadline, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../runtime/engine-adapter'
 import {
   type EtcdCluster,
   type EtcdOptions,

@@ -7,7 +7,7 @@
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/log-text'
 import { placement, replicasOf } from '../../quorum/systems/placement'
-import type { CacheEngine } from '../../store/engine-adapter'
+import type { CacheEngine } from '../../runtime/engine-adapter'
 import { type MemcachedServer, memcachedServer } from './memcached-server'
 import { countdown, pendingRequests } from './requests'
 

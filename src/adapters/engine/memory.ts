@@ -12,7 +12,7 @@ import type {
   RelayEngine,
   RelaySnapshot,
   StrongEngine,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 import {
   absent,
   asRead,

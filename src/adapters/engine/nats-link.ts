@@ -15,7 +15,7 @@ import { type ConnectionOptions, connect, headers, type MsgHdrs, type NatsConnec
 import { invariant, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import { isError } from '../../core/base/realms'
-import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineOutcome } from '../../runtime/engine-adapter'
 import {
   asRead,
   brokenReason,

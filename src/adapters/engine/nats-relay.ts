@@ -9,7 +9,7 @@ import type {
   RelayEngine,
   RelayInspector,
   RelaySnapshot,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 import {
   fetchMessage,
   type NatsClient,

@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto'
 import { type Failed, failed, type Ok } from '../../core/base/outcome'
-import type { EnginePosition, RelayListener } from '../../store/engine-adapter'
+import type { EnginePosition, RelayListener } from '../../runtime/engine-adapter'
 import {
   fetchMessage,
   type LazyStream,

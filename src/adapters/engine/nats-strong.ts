@@ -8,7 +8,7 @@ import type {
   EngineSwap,
   EngineWrite,
   StrongEngine,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 import {
   fetchMessage,
   type NatsClient,

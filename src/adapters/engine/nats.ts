@@ -5,7 +5,7 @@
  * docs/engines/nats.md.
  */
 import { publicAddress } from '../../core/base/log-text'
-import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import type { RelayEngine, StrongEngine } from '../../runtime/engine-adapter'
 import { type NatsOptions, natsLink } from './nats-link'
 import { relayOver } from './nats-relay'
 import { strongOver } from './nats-strong'

@@ -7,7 +7,7 @@
 
 import { decodeUtf8 } from '../../codec/utf8'
 import { failed, ok } from '../../core/base/outcome'
-import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
+import type { RelayEngine, RelayInspector, RelayListener } from '../../runtime/engine-adapter'
 import { bytesOfName, channel, hexOfName, plainBytes, standbyError } from './postgres-schema'
 import type { Executor, Statement } from './postgres-session'
 import type { Wake } from './postgres-wake'

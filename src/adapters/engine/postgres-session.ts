@@ -5,7 +5,7 @@
  */
 import { messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
-import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineOutcome } from '../../runtime/engine-adapter'
 import { asRead, closedReason, lateReason, pendingRequests, uncertain } from './requests'
 
 /** A prepared statement. Changed text needs a new name, because connections cache statements by name. */

@@ -16,7 +16,7 @@ import type {
   EngineSwap,
   EngineWrite,
   StrongEngine,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 import { bytesOfName, channel, hexOf, hexOfName, plainBytes, standbyError } from './postgres-schema'
 import { type Executor, type Query, type Row, type Session, type Statement, timeoutReason } from './postgres-session'
 import type { Wake } from './postgres-wake'

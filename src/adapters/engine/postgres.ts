@@ -6,7 +6,7 @@
 import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/log-text'
 import { sharedListener } from '../../core/base/shared-listener'
-import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import type { RelayEngine, StrongEngine } from '../../runtime/engine-adapter'
 import { relayOver } from './postgres-relay'
 import { migrate } from './postgres-schema'
 import { type Database, executorOn, isFromPooler, type Query, type Session } from './postgres-session'

@@ -1,5 +1,5 @@
 /** The cache engine on Redis: expiring values, with notifications through Pub/Sub. */
-import type { CacheEngine, EngineDeadline } from '../../store/engine-adapter'
+import type { CacheEngine, EngineDeadline } from '../../runtime/engine-adapter'
 import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis-link'
 import { addTo, backgroundDeadline, callAll, removeFrom, timeLeft, valueIfOk } from './requests'
 

@@ -11,7 +11,7 @@ import * as ioredis from 'ioredis'
 import { InvariantError, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import { checkPeer } from '../../core/base/peer-version'
-import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineOutcome } from '../../runtime/engine-adapter'
 import { asRead, closedReason, countdown, lateReason, pendingRequests, uncertain } from './requests'
 
 /**

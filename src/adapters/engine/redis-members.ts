@@ -6,7 +6,7 @@
  */
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/standard'
-import type { EngineOutcome } from '../../store/engine-adapter'
+import type { EngineOutcome } from '../../runtime/engine-adapter'
 import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { redisLink } from './redis-link'
 import { evalCommand, identity, memberKeys, redisRegisters } from './redis-register'

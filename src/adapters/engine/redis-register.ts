@@ -8,7 +8,7 @@ import { casChange, casRead } from '../../quorum/protocols/cas-paxos'
 import type { CasChange, CasState } from '../../quorum/protocols/cas-state'
 import { runOperation } from '../../quorum/protocols/run-operation'
 import type { QuorumSystem } from '../../quorum/systems/quorums'
-import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, EngineWrite } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, EngineWrite } from '../../runtime/engine-adapter'
 import type { RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { addTo, conflict, mapOk, removeFrom, swapped, timeLeft } from './requests'
 

@@ -13,7 +13,7 @@ import type {
   RelayEngine,
   RelayInspector,
   RelayListener,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 import { isDemoted, type RedisAddress, type RedisLink, redisLink } from './redis-link'
 import { addTo, mapOk, oversizedMessage, type Poller, poller, removeFrom, uncertain, valueIfOk } from './requests'
 

@@ -3,7 +3,7 @@ import { InvariantError } from '../../core/base/error'
 import type { Failed, Ok } from '../../core/base/outcome'
 import { failed, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/systems/standard'
-import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../runtime/engine-adapter'
 import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
 import { newsChannel, type RedisRegisters, redisRegisters } from './redis-register'
 import {

@@ -1,5 +1,5 @@
 /** Redis as a cache, a relay and a strong engine, through the package ioredis. */
-import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import type { CacheEngine, RelayEngine, StrongEngine } from '../../runtime/engine-adapter'
 import { cacheOver } from './redis-cache'
 import type { RedisAddress } from './redis-link'
 import { introduce, type RedisReplacement, replaceMember } from './redis-members'

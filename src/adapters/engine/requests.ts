@@ -10,7 +10,7 @@ import type {
   EngineUnknown,
   EngineWrite,
   RelayListener,
-} from '../../store/engine-adapter'
+} from '../../runtime/engine-adapter'
 
 // Outcomes
 

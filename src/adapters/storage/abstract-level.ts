@@ -7,7 +7,7 @@
 import { checksum } from '../../codec/checksum'
 import { messageOf } from '../../core/base/error'
 import { isError } from '../../core/base/realms'
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
+import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../runtime/adapter'
 
 /** The part of `AbstractLevel` that the storage uses. */
 export interface LevelLike {

@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { isError } from '../../core/base/realms'
-import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
 import { audited, checkTables, databaseFile, markLost } from './classic-level-damage'
 

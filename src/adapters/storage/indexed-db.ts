@@ -5,7 +5,7 @@
  * It does not use browser-level, which needs a polyfill for Node's `events` and does not request a sync to disk.
  */
 import { explained } from '../../core/base/error'
-import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 import { tabId } from './tab-id'
 

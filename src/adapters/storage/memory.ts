@@ -10,7 +10,7 @@ import {
   StorageError,
   type StorageSession,
   type WaitingForLock,
-} from '../../store/adapter'
+} from '../../runtime/adapter'
 
 /** A storage for tests, which can delay, fail and damage writes. */
 export interface MemoryStorage extends Storage {

@@ -9,7 +9,7 @@
 
 import { concatBytes } from '../../codec/byte-values'
 import { InvariantError, invariant, kindOf, show } from '../../core/base/error'
-import { type Storage, StorageError, type StorageSession } from '../../store/adapter'
+import { type Storage, StorageError, type StorageSession } from '../../runtime/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 
 /**

@@ -7,7 +7,7 @@
  * `messagePort`.
  */
 import { InvariantError } from '../../core/base/error'
-import type { Transport, TransportHost } from '../../store/adapter'
+import type { Transport, TransportHost } from '../../runtime/adapter'
 import type { Backoff } from './backoff'
 import { type LifeLockOptions, livenessLock } from './liveness-lock'
 import { type PortLink, portLink } from './port-connection'

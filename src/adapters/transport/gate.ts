@@ -7,7 +7,7 @@ import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import { isNativePromise } from '../../core/base/realms'
 import { sharedListener } from '../../core/base/shared-listener'
-import { logWarning } from '../../store/platform'
+import { logWarning } from '../../runtime/platform'
 
 /** All stores on a server share one listener, so that Node does not warn of a leak. */
 const onListening = /* @__PURE__ */ sharedListener((server: EventEmitter, notify) => {

@@ -1,6 +1,6 @@
 /** One connection within a process, with both of its ends. */
-import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
-import { soon } from '../../store/platform'
+import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../runtime/adapter'
+import { soon } from '../../runtime/platform'
 import { later } from './backoff'
 
 /** The two participants, and the state of the network between them. */

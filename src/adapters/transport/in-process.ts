@@ -3,7 +3,7 @@
  *
  * It does not copy bytes, so a sender must not modify a frame afterwards.
  */
-import type { Transport, TransportHost } from '../../store/adapter'
+import type { Transport, TransportHost } from '../../runtime/adapter'
 import { backoffMs, later } from './backoff'
 import { openPair, type Route } from './in-process-pair'
 

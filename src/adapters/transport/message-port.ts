@@ -4,7 +4,7 @@
  * A browser port does not report that its peer has stopped. Within one origin a Web Lock detects it, and otherwise
  * `keepAliveMs` does. The transport trusts the holder of the other port.
  */
-import type { Connection, Transport } from '../../store/adapter'
+import type { Connection, Transport } from '../../runtime/adapter'
 import type { Backoff } from './backoff'
 import { type LifeLockOptions, livenessLock } from './liveness-lock'
 import { portLink } from './port-connection'

@@ -8,8 +8,8 @@
 
 import { isBytes } from '../../codec/byte-values'
 import { escapeControls } from '../../core/base/log-text'
-import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
-import { soon } from '../../store/platform'
+import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../runtime/adapter'
+import { soon } from '../../runtime/platform'
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 
 /** The wire format: plain objects that every platform can clone. */
@@ -32,7 +32,7 @@ export interface PortLink {
   readonly isOpen: () => boolean
 }
 
-/** An acknowledgement is sent after this many bytes. `store/connections/outbound-queue.ts` relies on it. */
+/** An acknowledgement is sent after this many bytes. `runtime/connections/outbound-queue.ts` relies on it. */
 const confirmBytes = 64 * 1024
 
 const reasonLengthMax = 200

@@ -5,7 +5,7 @@
  */
 
 import { concatBytes } from '../../codec/byte-values'
-import type { Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
+import type { Connection, ConnectionHandlers, TransportHost } from '../../runtime/adapter'
 
 /** A client asks for datagrams with this second WebSocket subprotocol. */
 export const datagramProtocol = 'meldkit.datagrams.1'

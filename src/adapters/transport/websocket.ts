@@ -14,8 +14,8 @@ import type {
   NetworkEvent,
   Transport,
   TransportHost,
-} from '../../store/adapter'
-import { soon } from '../../store/platform'
+} from '../../runtime/adapter'
+import { soon } from '../../runtime/platform'
 import { type Backoff, backoffMs, later, stableMsDefault } from './backoff'
 
 export type { Backoff } from './backoff'

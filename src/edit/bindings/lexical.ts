@@ -20,7 +20,7 @@ import {
 } from 'lexical'
 import { invariant } from '../../core/base/error'
 import { checkPeerVersion, sortable } from '../../core/base/peer-version'
-import { soon } from '../../store/platform'
+import { soon } from '../../runtime/platform'
 import type { EditorAdapter, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'

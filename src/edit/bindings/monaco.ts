@@ -6,7 +6,7 @@
 
 import type { IDisposable, IRange, editor as monaco } from 'monaco-editor'
 import { invariant } from '../../core/base/error'
-import { soon } from '../../store/platform'
+import { soon } from '../../runtime/platform'
 import type { Editable, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { CaretRenderer, ShownCaret } from '../carets'
 import { applied, type Changes } from '../changes'

@@ -5,7 +5,7 @@
 import type { Node, ResolvedPos } from 'prosemirror-model'
 import { type EditorState, Plugin, Selection, TextSelection, type Transaction } from 'prosemirror-state'
 import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
-import { soon } from '../../store/platform'
+import { soon } from '../../runtime/platform'
 import { looksSame } from '../../types/looks-same'
 import type { BindingControls, BindingOptions, Editable, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { TextSelection as StoredRange } from '../carets'

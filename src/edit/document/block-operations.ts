@@ -4,7 +4,7 @@
 
 import { isPlainObject, type Json } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
-import { checkFunction } from '../../store/context'
+import { checkFunction } from '../../runtime/context'
 import { isIndex } from '../../types/sequences/arrays'
 import { compact, objectUnit, paragraph, type Shape, type Values } from '../blocks'
 import { type Line, lineOf, type Span, sliced } from '../blocks-lines'

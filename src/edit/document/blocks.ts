@@ -4,8 +4,8 @@
  * @packageDocumentation
  */
 
-import { checkFunction, refusePromise } from '../../store/context'
-import type { Receipt } from '../../store/receipt'
+import { checkFunction, refusePromise } from '../../runtime/context'
+import type { Receipt } from '../../runtime/receipt'
 import type { TextHandle } from '../adapter'
 import { treesOf } from '../blocks-tree'
 import { type DocumentOptions, documentOf } from './access'

@@ -4,7 +4,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { countLeading } from '../../core/collections/arrays'
-import { refusePromise } from '../../store/context'
+import { refusePromise } from '../../runtime/context'
 import type { DocumentOptions } from './access'
 
 /**

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-import type { Receipt } from '../../store/receipt'
+import type { Receipt } from '../../runtime/receipt'
 import type { TextHandle } from '../adapter'
 import { type DocumentOptions, documentOf } from './access'
 import type { Dropped, MarkupOptions } from './dropped'

@@ -5,7 +5,7 @@
  */
 
 import markdownIt, { type MarkdownIt, type StateCore, type Token } from 'markdown-it'
-import type { Receipt } from '../../store/receipt'
+import type { Receipt } from '../../runtime/receipt'
 import type { TextHandle } from '../adapter'
 import { compact, type Values } from '../blocks'
 import { type DocumentOptions, documentOf } from './access'

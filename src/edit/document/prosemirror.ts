@@ -7,7 +7,7 @@
 import type { Node, Schema } from 'prosemirror-model'
 import type { Json } from '../../codec/value'
 import { InvariantError, invariant, show } from '../../core/base/error'
-import type { Receipt } from '../../store/receipt'
+import type { Receipt } from '../../runtime/receipt'
 import type { TextHandle } from '../adapter'
 import { built } from '../bindings/prosemirror-build'
 import { shownLines } from '../bindings/prosemirror-lines'

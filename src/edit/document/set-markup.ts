@@ -3,7 +3,7 @@
  */
 
 import { invariant, show } from '../../core/base/error'
-import type { Receipt } from '../../store/receipt'
+import type { Receipt } from '../../runtime/receipt'
 import type { TextHandle } from '../adapter'
 import { linesIn, linesOf } from '../blocks-tree'
 import { checkUrls, documentOf } from './access'

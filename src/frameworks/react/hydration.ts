@@ -5,7 +5,7 @@
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'
 import { invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
-import type { WithFilter } from '../../store/rows'
+import type { WithFilter } from '../../runtime/row-handles'
 
 /** Keyed by React's function, so that two copies of Meldkit share the context if they share React. */
 const contextFor = /* @__PURE__ */ memoByIdentity((create: typeof createContext) =>

@@ -4,8 +4,8 @@
 
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react'
 import type { Outcome } from '../../core/base/outcome'
-import { soon } from '../../store/platform'
-import type { ReachedOptions } from '../../store/receipt'
+import { soon } from '../../runtime/platform'
+import type { ReachedOptions } from '../../runtime/receipt'
 import { combined, follow, kept, type Live, listOf, type Sources, type ValuesOf } from '../live'
 import { useSyncExternalStore } from './external-store'
 import { serverSideIn, useServerSide, useServerSides } from './hydration'

@@ -14,7 +14,7 @@
 import type { Json } from '../../codec/value'
 import { type OperationId, operationId, operationIdParts } from '../../core/base/outcome'
 import { sipHash } from '../recovery/proofs'
-import { digestOf } from '../strong/results'
+import { digestOf } from '../strong/register/results'
 import { callerOf, encodeRecord, json, rememberedMs, startOf } from './messages'
 
 const modes = {

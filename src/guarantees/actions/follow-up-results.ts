@@ -7,9 +7,9 @@
 import { invariant } from '../../core/base/error'
 import { type OperationId, operationId, operationIdParts } from '../../core/base/outcome'
 import { type Champ, champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import type { NodeStart } from '../../node/node-event'
-import type { StepContext } from '../../node/part'
-import { number } from '../../node/wire/formats'
+import type { NodeStart } from '../../protocol/kernel/node-event'
+import type { StepContext } from '../../protocol/kernel/part'
+import { number } from '../../protocol/wire/formats'
 import { identityOf, lineageOf, runsPerInput } from './follow-up-ids'
 import {
   encodeRecord,

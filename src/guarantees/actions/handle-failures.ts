@@ -3,7 +3,7 @@
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
 import { sortedEntries } from '../../core/collections/champ'
-import type { StoreContext } from '../../store/context'
+import type { StoreContext } from '../../runtime/context'
 import type { Entry, WithCalls } from './calls'
 import type { CallsRequest } from './calls-part'
 import { isAwaited } from './handle-waits'

@@ -2,10 +2,10 @@
 
 import { invariant, show } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { contextBehind, type StoreContext, waitFor } from '../../store/context'
-import type { ReachedOptions } from '../../store/receipt'
-import type { StoreStatus } from '../../store/status'
-import type { Subscribe } from '../../store/watchers'
+import { contextBehind, type StoreContext, waitFor } from '../../runtime/context'
+import type { ReachedOptions } from '../../runtime/receipt'
+import type { StoreStatus } from '../../runtime/status'
+import type { Subscribe } from '../../runtime/watchers'
 import type { RunMessage } from './part'
 import type { WithActions } from './state'
 

@@ -7,8 +7,8 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import { emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
-import type { StoreContext } from '../../store/context'
-import type { Wait, Waiting } from '../../store/waiters'
+import type { StoreContext } from '../../runtime/context'
+import type { Wait, Waiting } from '../../runtime/waiters'
 import { type Calls, routeOf, type WithCalls } from './calls'
 
 const waitsOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<OperationId, readonly Waiting[]>())

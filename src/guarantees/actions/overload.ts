@@ -7,8 +7,8 @@
 
 import { admit, allowedMs, type Pace, type Timing } from '../../core/base/admission'
 import { champGet } from '../../core/collections/champ'
-import { setTimer } from '../../node/effects'
-import type { Mutable } from '../../node/part'
+import { setTimer } from '../../protocol/kernel/effects'
+import type { Mutable } from '../../protocol/kernel/part'
 import { sendAnswers, unsavedRefusal } from './messages'
 import { findResult, keepRefusal } from './results'
 import { batchMax, limitFor, noDeadline, overloadedResult, paceFor, withRound } from './rounds'

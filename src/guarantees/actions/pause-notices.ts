@@ -1,7 +1,7 @@
 /** Reports which queued calls a server cannot run for now, so that later changes do not wait for them. */
 
 import { champGet } from '../../core/collections/champ'
-import type { Part } from '../../node/part'
+import type { Part } from '../../protocol/kernel/part'
 import { pauseOf } from './batch'
 import { takesNotices } from './call-results'
 import { type ActionsMessage, isFollowUp, sendNotice } from './messages'

@@ -1,6 +1,6 @@
 /** The stored form of a result, which calls and follow-ups share. */
 
-import { type Format, listOf, optional, recordOf } from '../../node/wire/formats'
+import { type Format, listOf, optional, recordOf } from '../../protocol/wire/formats'
 import { type Result, resultFormat, text, unknownResult } from './messages'
 
 /** A result, and who may see it. */

@@ -16,10 +16,10 @@ import {
   emptyChamp,
   sortedEntries,
 } from '../../core/collections/champ'
-import { persist } from '../../node/effects'
-import type { NodeStart } from '../../node/node-event'
-import type { Mutable, StepContext } from '../../node/part'
-import { number } from '../../node/wire/formats'
+import { persist } from '../../protocol/kernel/effects'
+import type { NodeStart } from '../../protocol/kernel/node-event'
+import type { Mutable, StepContext } from '../../protocol/kernel/part'
+import { number } from '../../protocol/wire/formats'
 import {
   findReceived,
   keepReceived,

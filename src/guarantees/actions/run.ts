@@ -5,12 +5,12 @@ import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { isError, isNativePromise, isProgramError } from '../../core/base/realms'
-import { classes, type DataClass } from '../../node/node-message'
-import type { NodeState } from '../../node/node-state'
-import { writerIn } from '../../node/replicated/class-data'
-import { elsewhere, sizeProblem } from '../../node/replicated/memory-limits'
-import { stampTime } from '../../node/steady-clock'
-import { bytesOf, itemProblem, messageBytesDefault } from '../../node/sync/item-size'
+import { stampTime } from '../../protocol/base/steady-clock'
+import { writerIn } from '../../protocol/replicated/class-data'
+import { elsewhere, sizeProblem } from '../../protocol/replicated/memory-limits'
+import type { NodeState } from '../../protocol/state/node-state'
+import { bytesOf, itemProblem, messageBytesDefault } from '../../protocol/sync/core/item-size'
+import { classes, type DataClass } from '../../protocol/wire/node-message'
 import { change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
@@ -26,7 +26,7 @@ import {
   withChange,
   withFieldEntry,
   withReplica,
-} from '../strong/field-data'
+} from '../strong/register/field-data'
 import {
   bytesOfAll,
   checkSize,
@@ -35,8 +35,8 @@ import {
   memoryOf,
   type RegisterEntry,
   type RegisterValue,
-} from '../strong/register-value'
-import type { WithStrong } from '../strong/state'
+} from '../strong/register/register-value'
+import type { WithStrong } from '../strong/register/state'
 import type { Invocation, Planned } from './follow-ups'
 import { bytesIn, failure, type Result, valueBytesMax } from './messages'
 import type { ActionField, ActionsContext, ActionsSettings } from './state'

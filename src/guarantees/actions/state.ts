@@ -11,13 +11,13 @@ import {
   champSet,
   emptyChamp,
 } from '../../core/collections/champ'
-import type { DataClass } from '../../node/node-message'
-import type { Mutable } from '../../node/part'
-import type { ReplicatedSettings } from '../../node/replicated/settings'
+import type { Mutable } from '../../protocol/kernel/part'
+import type { ReplicatedSettings } from '../../protocol/replicated/settings'
+import type { DataClass } from '../../protocol/wire/node-message'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'
-import type { StrongContext } from '../strong/state'
+import type { StrongContext } from '../strong/register/state'
 import type { FollowUp, FollowUps } from './follow-ups'
 import { type Answer, type ReceivedRequest, type Result, weightOf, windowWeight } from './messages'
 import type { Results } from './results'

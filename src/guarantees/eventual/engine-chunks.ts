@@ -8,8 +8,8 @@
 
 import { concatBytes } from '../../codec/byte-values'
 import { DecodeError, sizeMaxDefault } from '../../codec/format'
-import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
-import { bytes as blob, type Format, listOf, recordOf, number as uint } from '../../node/wire/formats'
+import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../protocol/wire/blobs'
+import { bytes as blob, type Format, listOf, recordOf, number as uint } from '../../protocol/wire/formats'
 
 /** A message, or a part of one. */
 export interface Part {

@@ -6,7 +6,6 @@ import { DecodeError, type Limits } from '../../codec/format'
 import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { hashKey } from '../../core/collections/key'
-import { classes, type DataClass } from '../../node/node-message'
 import {
   type BlobReader,
   type BlobWriter,
@@ -15,12 +14,13 @@ import {
   tryDecode,
   withBlobs,
   writeText,
-} from '../../node/wire/blobs'
+} from '../../protocol/wire/blobs'
+import { classes, type DataClass } from '../../protocol/wire/node-message'
 import { decode, encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
+import type { Access } from '../../runtime/access/access'
+import type { Plan } from '../../runtime/plan'
 import { byClass } from '../../schema/schema'
-import type { Access } from '../../store/access/access'
-import type { Plan } from '../../store/plan'
 import type { AnyCrdt, Schemas, VersionReader } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
 import { isLayout, type Layout, layoutOf, outlineText, recordOutline } from '../../types/shape'

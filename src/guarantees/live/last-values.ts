@@ -2,22 +2,29 @@
  * Saves the last value that the subscribers of a field have received, so that it is shown as stale after a reload
  * without a connection.
  *
- * The records have the format of a strong register (`strong/vote-records.ts`), so a changed row costs only its own
+ * The records have the format of a strong register (`guarantees/strong/consensus/vote-records.ts`), so a changed row costs only its own
  * bytes.
  */
 
 import { DecodeError } from '../../codec/format'
 import type { OrderedMap } from '../../core/collections/ordered-map'
-import { persist } from '../../node/effects'
-import { isHidden } from '../../node/field-set'
-import type { NodeStart } from '../../node/node-event'
-import type { StepContext } from '../../node/part'
+import { isHidden } from '../../protocol/base/field-set'
+import { persist } from '../../protocol/kernel/effects'
+import type { NodeStart } from '../../protocol/kernel/node-event'
+import type { StepContext } from '../../protocol/kernel/part'
 import { ballotOf } from '../../quorum/protocols/acceptor'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
-import { mapOf, type RegisterValue } from '../strong/register-value'
-import type { SavedRegister, StrongAcceptor } from '../strong/state'
-import { changedData } from '../strong/state-diff'
-import { nothingSaved, readRegister, recordsByKey, topOf, withoutDiffs, writeRegister } from '../strong/vote-records'
+import {
+  nothingSaved,
+  readRegister,
+  recordsByKey,
+  topOf,
+  withoutDiffs,
+  writeRegister,
+} from '../strong/consensus/vote-records'
+import { mapOf, type RegisterValue } from '../strong/register/register-value'
+import type { SavedRegister, StrongAcceptor } from '../strong/register/state'
+import { changedData } from '../strong/register/state-diff'
 
 /** The subscribers of a field have received this value. */
 export interface KeepRequest {

@@ -1,8 +1,8 @@
 /** The messages with which the tabs of one storage share their last values (`tab-values.ts`). */
 
-import { type Format, flag, listOf, number, optional, recordOf, text } from '../../node/wire/formats'
-import { readEntries, writeEntries } from '../strong/codec'
-import type { Entries } from '../strong/state-diff'
+import { type Format, flag, listOf, number, optional, recordOf, text } from '../../protocol/wire/formats'
+import { readEntries, writeEntries } from '../strong/register/codec'
+import type { Entries } from '../strong/register/state-diff'
 
 /** A value that a tab has, or has deleted. */
 export interface Listed {

@@ -3,13 +3,13 @@
  * members. A store loads this code when the members change.
  */
 
-import type { ChangeFilter } from '../../node/change-filter'
-import { note, partFor, persistVote } from '../../node/effects'
-import { formQuorums, type Members, membersRecord, votersOf } from '../../node/members'
-import type { MembersMessage, NodeMessage } from '../../node/node-message'
-import type { StepContext } from '../../node/part'
-import { peersOf } from '../../node/replicated/partial-state'
-import { encodeMembers } from '../../node/wire/members-codec'
+import type { ChangeFilter } from '../../protocol/base/change-filter'
+import { formQuorums, type Members, membersRecord, votersOf } from '../../protocol/base/members'
+import { note, partFor, persistVote } from '../../protocol/kernel/effects'
+import type { StepContext } from '../../protocol/kernel/part'
+import { peersOf } from '../../protocol/state/partial-state'
+import { encodeMembers } from '../../protocol/wire/members-codec'
+import type { MembersMessage, NodeMessage } from '../../protocol/wire/node-message'
 import { changeBy } from './operations'
 import { askFor, type Epochs, sendMembers } from './part'
 

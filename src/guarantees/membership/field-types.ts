@@ -3,8 +3,8 @@
  */
 
 import { show } from '../../core/base/error'
-import type { NodeState } from '../../node/node-state'
-import { versionOfPeer } from '../../node/schema/state'
+import type { NodeState } from '../../protocol/state/node-state'
+import { versionOfPeer } from '../../protocol/state/schema-state'
 import type { AnyCrdt } from '../../types/contract'
 import type { Layout } from '../../types/shape'
 import { layoutOf, outlineOf, outlineText } from '../../types/shape'

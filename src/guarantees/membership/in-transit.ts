@@ -6,10 +6,10 @@
  */
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { votingWith } from '../../node/effects'
-import type { AskName } from '../../node/node-message'
-import type { OpenRequest } from '../../node/node-state'
-import type { StepContext } from '../../node/part'
+import { votingWith } from '../../protocol/kernel/effects'
+import type { StepContext } from '../../protocol/kernel/part'
+import type { OpenRequest } from '../../protocol/state/node-state'
+import type { AskName } from '../../protocol/wire/node-message'
 
 /** On an idle line, a request without an answer for this long was ignored. */
 const ignoredMs = 10_000

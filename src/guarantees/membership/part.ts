@@ -4,13 +4,13 @@
  * `epochs.ts` has the rarely needed steps. Changing the members is a strong operation (`strong/reconfigure.ts`).
  */
 
-import type { ChangeFilter } from '../../node/change-filter'
-import { partFor, send, setTimer, votingWith } from '../../node/effects'
-import type { Members } from '../../node/members'
-import type { MembersRequest } from '../../node/node-event'
-import type { MembersMessage, NodeMessage } from '../../node/node-message'
-import type { Part, StepContext } from '../../node/part'
-import { hiddenFor, peersOf } from '../../node/replicated/partial-state'
+import type { ChangeFilter } from '../../protocol/base/change-filter'
+import type { Members } from '../../protocol/base/members'
+import { partFor, send, setTimer, votingWith } from '../../protocol/kernel/effects'
+import type { MembersRequest } from '../../protocol/kernel/node-event'
+import type { Part, StepContext } from '../../protocol/kernel/part'
+import { hiddenFor, peersOf } from '../../protocol/state/partial-state'
+import type { MembersMessage, NodeMessage } from '../../protocol/wire/node-message'
 import { closeRequest } from './in-transit'
 
 /** The code of `epochs.ts`. */

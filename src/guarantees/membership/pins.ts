@@ -4,9 +4,9 @@
  * A connection resumes a transfer by its content, and scattered changes soon touch every block of a map.
  */
 
-import { setTimer } from '../../node/effects'
-import type { StepContext } from '../../node/part'
-import { knowsTransfers } from '../../node/traffic'
+import { knowsTransfers } from '../../protocol/base/traffic'
+import { setTimer } from '../../protocol/kernel/effects'
+import type { StepContext } from '../../protocol/kernel/part'
 import { isLineBusy } from './in-transit'
 import { connectionOf, timeOf } from './operations'
 

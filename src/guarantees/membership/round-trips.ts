@@ -6,10 +6,10 @@
  */
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { votersOf } from '../../node/members'
-import type { AskName } from '../../node/node-message'
-import type { NodeState, PeerTiming, TimedAsk } from '../../node/node-state'
-import type { StepContext } from '../../node/part'
+import { votersOf } from '../../protocol/base/members'
+import type { StepContext } from '../../protocol/kernel/part'
+import type { NodeState, PeerTiming, TimedAsk } from '../../protocol/state/node-state'
+import type { AskName } from '../../protocol/wire/node-message'
 import { majorityOf } from '../../quorum/systems/standard'
 import { closeRequest, isLineBusy } from './in-transit'
 import { connectionOf, isVoter, setVoting, timeOf } from './operations'

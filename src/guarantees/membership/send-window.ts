@@ -6,10 +6,10 @@
  */
 
 import { afterRound, newPace } from '../../core/base/admission'
-import { note, send } from '../../node/effects'
-import type { AskName, NodeMessage } from '../../node/node-message'
-import type { PeerTiming, SendWindow } from '../../node/node-state'
-import type { StepContext } from '../../node/part'
+import { note, send } from '../../protocol/kernel/effects'
+import type { StepContext } from '../../protocol/kernel/part'
+import type { PeerTiming, SendWindow } from '../../protocol/state/node-state'
+import type { AskName, NodeMessage } from '../../protocol/wire/node-message'
 import { isInTransit, openRequest } from './in-transit'
 import { connectionOf, timeOf } from './operations'
 import { answerWaitMs, recordAnswer, recordRequest, setTiming, timingOf } from './round-trips'

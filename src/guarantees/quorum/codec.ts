@@ -4,10 +4,18 @@
  */
 
 import { DecodeError } from '../../codec/format'
-import type { AskName, DeniedMessage } from '../../node/node-message'
-import type { MessageCodec } from '../../node/part'
-import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
-import { readName, writeName } from '../../node/wire/formats'
+import type { MessageCodec } from '../../protocol/kernel/part'
+import {
+  type BlobReader,
+  type BlobWriter,
+  checked,
+  opened,
+  readFlag,
+  readText,
+  writeText,
+} from '../../protocol/wire/blobs'
+import { readName, writeName } from '../../protocol/wire/formats'
+import type { AskName, DeniedMessage } from '../../protocol/wire/node-message'
 import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
 import { readChoice } from '../membership/operations'
 

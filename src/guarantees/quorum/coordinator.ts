@@ -6,10 +6,10 @@
  */
 
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import { note, reply, setTimer } from '../../node/effects'
-import type { Members } from '../../node/members'
-import type { NodeReply, RequestEvent } from '../../node/node-event'
-import type { AskName } from '../../node/node-message'
+import type { Members } from '../../protocol/base/members'
+import { note, reply, setTimer } from '../../protocol/kernel/effects'
+import type { NodeReply, RequestEvent } from '../../protocol/kernel/node-event'
+import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import { type QuorumPlan, quorumPlan } from '../../quorum/protocols/quorum-plan'
 import { quorumRead } from '../../quorum/protocols/quorum-read'

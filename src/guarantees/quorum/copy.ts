@@ -14,8 +14,8 @@ import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
-import type { StoredChange } from '../../node/change-filter'
-import { readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
+import type { StoredChange } from '../../protocol/base/change-filter'
+import { readBlobs, readText, withBlobs, writeText } from '../../protocol/wire/blobs'
 import {
   firstTag,
   isLargerTag,
@@ -33,7 +33,7 @@ import { type AnyCrdt, type Edit, type Schemas, shownState } from '../../types/c
 import { namedForm } from '../../types/named-fields'
 import { view } from '../../views/view'
 import { hasRecords } from '../membership/field-types'
-import { isPlainType, plainChange, plainView, plainWrite } from '../strong/register-value'
+import { isPlainType, plainChange, plainView, plainWrite } from '../strong/register/register-value'
 
 export type Copy = object
 

@@ -1,16 +1,16 @@
 /** Starts the operations of quorum fields, for one call or for several. */
 
 import { mapOutcome, type Outcome } from '../../core/base/outcome'
-import type { NodeReply } from '../../node/node-event'
+import type { NodeReply } from '../../protocol/kernel/node-event'
+import { askMembers, checksEachChange, startOnNode } from '../../runtime/ask-members'
+import type { Protocol } from '../../runtime/calls/round'
+import type { StoreContext } from '../../runtime/context'
+import type { Field } from '../../runtime/plan'
+import type { AskOptions } from '../../runtime/receipt'
 import { type Quorum, sizeAmong } from '../../schema/fields/quorum'
-import { askMembers, checksEachChange, startOnNode } from '../../store/ask-members'
-import type { Protocol } from '../../store/calls/round'
-import type { StoreContext } from '../../store/context'
-import type { Field } from '../../store/plan'
-import type { AskOptions } from '../../store/receipt'
 import type { AnyCrdt } from '../../types/contract'
 import { hasVote } from '../membership/operations'
-import { isPlainType } from '../strong/register-value'
+import { isPlainType } from '../strong/register/register-value'
 import type { QuorumRequest, SharedCall, SharedOutcomes } from './state'
 
 /** Reads or changes a field, and resolves to the value that the node shows. */

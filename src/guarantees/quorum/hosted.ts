@@ -7,7 +7,7 @@
 
 import { isWellFormed } from '../../clocks/replica-id'
 import { champDelete } from '../../core/collections/champ'
-import { membersKey } from '../../node/members'
+import { membersKey } from '../../protocol/base/members'
 import { sizeAmong } from '../../schema/fields/quorum'
 import { outlineOf } from '../../types/shape'
 import { layoutAt } from '../membership/field-types'

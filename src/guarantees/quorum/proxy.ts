@@ -7,8 +7,8 @@
  */
 
 import { once } from '../../core/base/memo'
-import { shownBy } from '../../node/change-filter'
-import { note, send } from '../../node/effects'
+import { shownBy } from '../../protocol/base/change-filter'
+import { note, send } from '../../protocol/kernel/effects'
 import { changeBy, deny, hasVote, isVoter, rejectedBy, sendRefusal } from '../membership/operations'
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'

@@ -7,8 +7,8 @@
 
 import { DecodeError } from '../../codec/format'
 import { champGet, champSet } from '../../core/collections/champ'
-import { persist, persistVote } from '../../node/effects'
-import { schemasOf } from '../../node/schema/state'
+import { persist, persistVote } from '../../protocol/kernel/effects'
+import { schemasOf } from '../../protocol/state/schema-state'
 import { ForkedReplicaError } from '../../replica/chain'
 import type { Schemas } from '../../types/contract'
 import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'

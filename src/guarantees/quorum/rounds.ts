@@ -1,7 +1,7 @@
 /** Translates between a quorum round and the messages on the wire. Reads of maps and sets go through `cache.ts`. */
 
-import type { AskName } from '../../node/node-message'
-import { schemasOf } from '../../node/schema/state'
+import { schemasOf } from '../../protocol/state/schema-state'
+import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAnswer, QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import { isVoter } from '../membership/operations'

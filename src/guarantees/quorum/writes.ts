@@ -3,8 +3,8 @@
 import { replicaId } from '../../clocks/replica-id'
 import { invariant, show } from '../../core/base/error'
 import { type Failed, failed, type OperationId, type Outcome, ok } from '../../core/base/outcome'
-import { newInstanceId } from '../../node/effects'
-import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
+import { newInstanceId } from '../../protocol/kernel/effects'
+import { messageBytesDefault, tooLarge } from '../../protocol/sync/core/item-size'
 import { capSize } from '../membership/operations'
 import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
 import {

@@ -7,8 +7,8 @@
 
 import { show } from '../../core/base/error'
 import { champEntries, emptyChamp } from '../../core/collections/champ'
-import { persist, send } from '../../node/effects'
-import { membersKey } from '../../node/members'
+import { membersKey } from '../../protocol/base/members'
+import { persist, send } from '../../protocol/kernel/effects'
 import { setVoting } from '../membership/operations'
 import { type FieldStop, type RecoveryMessage, reportOfMarks, stopRecord, withFloor } from './report'
 import { noMarks, type RecoveryContext, save, update } from './state'

@@ -7,9 +7,9 @@
  */
 
 import { show } from '../../core/base/error'
-import { cancelTimer, note, partFor, setTimer } from '../../node/effects'
-import { isAlone, votersOf } from '../../node/members'
-import { isReachable } from '../../node/sync/queries'
+import { isAlone, votersOf } from '../../protocol/base/members'
+import { cancelTimer, note, partFor, setTimer } from '../../protocol/kernel/effects'
+import { isReachable } from '../../protocol/sync/core/queries'
 import { majorityOf } from '../../quorum/systems/standard'
 import { setVoting } from '../membership/operations'
 import { endFieldStop } from './field-stop'

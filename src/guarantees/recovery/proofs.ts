@@ -5,10 +5,10 @@
  * A proof is a keyed hash under a secret in the member's storage. Only stores with actions load this file.
  */
 
-import { persist } from '../../node/effects'
-import type { Part } from '../../node/part'
-import { checked, opened, withBlobs } from '../../node/wire/blobs'
-import { unlessDamaged } from '../../node/wire/members-codec'
+import { persist } from '../../protocol/kernel/effects'
+import type { Part } from '../../protocol/kernel/part'
+import { checked, opened, withBlobs } from '../../protocol/wire/blobs'
+import { unlessDamaged } from '../../protocol/wire/members-codec'
 import type { Prover } from './report'
 
 const wrap = (word: bigint): bigint => BigInt.asUintN(64, word)

@@ -6,9 +6,9 @@
  */
 
 import { type Champ, emptyChamp } from '../../core/collections/champ'
-import { persist, send } from '../../node/effects'
-import { votersOf } from '../../node/members'
-import type { StepContext } from '../../node/part'
+import { votersOf } from '../../protocol/base/members'
+import { persist, send } from '../../protocol/kernel/effects'
+import type { StepContext } from '../../protocol/kernel/part'
 import {
   encodeReport,
   encodeStop,

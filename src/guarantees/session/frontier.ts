@@ -9,9 +9,9 @@
 import { prefixOf, versionOf } from '../../clocks/causal-context'
 import { countReplicas, mapDifferentReplicas, setOf } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
-import { votersOf } from '../../node/members'
-import type { NodeState } from '../../node/node-state'
-import { shownOf } from '../../node/outbox/context'
+import { votersOf } from '../../protocol/base/members'
+import { shownOf } from '../../protocol/kernel/outbox-context'
+import type { NodeState } from '../../protocol/state/node-state'
 import { type SessionToken, tokenOf, writersMissing } from '../../schema/fields/session-token'
 
 /** Returns a few changes that imply all causal changes of this node. */

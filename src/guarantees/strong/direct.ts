@@ -8,12 +8,12 @@
 
 import { ballotOf } from '../../quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
-import { storeVote } from './acceptor'
-import { advance, refuse, resetQueueState } from './client-queue'
-import { enqueueOwn, isHeldClaim, startNext } from './proposer'
-import { setHint } from './proxies'
-import type { RegisterValue } from './register-value'
-import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOperation, workOn } from './state'
+import { advance, refuse, resetQueueState } from './clients/client-queue'
+import { storeVote } from './consensus/acceptor'
+import { enqueueOwn, isHeldClaim, startNext } from './consensus/proposer'
+import { setHint } from './consensus/proxies'
+import type { RegisterValue } from './register/register-value'
+import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOperation, workOn } from './register/state'
 
 const claimOf = ({ strong }: StrongContext, key: string): WaitingOperation | undefined =>
   strong.waiting.find(each => each.key === key && each.work.kind === 'claim')

@@ -9,30 +9,30 @@ import { inspectable } from '../../core/base/inspect'
 import { mapFields } from '../../core/base/objects'
 import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
+import type { Runtime } from '../../runtime/context'
+import { checkFunction, refusePromise, type StoreContext, silenced } from '../../runtime/context'
+import { lazy, withCode } from '../../runtime/lazy'
+import { containsType, type Field, fieldsWith, keysOf, shownFields } from '../../runtime/plan'
+import { isDownloaded } from '../../runtime/platform'
+import type { AskOptions } from '../../runtime/receipt'
+import type { RowsHandle } from '../../runtime/row-handles'
+import { checkDeadline } from '../../runtime/waiters'
 import type { Strong } from '../../schema/fields/strong'
-import type { Runtime } from '../../store/context'
-import { checkFunction, refusePromise, type StoreContext, silenced } from '../../store/context'
-import { lazy, withCode } from '../../store/lazy'
-import { containsType, type Field, fieldsWith, keysOf, shownFields } from '../../store/plan'
-import { isDownloaded } from '../../store/platform'
-import type { AskOptions } from '../../store/receipt'
-import type { RowsHandle } from '../../store/rows'
-import { checkDeadline } from '../../store/waiters'
 import { type AnyCrdt, type Edit, shownType, type Value } from '../../types/contract'
 import type { Saveable } from '../live/handle'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
 import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
-import { recording, type UsedKeys } from '../rows/used-keys'
-import type { CopyOptions, CopyRead } from './engine-copies'
-import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './field-data'
-import { ask } from './handle-rounds'
-import type { RowSource } from './handle-rows'
-import { watched } from './handle-warnings'
-import type { RegisterChange } from './messages'
+import { recording, type UsedKeys } from '../row-log/used-keys'
+import type { CopyOptions, CopyRead } from './engine/read-replicas'
+import { ask } from './handles/rounds'
+import type { RowSource } from './handles/row-handles'
+import { watched } from './handles/warnings'
 import { agreedPart } from './part'
-import { hiddenProblem } from './permissions'
+import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './register/field-data'
+import type { RegisterChange } from './register/messages'
+import { hiddenProblem } from './register/permissions'
 import {
   checkData,
   checkSize,
@@ -43,9 +43,9 @@ import {
   mapOf,
   type RegisterValue,
   selectionsPart,
-} from './register-value'
-import { isDigest, keepRuns, resultDropped, takeRuns, withDigest } from './results'
-import type { WithSelections } from './selection-state'
+} from './register/register-value'
+import { isDigest, keepRuns, resultDropped, takeRuns, withDigest } from './register/results'
+import type { WithSelections } from './selections/state'
 
 /** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
@@ -170,7 +170,7 @@ export interface StrongRegisterHandle<V> extends LiveHandle<V> {
 type StrongField = Field<Strong<AnyCrdt>>
 
 /** The code of `rows`, and of a member that serves maps and sets. */
-export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
+export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handles/row-handles'))
 
 /** Returns the exports that a store uses. Also loads the code for rows, unless that needs a download. */
 export async function ready(): Promise<{

@@ -2,23 +2,20 @@
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
-import { partFor } from '../../node/effects'
-import { membersKey } from '../../node/members'
-import type { Part } from '../../node/part'
-import { sizeOfPart } from '../../node/replicated/memory-limits'
-import { type Groups, hiddenFor } from '../../node/replicated/partial-state'
+import { membersKey } from '../../protocol/base/members'
+import { partFor } from '../../protocol/kernel/effects'
+import type { Part } from '../../protocol/kernel/part'
+import { sizeOfPart } from '../../protocol/replicated/memory-limits'
+import { type Groups, hiddenFor } from '../../protocol/state/partial-state'
 import { closeRequest } from '../membership/in-transit'
 import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
-import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
-import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
-import { servesClient } from './clients'
-import { isBehindStorage, refuseOverloaded } from './deadlines'
-import { checkRelays } from './forward'
-import { strongCodec } from './message-codec'
-import type { StrongMessage, StrongRequest } from './messages'
-import { deniesHidden, isRepeatedChange } from './permissions'
+import { checkQueue, leaveQueues, receiveFromMember } from './clients/client-queue'
+import { servesClient } from './clients/clients'
+import { checkRelays } from './clients/forward'
+import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
+import { isBehindStorage, refuseOverloaded } from './consensus/deadlines'
 import {
   cancelStrong,
   memberConnected,
@@ -27,12 +24,13 @@ import {
   retry,
   strongInNewEpoch,
   strongTimer,
-} from './proposer'
+} from './consensus/proposer'
+import { completeMessage, shortenSent } from './consensus/short-votes'
 import { carried, endReconfiguration, isTooEarly, renew, settleEnded, startTransfers } from './reconfigure'
-import { memoryOf, selectionsPart } from './register-value'
-import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
-import type { WithRowGuard } from './row-server'
-import { completeMessage, shortenSent } from './short-votes'
+import { strongCodec } from './register/message-codec'
+import type { StrongMessage, StrongRequest } from './register/messages'
+import { deniesHidden, isRepeatedChange } from './register/permissions'
+import { memoryOf, selectionsPart } from './register/register-value'
 import {
   acceptedValue,
   type Ended,
@@ -42,8 +40,10 @@ import {
   type StrongSettings,
   setStrong,
   type WithStrong,
-} from './state'
-import { changedData } from './state-diff'
+} from './register/state'
+import { changedData } from './register/state-diff'
+import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './rows/row-client'
+import type { WithRowGuard } from './rows/row-server'
 
 type StrongTimer =
   | RunTimer

@@ -7,17 +7,17 @@
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'
-import { note, reply } from '../../node/effects'
-import { membersKey, votersOf } from '../../node/members'
-import type { Transfers } from '../../node/part'
+import { membersKey, votersOf } from '../../protocol/base/members'
+import { note, reply } from '../../protocol/kernel/effects'
+import type { Transfers } from '../../protocol/kernel/part'
 import { adopt } from '../membership/epochs'
 import { setVoting } from '../membership/operations'
 import { sendMembers } from '../membership/part'
-import { advance, followOwn, roundEnded } from './client-queue'
-import { applyEarlyChanges } from './clients'
-import { carriedBefore, isRenewed, membersFromJson } from './members-register'
-import { type StrongMessage, stateIn } from './messages'
-import { enqueueOwn, replyTo } from './proposer'
+import { advance, followOwn, roundEnded } from './clients/client-queue'
+import { applyEarlyChanges } from './clients/clients'
+import { enqueueOwn, replyTo } from './consensus/proposer'
+import { carriedBefore, isRenewed, membersFromJson } from './register/members-register'
+import { type StrongMessage, stateIn } from './register/messages'
 import {
   acceptorOf,
   type Ended,
@@ -28,7 +28,7 @@ import {
   setStrong,
   type WaitingOperation,
   workOn,
-} from './state'
+} from './register/state'
 
 /** Handles a finished operation: replies to its callers, or takes the next step of a change of members. */
 export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {

@@ -13,11 +13,11 @@ import type { Limits } from '../../codec/format'
 import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
-import type { MessageCodec } from '../../node/part'
-import type { SyncSession } from '../../node/sync/sync-message'
-import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { readText, writeText } from '../../node/wire/blobs'
-import { flag, listOf, recordOf, number as uint } from '../../node/wire/formats'
+import type { MessageCodec } from '../../protocol/kernel/part'
+import type { SyncSession } from '../../protocol/sync/core/sync-message'
+import type { BlobReader, BlobWriter } from '../../protocol/wire/blobs'
+import { readText, writeText } from '../../protocol/wire/blobs'
+import { flag, listOf, recordOf, number as uint } from '../../protocol/wire/formats'
 
 /** The maximum size of a value. It is small, because values are resent periodically to all peers. */
 export const contentBytesMax = 4096

@@ -8,7 +8,7 @@
 import { utf8Length } from '../../codec/utf8'
 import { memoByIdentity } from '../../core/base/memo'
 import { champDelete, champEach, champGet, champSet } from '../../core/collections/champ'
-import { datagramBytesMax } from '../../node/traffic'
+import { datagramBytesMax } from '../../protocol/base/traffic'
 import { contentBytes, type WeakNews } from './codec'
 import {
   fieldAt,

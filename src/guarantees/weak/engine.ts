@@ -6,13 +6,13 @@
  * updated ages.
  */
 
-import type { ChangeFilter } from '../../node/change-filter'
+import type { ChangeFilter } from '../../protocol/base/change-filter'
+import type { StoreContext } from '../../runtime/context'
+import type { CacheEngine } from '../../runtime/engine-adapter'
+import { engineName } from '../../runtime/engine-adapter'
+import { type Field, fieldsWith } from '../../runtime/plan'
+import { sleep } from '../../runtime/platform'
 import type { Weak, WeakType } from '../../schema/fields/weak'
-import type { StoreContext } from '../../store/context'
-import type { CacheEngine } from '../../store/engine-adapter'
-import { engineName } from '../../store/engine-adapter'
-import { type Field, fieldsWith } from '../../store/plan'
-import { sleep } from '../../store/platform'
 import type { WeakRequest, WireSlot } from './codec'
 import { decodeNews, encodeNews } from './codec'
 import { liveNews } from './send'

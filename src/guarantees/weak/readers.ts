@@ -9,7 +9,7 @@ import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import { getOrAdd } from '../../core/base/objects'
 import { champEach, champGet, champSet } from '../../core/collections/champ'
-import type { WeakReadRule } from '../../node/peer-event'
+import type { WeakReadRule } from '../../protocol/base/peer-event'
 import { connectionOf } from '../membership/operations'
 import { hasPrivate, type WeakNews, type WireSlot } from './codec'
 import {

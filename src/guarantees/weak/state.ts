@@ -16,11 +16,11 @@ import {
   emptyChamp,
   sortedEntries,
 } from '../../core/collections/champ'
-import type { NodeState } from '../../node/node-state'
-import type { StepContext } from '../../node/part'
-import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
-import type { SyncSession } from '../../node/sync/sync-message'
-import { knowsTransfers } from '../../node/traffic'
+import { knowsTransfers } from '../../protocol/base/traffic'
+import type { StepContext } from '../../protocol/kernel/part'
+import type { NodeState } from '../../protocol/state/node-state'
+import { type KnownVersion, versionOfPeer } from '../../protocol/state/schema-state'
+import type { SyncSession } from '../../protocol/sync/core/sync-message'
 import { connectionOf } from '../membership/operations'
 import type { FieldTiming, WeakNews, WireSlot } from './codec'
 

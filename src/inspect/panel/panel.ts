@@ -1,7 +1,7 @@
 /** The panel of a page. It is in a shadow root, and shows one of the inspected stores at a time. */
 
-import { systemClock } from '../../store/platform'
-import { alarm } from '../../store/timers'
+import { systemClock } from '../../runtime/platform'
+import { alarm } from '../../runtime/timers'
 import { type Context, onBatch } from '../context'
 import { acceptsClients, hasUnsavedWork, isSwitchedOff, setOffline } from '../offline'
 import { outcomesOf } from '../outcomes'

@@ -2,8 +2,8 @@
 
 import { messageOf } from '../../core/base/error'
 import { failed, type Outcome } from '../../core/base/outcome'
-import { type Field, fieldByLabel } from '../../store/plan'
-import type { PeerStatus, StoreStatus } from '../../store/status'
+import { type Field, fieldByLabel } from '../../runtime/plan'
+import type { PeerStatus, StoreStatus } from '../../runtime/status'
 import type { Context } from '../context'
 import { fieldsIn, handlesOf } from '../fields'
 import { isSwitchedOff } from '../offline'

@@ -1,6 +1,6 @@
 /** The laws of cache engines: values may be lost, but keys never collide, values expire, and calls never block. */
 
-import type { CacheEngine } from '../../store/engine-adapter'
+import type { CacheEngine } from '../../runtime/engine-adapter'
 import { times } from '../check/collections'
 import {
   bytesOf,

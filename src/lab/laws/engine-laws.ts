@@ -4,7 +4,7 @@
  */
 
 import { InvariantError } from '../../core/base/error'
-import { systemRandom } from '../../store/platform'
+import { systemRandom } from '../../runtime/platform'
 import { cacheLaws } from './engine-cache-laws'
 import { relayLaws } from './engine-relay-laws'
 import { relayStoreLaws, strongStoreLaws } from './engine-store-laws'

@@ -3,7 +3,7 @@
  * a prefix of it.
  */
 
-import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
+import type { EnginePosition, RelayEngine, RelayListener } from '../../runtime/engine-adapter'
 import { compare, times, unique } from '../check/collections'
 import {
   answerOf,

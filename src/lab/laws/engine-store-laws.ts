@@ -1,11 +1,11 @@
 /** End-to-end laws, which run real stores on the engine (a database or broker adapter) under test. */
 
 import type { OperationId } from '../../core/base/outcome'
-import { open } from '../../open/open'
+import type { RelayEngine, StrongEngine } from '../../runtime/engine-adapter'
 import { causal } from '../../schema/fields/causal'
 import { eventual } from '../../schema/fields/eventual'
 import { strong } from '../../schema/fields/strong'
-import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import { open } from '../../store/open'
 import { maxRegister } from '../../types/max-register'
 import { pnCounter } from '../../types/pn-counter'
 import { register } from '../../types/register'

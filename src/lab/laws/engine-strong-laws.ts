@@ -3,7 +3,7 @@
  * client and for concurrent ones.
  */
 
-import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
+import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../runtime/engine-adapter'
 import { casRegisterModel } from '../check/built-in-models'
 import { times } from '../check/collections'
 import { checkLinearizable } from '../check/linearizable'

@@ -5,8 +5,14 @@ import { sameBytes } from '../../codec/byte-values'
 import { byteWriter } from '../../codec/byte-writer'
 import { InvariantError } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
-import type { CacheEngine, EngineDeadline, EngineOutcome, RelayEngine, StrongEngine } from '../../store/engine-adapter'
-import { systemClock } from '../../store/platform'
+import type {
+  CacheEngine,
+  EngineDeadline,
+  EngineOutcome,
+  RelayEngine,
+  StrongEngine,
+} from '../../runtime/engine-adapter'
+import { systemClock } from '../../runtime/platform'
 
 /** Controls network faults between the clients and the server, typically through a proxy. */
 export interface EngineFaults {

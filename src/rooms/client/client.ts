@@ -2,9 +2,9 @@
 
 import { show } from '../../core/base/error'
 import { inspectable } from '../../core/base/inspect'
+import { soon } from '../../runtime/platform'
+import { Watchers } from '../../runtime/watchers'
 import type { Schema } from '../../schema/schema'
-import { soon } from '../../store/platform'
-import { Watchers } from '../../store/watchers'
 import { exclusively, finishSignOuts } from './erase'
 import { addressOf, hostOf, nothing, reportLoss } from './host'
 import { type AnyOptions, checkClientOptions, type RoomClientOptions } from './options'

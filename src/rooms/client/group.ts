@@ -6,7 +6,7 @@
  */
 
 import { type BroadcastChannelLike, broadcastChannel } from '../../adapters/transport/broadcast-channel'
-import type { Transport } from '../../store/adapter'
+import type { Transport } from '../../runtime/adapter'
 import type { TabMessage } from './erase'
 import { type Host, nothing, tabsChannel, tabsName, unlistedGroup } from './host'
 

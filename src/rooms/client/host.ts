@@ -3,8 +3,8 @@
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
 import type { LivenessLocks } from '../../adapters/transport/liveness-lock'
 import { once } from '../../core/base/memo'
-import { type Storage, StorageError } from '../../store/adapter'
-import { newName } from '../../store/persistence/identity'
+import { type Storage, StorageError } from '../../runtime/adapter'
+import { newName } from '../../runtime/persistence/identity'
 import {
   type Clock,
   type PageEvent,
@@ -14,7 +14,7 @@ import {
   reportError,
   systemClock,
   systemRandom,
-} from '../../store/platform'
+} from '../../runtime/platform'
 import type { AnyOptions } from './options'
 import type { RoomAddress } from './types'
 

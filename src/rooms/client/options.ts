@@ -3,12 +3,12 @@
 import type { BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
 import { invariant, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/log-text'
-import { planOf } from '../../open/make-plan'
-import type { ChangedValues } from '../../open/store'
+import type { Rejection } from '../../runtime/access/rule-check'
+import type { Storage, Transport } from '../../runtime/adapter'
+import { checkOptions, type StoreOptions } from '../../runtime/options'
 import type { Schema } from '../../schema/schema'
-import type { Rejection } from '../../store/access/rule-check'
-import type { Storage, Transport } from '../../store/adapter'
-import { checkOptions, type StoreOptions } from '../../store/options'
+import { planOf } from '../../store/make-plan'
+import type { ChangedValues } from '../../store/store'
 import type { RoomAddress } from './types'
 
 /**

@@ -2,10 +2,10 @@
 
 import { messageOf } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import type { Store } from '../../open/store'
+import { StorageError } from '../../runtime/adapter'
+import { propertiesOf } from '../../runtime/made-when-read'
 import type { Schema } from '../../schema/schema'
-import { StorageError } from '../../store/adapter'
-import { propertiesOf } from '../../store/made-when-read'
+import type { Store } from '../../store/store'
 import { checkRoomName } from '../names'
 import { type Host, keyOf, nothing } from './host'
 import { type OpenRoom, openRoom } from './open-room'

@@ -7,9 +7,9 @@
  */
 
 import { isError } from '../../core/base/realms'
-import { deletionsOf } from '../../store/access/owner'
-import type { Storage, StorageSession } from '../../store/adapter'
-import { textIn, textRecord } from '../../store/persistence/disk'
+import { deletionsOf } from '../../runtime/access/owner'
+import type { Storage, StorageSession } from '../../runtime/adapter'
+import { textIn, textRecord } from '../../runtime/persistence/disk'
 import { type Host, listName } from './host'
 
 /** The JSON records of a storage. A damaged one is null. To change one, replace it. */

@@ -1,7 +1,7 @@
 /** The storage of a room, which keeps the room's record in the user's list of rooms (`room-list.ts`) up to date. */
 
 import { messageOf } from '../../core/base/error'
-import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
+import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
 import { type Host, nothing, roomName } from './host'
 import { clear, isFull, type Listed, type Unsent } from './room-list'
 import type { Tab } from './tab'

@@ -1,7 +1,7 @@
 /** The types of a room client, which the framework bindings share. */
 
 import type { Outcome } from '../../core/base/outcome'
-import type { Store } from '../../open/store'
+import type { Store } from '../../store/store'
 
 /**
  * The result of `roomClient`: one `RoomPath` per path, and the methods of `RoomClientVerbs`.

@@ -5,13 +5,13 @@
  * such a room only once some server has returned it as the id. The list of rooms remembers the paths of those servers.
  */
 
-import { features } from '../../open/features'
-import type { ClientUser } from '../../open/ownership'
-import { pendingIn } from '../../open/status-report'
-import { idOf } from '../../store/access/owner'
-import type { Grant } from '../../store/connections/handshake'
-import type { StoreContext } from '../../store/context'
-import { labelOf } from '../../store/plan'
+import { idOf } from '../../runtime/access/owner'
+import type { Grant } from '../../runtime/connections/handshake'
+import type { StoreContext } from '../../runtime/context'
+import { labelOf } from '../../runtime/plan'
+import { features } from '../../store/features'
+import type { ClientUser } from '../../store/ownership'
+import { pendingIn } from '../../store/status-report'
 import { nothing } from './host'
 import type { Tab } from './tab'
 

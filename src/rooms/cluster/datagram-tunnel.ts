@@ -2,7 +2,7 @@
 
 import { signal, signalBody, signalKind, whenAuthorized } from '../../adapters/transport/signals'
 import type { WebSocket } from '../../adapters/transport/ws'
-import type { Connection, ConnectionHandlers } from '../../store/adapter'
+import type { Connection, ConnectionHandlers } from '../../runtime/adapter'
 
 /** Datagrams are dropped while more than this waits for the other process. */
 const bufferedBytesMax = 64 * 1024

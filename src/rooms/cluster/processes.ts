@@ -8,7 +8,7 @@
  */
 
 import { createHmac, type ECDH, timingSafeEqual } from 'node:crypto'
-import type { Clock } from '../../store/platform'
+import type { Clock } from '../../runtime/platform'
 import { storageFailure } from '../errors'
 import { type Signal, signal, within } from '../scheduling'
 import type { Notice, Notices, Profile } from './notices'

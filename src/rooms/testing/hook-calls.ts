@@ -3,7 +3,7 @@
  */
 
 import { isPlainObject } from '../../codec/value'
-import type { Storage } from '../../store/adapter'
+import type { Storage } from '../../runtime/adapter'
 import { realMs, realTurn } from './time'
 
 /** The calls that are running. */

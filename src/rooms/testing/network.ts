@@ -3,7 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { backoffMs } from '../../adapters/transport/backoff'
 import { openPair, type Route } from '../../adapters/transport/in-process-pair'
-import type { Connection, Transport, TransportHost } from '../../store/adapter'
+import type { Connection, Transport, TransportHost } from '../../runtime/adapter'
 import type { Entrance } from '../entrance'
 import { checkRoomName } from '../names'
 import { ignore } from '../scheduling'

@@ -1,6 +1,6 @@
 /** Limits the speed of one direction of a test's connection. */
 
-import { Queue } from '../../store/collections'
+import { Queue } from '../../runtime/collections'
 import { ignore } from '../scheduling'
 import type { Time } from './time'
 

@@ -7,7 +7,7 @@
 
 import { nextTick } from 'node:process'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
-import { type Clock, soon } from '../../store/platform'
+import { type Clock, soon } from '../../runtime/platform'
 
 /** The clock behind the fake timers of Vitest, Jest and Sinon. Each fake function has it as `clock`. */
 interface FakeClock {

@@ -10,7 +10,7 @@ import { hasDot } from '../sequences/dots'
 import { isEmptyTree } from '../sequences/span-tree'
 import type { SequenceState } from '../sequences/state'
 import { isStruct } from '../shape'
-import { isRow } from './rows'
+import { isRow } from './rebase-rows'
 import {
   blockOf,
   cellOf,

@@ -11,7 +11,7 @@ import { showsSameWhole } from '../looks-same'
 import type { SequenceState } from '../sequences/state'
 import { rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutRejected } from './dot-stores'
-import { isMovableList, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rows'
+import { isMovableList, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rebase-rows'
 import { rebaseSequence } from './sequences'
 import {
   blockOf,

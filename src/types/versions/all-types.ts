@@ -1,6 +1,6 @@
 /**
  * The code of all built-in types, for callers that cannot wait for it. A store loads each type separately
- * (`open/type-code.ts`).
+ * (`store/type-code.ts`).
  */
 
 import { addWinsSet } from '../add-wins-set'

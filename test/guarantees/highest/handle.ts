@@ -1,7 +1,7 @@
 /** The code that a store loads for the toy guarantee. */
 
 import { invariant, show } from '../../../src/core/base/error'
-import type { Runtime } from '../../../src/store/context'
+import type { Runtime } from '../../../src/runtime/context'
 import type { Highest, HighestHandle } from './declaration'
 import { highestPart, type RaiseRequest, type WithScores } from './part'
 

@@ -3,11 +3,11 @@
  */
 
 import { ok } from '../../../src/core/base/outcome'
-import { persist, reply, send, setTimer } from '../../../src/node/effects'
-import type { NodeOptions } from '../../../src/node/node-state'
-import type { Part, StepContext } from '../../../src/node/part'
-import { hiddenFor, peersOf } from '../../../src/node/replicated/partial-state'
-import { checked, opened, readText, writeText } from '../../../src/node/wire/blobs'
+import { persist, reply, send, setTimer } from '../../../src/protocol/kernel/effects'
+import type { Part, StepContext } from '../../../src/protocol/kernel/part'
+import type { NodeOptions } from '../../../src/protocol/state/node-state'
+import { hiddenFor, peersOf } from '../../../src/protocol/state/partial-state'
+import { checked, opened, readText, writeText } from '../../../src/protocol/wire/blobs'
 
 export interface Score {
   readonly key: string

@@ -1,6 +1,6 @@
 // Mistakes with the rows of strong maps.
 
-import { digestOfWhole } from '../../../src/guarantees/strong/field-data'
+import { digestOfWhole } from '../../../src/guarantees/strong/register/field-data'
 import { contendedStrong } from '../support/scenarios'
 import { changed, type NodeMutant } from './nodes'
 

@@ -1,8 +1,8 @@
 // Injected bugs in storage, strong data and membership. Each wraps a correct node.
 
 import { operationId, operationIdParts, type ReceiptState } from 'meldkit'
-import { writersRecord } from '../../../src/node/replicated/handover'
-import { receiptIn } from '../../../src/node/status'
+import { writersRecord } from '../../../src/protocol/replicated/handover'
+import { receiptIn } from '../../../src/protocol/status'
 import type { NodeEffect } from '../support/full-node'
 import { handing } from '../support/handing'
 import type { ClusterEvent, ClusterMachine, ClusterOptions, Parts } from '../support/node-cluster'

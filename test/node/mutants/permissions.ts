@@ -1,6 +1,6 @@
 // Injected bugs in the permission checks of servers, one for each kind of write.
 
-import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
+import type { ChangeFilter, IncomingChange } from '../../../src/protocol/base/change-filter'
 import type { NodeMachine } from '../support/full-node'
 import { type Fields, isServer, type PermissionOptions, rule, servers } from '../support/permission-cluster'
 

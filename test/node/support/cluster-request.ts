@@ -1,7 +1,7 @@
 // The JSON requests of simulated clients, and the data that they change.
 
 import { addWinsSet, pnCounter, type ReceiptLevel, struct, view } from 'meldkit'
-import type { NodeReply } from '../../../src/node/node-event'
+import type { NodeReply } from '../../../src/protocol/kernel/node-event'
 import type { NodeRequest, NodeState } from './full-node'
 
 /**

@@ -3,11 +3,11 @@
 
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../src/core/collections/champ'
-import type { StrongAsk } from '../../../src/guarantees/strong/messages'
-import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
-import { membersOf, votersOf } from '../../../src/node/members'
-import type { AskName } from '../../../src/node/node-message'
-import { withBlobs, writeText } from '../../../src/node/wire/blobs'
+import type { StrongAsk } from '../../../src/guarantees/strong/register/messages'
+import type { ChangeFilter, IncomingChange } from '../../../src/protocol/base/change-filter'
+import { membersOf, votersOf } from '../../../src/protocol/base/members'
+import { withBlobs, writeText } from '../../../src/protocol/wire/blobs'
+import type { AskName } from '../../../src/protocol/wire/node-message'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 
 export const guardedMembers = ['n1', 'n2', 'n3']

@@ -1,7 +1,7 @@
 // Nodes that hand their writer ids over to the next start. They do so now and then and keep running, like a hidden
 // page. So any crash may act like closing the page.
 
-import type { NodeStart } from '../../../src/node/node-event'
+import type { NodeStart } from '../../../src/protocol/kernel/node-event'
 import type { ClusterEvent, ClusterMachine, Parts } from './node-cluster'
 
 /** Adds the storage's id to a start event. */

@@ -1,11 +1,11 @@
 // The registers of the node scenarios as rows of one strong map.
 
 import { type Edit, lwwMap, type Value } from 'meldkit'
-import { recording } from '../../../src/guarantees/rows/used-keys'
-import { valueIn, withChange } from '../../../src/guarantees/strong/field-data'
-import type { RegisterChange, StrongRequest } from '../../../src/guarantees/strong/messages'
-import type { RegisterValue } from '../../../src/guarantees/strong/register-value'
-import type { NodeReply } from '../../../src/node/node-event'
+import { recording } from '../../../src/guarantees/row-log/used-keys'
+import { valueIn, withChange } from '../../../src/guarantees/strong/register/field-data'
+import type { RegisterChange, StrongRequest } from '../../../src/guarantees/strong/register/messages'
+import type { RegisterValue } from '../../../src/guarantees/strong/register/register-value'
+import type { NodeReply } from '../../../src/protocol/kernel/node-event'
 import type { Request } from './cluster-request'
 
 const Rows = lwwMap<readonly [value: number, padding: string]>()

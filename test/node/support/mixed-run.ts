@@ -2,7 +2,7 @@
 // In the end all nodes must have the same bytes and the right value, and be quiet.
 
 import { operationId } from 'meldkit'
-import { joinsOf } from '../../../src/node/replicated/part'
+import { joinsOf } from '../../../src/protocol/replicated/part'
 import { connections } from './connections'
 import { asClient, type NodeMachine, type NodeOptions } from './full-node'
 import { handing } from './handing'

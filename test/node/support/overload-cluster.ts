@@ -29,12 +29,12 @@ import {
   type Pace,
   type Timing,
 } from '../../../src/core/base/admission'
-import { recording } from '../../../src/guarantees/rows/used-keys'
-import { valueIn, withChange } from '../../../src/guarantees/strong/field-data'
-import type { RegisterChange } from '../../../src/guarantees/strong/messages'
-import type { RegisterValue } from '../../../src/guarantees/strong/register-value'
+import { recording } from '../../../src/guarantees/row-log/used-keys'
+import { valueIn, withChange } from '../../../src/guarantees/strong/register/field-data'
+import type { RegisterChange } from '../../../src/guarantees/strong/register/messages'
+import type { RegisterValue } from '../../../src/guarantees/strong/register/register-value'
 import { anomaly, violation } from '../../../src/lab/check/verdict'
-import type { NodeReply } from '../../../src/node/node-event'
+import type { NodeReply } from '../../../src/protocol/kernel/node-event'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import { type NodeEvent, type NodeMachine, type NodeMessage, type NodeRequest, type NodeState, node } from './full-node'

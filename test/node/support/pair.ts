@@ -1,7 +1,7 @@
 // A small network of nodes without random faults, for scripted tests.
 
 import { type AnyCrdt, type Outcome, operationId } from 'meldkit'
-import type { NodeReply } from '../../../src/node/node-event'
+import type { NodeReply } from '../../../src/protocol/kernel/node-event'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeRequest, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node, unicasts } from './full-node'
 

@@ -2,8 +2,8 @@
 // Every word names its field, so that messages can be searched for leaks.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
-import { fieldSet, withoutFields } from '../../../src/node/field-set'
-import { shownOf } from '../../../src/node/outbox/context'
+import { fieldSet, withoutFields } from '../../../src/protocol/base/field-set'
+import { shownOf } from '../../../src/protocol/kernel/outbox-context'
 import type { NodeMachine } from './full-node'
 import { asClient } from './full-node'
 import { type Network, network, textOf } from './pair'

@@ -18,7 +18,7 @@ import {
 } from 'meldkit'
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { ChangeFilter } from '../../../src/node/change-filter'
+import type { ChangeFilter } from '../../../src/protocol/base/change-filter'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'

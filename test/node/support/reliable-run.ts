@@ -19,8 +19,8 @@ import {
 } from 'meldkit'
 import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/clocks/causal-context'
 import { memoByIdentity } from '../../../src/core/base/memo'
-import { shownOf } from '../../../src/node/outbox/context'
-import { receiptState } from '../../../src/store/receipts'
+import { shownOf } from '../../../src/protocol/kernel/outbox-context'
+import { receiptState } from '../../../src/runtime/receipts'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'
 import { asClient, type NodeOptions, type NodeState } from './full-node'
 

@@ -1,6 +1,6 @@
 // Turns bytes into the text in which the model looks for leaks.
 
-import { type FrameKind, FrameWriter, frameHeaderBytes, isLastPiece } from '../../../src/store/connections/frame'
+import { type FrameKind, FrameWriter, frameHeaderBytes, isLastPiece } from '../../../src/runtime/connections/frame'
 import { tokenLength } from './tokens'
 
 export const textIn = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')

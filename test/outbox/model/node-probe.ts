@@ -1,12 +1,12 @@
 // Reaches into the stores of a schedule with windows. A listener runs once per batch, and so misses versions that a
 // server has sent. And no option makes a small room use indexes and slices.
 
-import type { NodeState } from '../../../src/node/node-state'
-import { baseOf } from '../../../src/node/outbox/context'
-import type { WithRows } from '../../../src/node/rows/state'
-import { newSelector } from '../../../src/node/selection/selector'
-import { contextBehind, type StoreContext } from '../../../src/store/context'
-import { Shell } from '../../../src/store/shell'
+import { baseOf } from '../../../src/protocol/kernel/outbox-context'
+import type { WithRows } from '../../../src/protocol/partial-sync/state'
+import { newSelector } from '../../../src/protocol/selection/selector'
+import type { NodeState } from '../../../src/protocol/state/node-state'
+import { contextBehind, type StoreContext } from '../../../src/runtime/context'
+import { Shell } from '../../../src/runtime/shell'
 import { fieldView } from '../../../src/types/contract'
 import { type History, keyOf } from './history'
 import { kinds } from './kinds'

@@ -1,6 +1,6 @@
 // The stream of a relay engine in virtual time. Each server reaches it over a line that can be cut.
 
-import type { RelayEngine, RelaySnapshot } from '../../../src/store/engine-adapter'
+import type { RelayEngine, RelaySnapshot } from '../../../src/runtime/engine-adapter'
 import type { Process, Time } from './time'
 
 export interface Relay {

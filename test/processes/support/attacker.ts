@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
-import { FrameReader, FrameWriter } from '../../../src/store/connections/frame'
-import { encodeHello, type Hello } from '../../../src/store/connections/handshake'
+import { FrameReader, FrameWriter } from '../../../src/runtime/connections/frame'
+import { encodeHello, type Hello } from '../../../src/runtime/connections/handshake'
 import type { NodeMessage } from '../../node/support/full-node'
 import { decodeMessage, encodeMessage } from '../../node/support/full-node'
 

@@ -2,7 +2,7 @@
 
 import { change, operationId, replica, replicaId, versionVector } from 'meldkit'
 import { emptyContext } from '../../../src/clocks/causal-context'
-import { encodeHead, fragmentsOf, nextFragment } from '../../../src/node/sync/fragments/fragment'
+import { encodeHead, fragmentsOf, nextFragment } from '../../../src/protocol/sync/fragments/fragment'
 import type { NodeMessage } from '../../node/support/full-node'
 import { nameOfAttacker } from './attacker'
 import { changes, Eventual, greeting, session, written } from './besieged'

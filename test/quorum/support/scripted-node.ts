@@ -3,8 +3,8 @@
 import { type Outcome, operationId, struct } from 'meldkit'
 import { expect } from 'vitest'
 import { agreedPart } from '../../../src/guarantees/strong/part'
-import { rowServer } from '../../../src/guarantees/strong/row-server'
-import { membersOf } from '../../../src/node/members'
+import { rowServer } from '../../../src/guarantees/strong/rows/row-server'
+import { membersOf } from '../../../src/protocol/base/members'
 import { type NodeEffect, type NodeMessage, type NodeOptions, node } from '../../node/support/full-node'
 
 const observedParts = ['strong', 'quorum', 'recovery', 'live', 'strong rows']

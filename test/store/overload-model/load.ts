@@ -2,7 +2,7 @@
 
 import type { OperationId } from 'meldkit'
 import type { AskOptions } from 'meldkit/store'
-import { sharedCallOf } from '../../../src/store/calls/shared-ids'
+import { sharedCallOf } from '../../../src/runtime/calls/shared-ids'
 import { type Cluster, sleep } from './cluster'
 import type { Shop, Subject } from './subjects'
 

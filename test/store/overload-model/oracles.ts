@@ -1,7 +1,7 @@
 // Checks the recorded calls. The last call on each cell must be a successful read, made after the rest have ended.
 
 import { checkRegister, type Operation, verdictText } from 'meldkit/check'
-import { sharedCallOf } from '../../../src/store/calls/shared-ids'
+import { sharedCallOf } from '../../../src/runtime/calls/shared-ids'
 import { clients } from './cluster'
 import type { Call, Ending, Load } from './load'
 import type { Shop } from './subjects'

@@ -11,8 +11,8 @@ import {
   stableVector,
   versionOf,
 } from 'meldkit'
-import type { OutboxEntry } from '../../../src/node/sync/outbox'
-import type { SyncState } from '../../../src/node/sync/sync-state'
+import type { OutboxEntry } from '../../../src/protocol/sync/core/delta-buffer'
+import type { SyncState } from '../../../src/protocol/sync/core/sync-state'
 import type { SyncScenarioOptions } from '../support/scenarios'
 import { onReceive, onSend, type Tampering, tampered } from './tampering'
 

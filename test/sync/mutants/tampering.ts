@@ -1,7 +1,7 @@
 // Hooks that inject bugs into a sync machine, by altering its messages, events or state.
 
 import type { AnyCrdt, SyncEffect, SyncEvent, SyncMachine, SyncMessage, SyncView } from 'meldkit'
-import type { SyncState } from '../../../src/node/sync/sync-state'
+import type { SyncState } from '../../../src/protocol/sync/core/sync-state'
 import { inner } from '../support/checks'
 
 type Machine<T extends AnyCrdt> = SyncMachine<T, SyncView<T>>

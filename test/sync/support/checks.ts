@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 import type { History } from 'meldkit/check'
 import type { Cluster } from 'meldkit/simulate'
-import type { SyncState } from '../../../src/node/sync/sync-state'
+import type { SyncState } from '../../../src/protocol/sync/core/sync-state'
 import type { NodeState } from './cluster'
 
 type Nodes<T extends AnyCrdt> = Cluster<NodeState<T>>

@@ -1,7 +1,7 @@
 // Runs a range comparison between two versions, without a network.
 
 import type { AnyCrdt, Delta } from 'meldkit'
-import { encodeHead } from '../../../src/node/sync/fragments/fragment'
+import { encodeHead } from '../../../src/protocol/sync/fragments/fragment'
 import {
   answerRanges,
   askRanges,
@@ -10,7 +10,7 @@ import {
   rangeAsker,
   reconciled,
   withAnswer,
-} from '../../../src/node/sync/ranges/range-comparison'
+} from '../../../src/protocol/sync/ranges/range-comparison'
 
 export interface Found<T extends AnyCrdt> {
   /** The reconstructed version, if the comparison succeeded. */

@@ -1,7 +1,7 @@
 /** The standard WebRTC interfaces, as far as the transports use them. */
 
 import { isArrayBuffer } from '../../../core/base/realms'
-import type { ConnectionHandlers } from '../../../store/adapter'
+import type { ConnectionHandlers } from '../../../runtime/adapter'
 import { DatagramPath } from './path'
 
 /** The part of `RTCDataChannel` that the transports use. */

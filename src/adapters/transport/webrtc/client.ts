@@ -1,8 +1,8 @@
 /** A WebSocket client that also exchanges datagrams with its room server. */
 
 import { decodeUtf8 } from '../../../codec/utf8'
-import type { Connection, ConnectionHandlers, TransportHost } from '../../../store/adapter'
-import { logWarning } from '../../../store/platform'
+import type { Connection, ConnectionHandlers, TransportHost } from '../../../runtime/adapter'
+import { logWarning } from '../../../runtime/platform'
 import { datagramProtocol, signal, signalBody, signalKind } from '../signals'
 import { type WebSocketOptions, type WebSocketTransport, webSocket } from '../websocket'
 import { createChannel, type PeerConnectionLike, pathOver } from './channel'

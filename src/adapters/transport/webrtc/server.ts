@@ -3,7 +3,7 @@
 import { isBytes } from '../../../codec/byte-values'
 import { encodeUtf8 } from '../../../codec/utf8'
 import { invariant, show } from '../../../core/base/error'
-import type { Connection, ConnectionHandlers } from '../../../store/adapter'
+import type { Connection, ConnectionHandlers } from '../../../runtime/adapter'
 import { backoffMs, later } from '../backoff'
 import { type DatagramServer, signal, signalBody, signalKind, whenAuthorized } from '../signals'
 import { decodeOffer, serverChannelId } from './offer'

@@ -6,8 +6,8 @@
 
 import { InvariantError } from '../../../core/base/error'
 import { escapeControls } from '../../../core/base/log-text'
+import { containsType } from '../../../runtime/plan'
 import type { Schema } from '../../../schema/schema'
-import { containsType } from '../../../store/plan'
 import { breachOf, errorText, mistake } from './copies'
 import { countsOf, countsText, type InvariantCounts, rarelyEffective } from './coverage'
 import { atLeast, type InvariantOptions, type Model, modelOf, type Rule, reject, ruleOf, withLevel } from './model'

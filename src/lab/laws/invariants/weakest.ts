@@ -5,7 +5,7 @@
  * atomically. So nothing is inferred, and the result has passed a whole search.
  */
 
-import { containsType } from '../../../store/plan'
+import { containsType } from '../../../runtime/plan'
 import { atLeast, type Field, isBelow, keyOf, type Level, type Model, withLevel } from './model'
 import { replay, shrink } from './shrink'
 import { entriesOf, type World } from './world'

@@ -9,7 +9,7 @@
  */
 
 import { withItem } from '../../../core/collections/arrays'
-import { containsType } from '../../../store/plan'
+import { containsType } from '../../../runtime/plan'
 import { times } from '../../check/collections'
 import {
   afterWrites,

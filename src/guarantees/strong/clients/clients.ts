@@ -1,0 +1,157 @@
+/**
+ * Serves the strong operations of clients, which are peers without a vote. Clients take turns to write, and
+ * `client-queue.ts` has their queue.
+ *
+ * To a client, a member acts as a single acceptor. It answers `prepare` with the state to build on, and `accept` once
+ * the change is agreed on. The client's ballots are ignored. Real acceptors could not authorize a client: it could
+ * resend an old value that they still hold, and overwrite a newer one under a higher ballot.
+ */
+
+import type { ChangeFilter } from '../../../protocol/base/change-filter'
+import { membersKey } from '../../../protocol/base/members'
+import { applyOnce, type CasRow, type CasState } from '../../../quorum/protocols/cas-state'
+import { hasVote, isVoter, rejectsOtherEpoch, timeOf } from '../../membership/operations'
+import { deadlineOf } from '../consensus/deadlines'
+import { rejectChange, type StrongMessage, signal, writerOf } from '../register/messages'
+import { checkChange, classifyProposal, isReadOnly } from '../register/permissions'
+import type { RegisterValue } from '../register/register-value'
+import { trimRows } from '../register/results'
+import {
+  acceptedValue,
+  type QueuedClient,
+  queueOf,
+  type StrongContext,
+  type StrongSettings,
+  setQueue,
+} from '../register/state'
+import { advance, enter, refuse, turnTaken, withdrawRequest } from './client-queue'
+import { forwardsAnswer, forwardsRequest } from './forward'
+
+/** Handles a client's message. Returns false for any other message. */
+export function servesClient(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): boolean {
+  const { running, waiting } = context.strong
+  const isFromMember = isVoter(context, from)
+  if (message.kind === 'refusal' && (withdrawRequest(context, from, message.name) || !isFromMember)) return true
+  if (forwardsAnswer(context, from, message) || forwardsRequest(context, settings, from, message)) return true
+  // Earlier releases send `ask` to all members. They could use only one member's turn, so they get none.
+  const asksAll = message.kind === 'ask'
+  if (!('ask' in message) || (asksAll && isFromMember)) return false
+  const { epoch, key, name, ask } = message
+  if (rejectsOtherEpoch(context, from, epoch)) return true
+  const isKnown = key === membersKey || settings.keys.includes(key)
+  if (!isKnown || !hasVote(context) || running.length + waiting.length >= settings.operationsMax) {
+    signal(context, from, 'refusal', name)
+    return true
+  }
+  if (asksAll) signal(context, from, 'proxy offer', name)
+  const via = isFromMember ? from : undefined
+  const changeFilter = via === undefined ? settings.changeFilter : undefined
+  const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
+  // A forwarded client is known only by its writer id.
+  const clientId = via === undefined ? from : `${via} ${writerOf(name)}`
+  const client: QueuedClient = {
+    from: clientId,
+    via,
+    name,
+    isRead,
+    asksAll,
+    sinceMs: timeOf(context),
+    deadlineAtMs: deadlineOf(context, message),
+  }
+  if (!enter(context, key, client, ask.kind)) return true
+  if (ask.kind === 'accept') {
+    // A client that skips `prepare` builds on its last change, which was agreed on.
+    const isAgreed = asksAll || name.call === 1
+    addProposal(context, settings, key, client, ask.value, isAgreed)
+  }
+  advance(context, key)
+  return true
+}
+
+/**
+ * Returns true for a read-only client's first request for a turn. Its retry gets one, because the update may change
+ * nothing.
+ */
+function getsNoTurn(
+  context: StrongContext,
+  changeFilter: ChangeFilter | undefined,
+  from: string,
+  { key, name, ask }: Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>,
+): boolean {
+  if (ask.kind !== 'prepare' || name.call > 1) return false
+  return isReadOnly(changeFilter, key, from, acceptedValue(context, key))
+}
+
+/** Applies the changes that were sent without a turn, once a round has read the current state. */
+export function applyEarlyChanges(context: StrongContext, settings: StrongSettings, key: string): void {
+  const { early, newest } = queueOf(context, key)
+  if (early.length === 0 || newest === undefined) return
+  setQueue(context, key, { early: [] })
+  for (const { asked, ...client } of early) addProposal(context, settings, key, client, asked, true)
+}
+
+/**
+ * Checks a client's proposed state, and adds it to the next round. `isAgreed` is true if the state that it is based on
+ * was certainly agreed on.
+ */
+function addProposal(
+  context: StrongContext,
+  settings: StrongSettings,
+  key: string,
+  client: QueuedClient,
+  asked: CasState<RegisterValue>,
+  isAgreed: boolean,
+): void {
+  const queue = queueOf(context, key)
+  const { from, via, name } = client
+  const changeFilter = via === undefined ? settings.changeFilter : undefined
+  const { newest: found, holder } = queue
+  const isTurn = holder?.from === from && holder.name.attempt === name.attempt && holder.name.call === name.call - 1
+  turnTaken(context, key, from, isTurn)
+  if (found === undefined) {
+    if (isAgreed) setQueue(context, key, { early: [...queue.early, { ...client, asked }] })
+    else refuse(context, key, client)
+    return
+  }
+  const standing = classifyProposal(asked, name, found)
+  // A change without a turn must not overtake waiting clients. One from an expired turn or another member's turn may
+  // build on a state that was never agreed on, which cannot be detected.
+  const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
+  const wanted = { key, from, found: found.value, asked: asked.value }
+  const { data = [], reason } = standing === 'next' ? checkChange(context, settings, changeFilter, wanted) : {}
+  // Rejecting a read-only client needs no turn.
+  const mayPass =
+    isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found.value))
+  if (standing === 'outdated' || !mayPass) {
+    refuse(context, key, client)
+    return
+  }
+  const add = (isRead: boolean, newest = found) =>
+    setQueue(context, key, {
+      newest,
+      made: [...queue.made, { ...client, isRead }],
+    })
+  if (standing !== 'next') {
+    add(standing === 'same')
+    return
+  }
+
+  // A client without write permission may still run an update that changes nothing. It is not recorded.
+  if (reason !== undefined) {
+    if (data.length > 0) rejectChange(context, via ?? from, name, reason)
+    else add(true)
+    return
+  }
+  const value = data.length > 0 || asked.version > found.version ? asked.value : found.value
+  // Each row records a writer's last operation and its result. The last row is this change, so it is not trimmed.
+  const trimOthers = (rows: readonly CasRow[]) => [...trimRows(rows, value).slice(0, -1), ...rows.slice(-1)]
+  const change = () => ({ value, result: asked.rows.at(-1)?.result, rows: trimOthers })
+  const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })
+  if (applied.kind === 'done') add(false, applied.state)
+  else refuse(context, key, client)
+}

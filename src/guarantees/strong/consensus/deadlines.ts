@@ -1,0 +1,54 @@
+/**
+ * Lets a member refuse the clients that it cannot serve in time. With many clients, the queue is at the member, so
+ * each request names the time that it has left.
+ */
+
+import { overloaded, type Timing } from '../../../core/base/admission'
+import { show } from '../../../core/base/error'
+import { note } from '../../../protocol/kernel/effects'
+import type { StepContext } from '../../../protocol/kernel/part'
+import type { AskName, QueuedAtStorage } from '../../../protocol/wire/node-message'
+import { connectionOf, deny, timeOf } from '../../membership/operations'
+import { roundTripMs, type Timed } from '../../membership/round-trips'
+import type { StrongMessage } from '../register/messages'
+
+/** Adds the time that a member has for a request, if there is a limit and its release can read it. */
+export function withDeadline<Request extends StrongMessage>(
+  context: StepContext,
+  member: string,
+  request: Request,
+  { answerByMs = Infinity }: Timed,
+): Request {
+  if (answerByMs > Number.MAX_SAFE_INTEGER) return request
+  const { level = 0, roundTripMs: handshakeMs = 0 } = connectionOf(context, member) ?? {}
+  // Answers include the member's queue, and the handshake includes `authorize`.
+  const travelMs = Math.min(handshakeMs, roundTripMs(context, member))
+  const leftMs = Math.max(0, Math.floor(answerByMs - timeOf(context) - travelMs))
+  return { ...request, leftMs: level >= 5 ? leftMs : undefined }
+}
+
+/** Returns the deadline of a request that has just arrived. */
+export const deadlineOf = (
+  context: StepContext,
+  { leftMs = Infinity }: { readonly leftMs?: number | undefined },
+): number => timeOf(context) + leftMs
+
+/** How often a member looks for waiting requests that are about to expire. */
+export const sweepMs = 50
+
+/** Returns true if a waiting request would expire before the next look. A refusal now still reaches its caller. */
+export function isExpiring(context: StepContext, { sinceMs, deadlineAtMs }: Timing): boolean {
+  const leftMs = deadlineAtMs - timeOf(context)
+  return leftMs <= Math.min(sweepMs, timeOf(context) - sinceMs)
+}
+
+/** Returns true if a client's new operation would miss its deadline behind the writes of other rooms. */
+export function isBehindStorage(message: StrongMessage & QueuedAtStorage): boolean {
+  const leftMs = 'leftMs' in message ? message.leftMs : undefined
+  return message.name.call === 1 && leftMs !== undefined && leftMs < (message.queueMs ?? 0)
+}
+
+export function refuseOverloaded(context: StepContext, peer: string, key: string, name: AskName): void {
+  note(context, 'client refused as overloaded')
+  deny(context, peer, 'strong', name, overloaded(show(key)))
+}

@@ -1,0 +1,190 @@
+/**
+ * Decides when a strong operation retries, which member it tries, and when it gives up. All times follow the measured
+ * round trips. A proxy is a member that runs the operation on this node's behalf.
+ */
+
+import { votersOf } from '../../../protocol/base/members'
+import { knowsTransfers } from '../../../protocol/base/traffic'
+import { casStateWith } from '../../../quorum/protocols/cas-operation'
+import { majorityOf } from '../../../quorum/systems/standard'
+import { firstPieceMs, isLineBusy, isUnanswered } from '../../membership/in-transit'
+import { connectionOf, timeOf, withRun } from '../../membership/operations'
+import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../../membership/round-trips'
+import { topicOf } from '../register/messages'
+import {
+  acceptorOf,
+  isFieldRequest,
+  type RetryState,
+  type RunningOperation,
+  runningOn,
+  type StrongContext,
+  type StrongWork,
+  setStrong,
+} from '../register/state'
+import { isLed } from './proxies'
+
+/** The shortest wait for a proxy, which may have to contact the other members. */
+const proxyMsMin = 500
+/** The interval of a member's heartbeats to its queued clients. */
+export const queuedNoticeMs = 1000
+/** An operation without a deadline gives up after this many conflicts. */
+const conflictsMax = 50
+/** The minimum number of attempts per proxy. A single timeout may only mean a long queue. */
+const missesMin = 2
+/** A refused member waits up to this many round trips for its rival's value, which may be larger than most messages. */
+const holdBackTrips = 4
+
+export function newRetryState(context: StrongContext, proxy: string | undefined): RetryState {
+  return { proxy, misses: 0, aliveMs: timeOf(context) }
+}
+
+/** Returns true if an operation is retried until it is answered. */
+export function retriesForever(work: StrongWork): boolean {
+  return isFieldRequest(work) && work.otherwise === 'queue'
+}
+
+/**
+ * Returns the deadline of an operation's caller. The steps of a change of members share the latest one of their
+ * callers.
+ */
+function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
+  if (work.kind !== 'transfer' && work.kind !== 'settle') return work as Timed
+  const deadlinesMs = strong.move?.clients.map(client => (client.work as Timed).deadlineAtMs ?? 0) ?? []
+  return { deadlineAtMs: Math.max(0, ...deadlinesMs) }
+}
+
+function endMs(context: StrongContext, { work, proxies, retries }: RunningOperation): number {
+  if (retriesForever(work)) return Infinity
+  const peers = proxies ?? votersOf(context.members)
+  const needed = proxies === undefined ? majorityOf(peers.length) : 1
+  return giveUpAtMs(context, peers, needed, retries.aliveMs, timedOf(context, work))
+}
+
+const missedLaps = ({ retries, proxies }: RunningOperation): number =>
+  Math.floor(retries.misses / (proxies?.length ?? 1))
+
+/** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
+export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
+  const nowMs = timeOf(context)
+  if (missedLaps(run) >= missesMin && nowMs >= endMs(context, run)) return 'No majority of the members answered.'
+  if (retriesForever(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
+  return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
+}
+
+/** Returns how long an operation waits for the answers to its latest request. */
+export function attemptMs(context: StrongContext, run: RunningOperation): number {
+  const { proxy, misses } = run.retries
+  const waitMs =
+    proxy === undefined
+      ? answerWaitMs(context, votersOf(context.members), misses)
+      : answerWaitMs(context, [proxy], missedLaps(run), proxyMsMin)
+  const mayEnd = misses + 1 >= missesMin * (run.proxies?.length ?? 1)
+  const leftMs = mayEnd ? endMs(context, run) - timeOf(context) : 0
+  return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
+}
+
+/** Returns how long an operation waits after a `queued` heartbeat. */
+export function queuedMs(context: StrongContext, member: string): number {
+  return queuedNoticeMs + answerWaitMs(context, [member], 0, queuedNoticeMs)
+}
+
+/** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
+export function afterProgress(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxy, misses, aliveMs } = run.retries
+  return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context, proxy) }
+}
+
+/**
+ * Returns the connected members whose answers the current round waits for. Returns none if one has missed the request,
+ * since a retry may then succeed sooner.
+ */
+function awaitedMembers(context: StrongContext, { key, retries, state }: RunningOperation): readonly string[] {
+  const { yes, no } = state.round
+  const asked = retries.proxy === undefined ? votersOf(context.members) : [retries.proxy]
+  const silent = asked.filter(name => connectionOf(context, name) && !yes.includes(name) && !no.includes(name))
+  return silent.every(name => isUnanswered(context, name, topicOf(key))) ? silent : []
+}
+
+/** Returns true if the current round waits for a transfer, which a new ballot would waste. */
+export function awaitsTransfer(context: StrongContext, run: RunningOperation): boolean {
+  return awaitedMembers(context, run).some(name => isLineBusy(context, name))
+}
+
+/** Returns the operation after a timeout that needs no new request; undefined if it should retry. */
+export function stillWaiting(context: StrongContext, run: RunningOperation): RunningOperation | undefined {
+  if (awaitsTransfer(context, run)) return afterProgress(context, run)
+  const next = afterTimeout(context, run)
+  const hasOtherRoute = next.retries.proxy !== run.retries.proxy || isLed(context, run)
+  if (hasOtherRoute || run.state.phase !== 'prepare' || timeOf(context) - run.retries.aliveMs >= firstPieceMs)
+    return undefined
+  return awaitedMembers(context, run).some(name => knowsTransfers(connectionOf(context, name))) ? next : undefined
+}
+
+/** Counts a timeout, and moves on to the next connected proxy. */
+export function afterTimeout(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxies = [], retries } = run
+  const at = proxies.indexOf(retries.proxy as string) + 1
+  const inTurn = [...proxies.slice(at), ...proxies.slice(0, at)]
+  const proxy = inTurn.find(name => isReached(context, name)) ?? inTurn[0]
+  return { ...run, retries: { proxy, misses: retries.misses + 1, aliveMs: retries.aliveMs } }
+}
+
+/** Returns true if the current round was refused, so that its timer is a back-off and no timeout. */
+export function isBackingOff({ state: { round } }: RunningOperation): boolean {
+  return round.no.length > round.lost.length
+}
+
+/** Returns true if another member has prepared a ballot here, and has not sent its value yet. */
+function isRivalMidway(context: StrongContext, { key, proxies, state, retries }: RunningOperation): boolean {
+  const held = acceptorOf(context, key)
+  if (held === undefined || proxies !== undefined || held.promised === retries.sentBallot) return false
+  return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
+}
+
+/** A rival's value has arrived, but this member lacks its base. Waiting for the repetition would cost it its turn. */
+export function stopHoldingBack(context: StrongContext, key: string): void {
+  const run = runningOn(context, key)
+  if (run === undefined) return
+  const sentBallot = acceptorOf(context, key)?.promised
+  setStrong(context, { running: withRun(context.strong.running, { ...run, retries: { ...run.retries, sentBallot } }) })
+}
+
+/**
+ * Returns how much longer a refused member waits, or 0 if it may prepare again.
+ *
+ * A new ballot would void a rival's round, and on a slow link the two would duel forever. So the rival may finish
+ * first.
+ */
+export function holdBackMs(context: StrongContext, run: RunningOperation): number {
+  const tripMs = majorityTripMs(context)
+  const leftMs = run.retries.aliveMs + holdBackTrips * tripMs - timeOf(context)
+  return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
+}
+
+/**
+ * Returns the operation before it receives a refusal. A first conflict is retried at once, unless a rival is midway.
+ */
+export function beforeRefusal(context: StrongContext, run: RunningOperation): RunningOperation {
+  if (run.state.conflicts > 0 || holdBackMs(context, run) === 0) return run
+  return { ...run, state: casStateWith(run.state, { conflicts: 1 }) }
+}
+
+/**
+ * Returns the back-off after a conflict. If this member cannot observe its rival's progress, it waits a random fraction
+ * of two round trips.
+ */
+export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
+  const isUnseen = proxies === undefined && acceptorOf(context, key)?.promised.proposer === state.ballot.proposer
+  if (!isUnseen || state.conflicts < 2) return drawnMs
+  return drawnMs + Math.floor((context.moment.random / 4_294_967_296) * 2 * majorityTripMs(context))
+}
+
+/**
+ * Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins.
+ */
+export function outbidding(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { key, proxies, state } = run
+  if (proxies !== undefined) return run
+  const seen = Math.max(state.counter, acceptorOf(context, key)?.promised.counter ?? 0)
+  return { ...run, state: casStateWith(state, { counter: seen + 2 * (state.conflicts - 1) }) }
+}

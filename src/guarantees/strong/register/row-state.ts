@@ -1,0 +1,161 @@
+/** A node's state for operations on maps and sets, as a member and as a client. */
+
+import { DecodeError } from '../../../codec/format'
+import type { Pace, Timing } from '../../../core/base/admission'
+import type { OperationId, Outcome } from '../../../core/base/outcome'
+import { type OrderedMap, orderedMap } from '../../../core/collections/ordered-map'
+import type { NodeReply } from '../../../protocol/kernel/node-event'
+import type { TypedField } from '../../membership/field-types'
+import { shareRows } from '../../row-log/patch'
+import { LogTail, logOf } from '../../row-log/row-log'
+import { hasRows } from '../../row-log/used-keys'
+import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from './field-data'
+import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
+import {
+  cutEntry,
+  entriesOf,
+  entryIn,
+  isBytesOrLog,
+  isSameEntry,
+  layoutEntry,
+  type RegisterEntry,
+  type RegisterValue,
+} from './register-value'
+import { completed, type Entries } from './state-diff'
+
+/** A request, with the client that waits for its answer. */
+export interface RowRequest extends RowsAsk, Timing {
+  readonly from: string
+  /** Set if its answer needs work outside of rounds. It joins no round until that is done, or until this time. */
+  readonly pausedUntilMs?: number | undefined
+}
+
+/** Reserves some rows for one client until `untilMs`. */
+export interface Turn {
+  readonly from: string
+  readonly attempt: number
+  readonly uses: readonly FieldUse[]
+  readonly untilMs: number
+}
+
+export interface RowQueue {
+  readonly waiting: readonly RowRequest[]
+  /** The requests of the running round. */
+  readonly batch: readonly RowRequest[]
+  /** When that round began. */
+  readonly startMs: number
+  /** When heartbeats were sent last. */
+  readonly noticeMs: number
+  readonly pace: Pace
+  readonly turns: readonly Turn[]
+  readonly isTimed: boolean
+}
+
+/**
+ * The data that a write depends on. `rows`: only changes to the keys that it used conflict. `whole`: every change of
+ * the field conflicts. `plain`: like `whole`, and the write sends the full value instead of a patch.
+ */
+export type Scope = 'rows' | 'whole' | 'plain'
+
+export type RowsOperation = Exclude<StrongRequest, { readonly kind: 'members' }> & { readonly rows: RowsRequest }
+
+/** An operation of this client. It waits for earlier ones of its register until it has an `ask`. */
+export interface RowCall {
+  readonly id: OperationId
+  readonly request: RowsOperation
+  readonly attempt: number
+  readonly startMs: number
+  readonly ask: RowsAsk | undefined
+  /** The input of the recipe's last run (`whole` or `partial`), and its output (`made`). */
+  readonly whole: RegisterValue
+  readonly partial: RegisterValue | undefined
+  readonly made: RegisterValue
+  readonly scope: Scope
+  /** How often a member has answered with data, and how many of those answers lacked a row that the next run used. */
+  readonly answers: number
+  readonly fetches: number
+  /** Copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one. */
+  readonly open: number
+  /**
+   * A position in the register's history before which the operation was not applied. Undefined until a member reports a
+   * recent one.
+   */
+  readonly since: number | undefined
+  /** The member that has the current request, and the members that could not serve it. */
+  readonly to: string | undefined
+  readonly refusedBy: readonly string[]
+  readonly reason: string | undefined
+  readonly aliveMs: number
+  /** When a member has last reported that the request is waiting there. */
+  readonly queuedMs?: number
+  readonly misses: number
+  /** Set if its caller has left during a transfer. It sends nothing more, and later calls wait for its answer. */
+  readonly isAbandoned?: true
+}
+
+/** A client's cache of a register. */
+export interface RowCopy {
+  /** The fields that were read whole. */
+  readonly whole: RegisterValue
+  /** For each field, the rows that the last changes have used. The next one is likely to use them again. */
+  readonly recent: OrderedMap<RegisterValue>
+  /** The last write that succeeded after its caller had left. A retry need not upload it again. */
+  readonly late?: { readonly id: OperationId; readonly outcome: Outcome<NodeReply> }
+  /** The register's position in the last answer, and the time of that answer. */
+  readonly place: number
+  readonly aliveMs: number
+}
+
+export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, aliveMs: -Infinity })
+
+/** Returns the data with other entries for some fields. */
+export function replacing(data: RegisterValue, fields: readonly TypedField[], entries: RegisterValue): RegisterValue {
+  const isReplaced = (name: string): boolean => fields.some(field => field.name === name)
+  return { ...entriesOf(data, name => !isReplaced(name)), ...entriesOf(entries, isReplaced) }
+}
+
+/**
+ * Returns these fields as a member's answer has them. Returns undefined if it extends a version that is no longer here.
+ *
+ * @param asked the fields at the time of the request.
+ */
+export function answeredFields(
+  fields: readonly TypedField[],
+  asked: RegisterValue,
+  entries: Entries,
+  versions: OtherVersions | undefined,
+): RegisterValue | undefined {
+  let data: RegisterValue = {}
+  for (const field of fields) {
+    const { name } = field
+    const [entry, own] = [entryIn(entries, name), entryIn(asked, name)]
+    if (entry === undefined) continue
+    const content = completed(entry, own)
+    if (content === undefined) return undefined
+    const layout = (entry instanceof LogTail ? asked : entries)[layoutEntry(name)] as RegisterEntry | undefined
+    // An unchanged field keeps its identity.
+    const isSame = isSameEntry(own, content)
+    data = withEntry(data, name, isSame ? (own as RegisterEntry) : content, layout)
+    const cut = entryIn(entries, cutEntry(name))
+    if (typeof cut === 'string') data = { ...data, [cutEntry(name)]: cut }
+    if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
+  }
+  return data
+}
+
+/** A field that arrives whole keeps the identity of its unchanged rows. */
+function keepRows(
+  field: TypedField,
+  before: RegisterValue,
+  after: RegisterValue,
+  versions: OtherVersions | undefined,
+): void {
+  const content = entryIn(after, field.name)
+  if (!hasRows(field.type) || !isBytesOrLog(content)) return
+  try {
+    shareRows(rowTypeOf(field, after, versions), logOf(content), decoded(field, before, versions))
+  } catch (error) {
+    // The caller reports that when it reads the field.
+    if (!(isTypeConflict(error) || error instanceof DecodeError)) throw error
+  }
+}

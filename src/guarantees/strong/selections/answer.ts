@@ -1,0 +1,151 @@
+/** Answers a client's reads with selections: the parts of maps that its filters and read rules let through. */
+
+import { cutText, filterOf } from '../../../protocol/selection/filter'
+import { isReady } from '../../../protocol/selection/selection'
+import { connectionOf, deny, timeOf } from '../../membership/operations'
+import { addPin, pinnedBytesMin, pinnedFor } from '../../membership/pins'
+import { withState } from '../../row-log/patch'
+import { canResume, entryOfAnswer, resumedAnswer, type SentAnswer, sentAnswer } from '../../row-log/resumed-selection'
+import { LogTail } from '../../row-log/row-log'
+import { cutIn, entryFor, type SelectedRows, type SentRows, selectRows } from '../../row-log/selection'
+import { layoutHash, layoutText } from '../register/field-data'
+import type { FieldUse, RowsAnswer } from '../register/messages'
+import { cutEntry, layoutEntry, mapOf, type RegisterValue, selectionsPart } from '../register/register-value'
+import type { RowRequest } from '../register/row-state'
+import { type Entries, entriesFrom } from '../register/state-diff'
+import { dataFor, type Served } from '../rows/row-batch'
+import { readableKeys, versionOf } from './guard'
+import { awaitsHeldRows } from './reuse'
+import { clientOf, setSelection, startSelecting } from './server'
+import { readersOf, type SelectedRegister, type SelectionContext } from './state'
+import type { MapVersion } from './version'
+
+/** A client's selections may hold this many rows, and each row of the map four times. */
+const rowsMin = 10_000
+/** Large changes could keep an index behind for good. After this time, a request is answered in one step. */
+const waitMsMax = 30_000
+
+const notWatched = 'The server has not accepted this filter. It is invalid, or this store has too many filters.'
+const tooManyRows = 'This store has too many filters with rows in common. Unsubscribe from some.'
+
+/** Returns what a client has asked for, with selections in place of maps. Returns undefined if it must wait. */
+export function selectedData(
+  context: SelectionContext,
+  served: Served,
+  request: RowRequest,
+  data: RegisterValue = {},
+): RowsAnswer['verdict'] | undefined {
+  const { from, uses, key } = request
+  if (uses.length > 0 && !connectionOf(context, from)) return { is: 'failed', reason: 'The connection was lost.' }
+  /** After `failed` alone, the client would retry until its deadline. */
+  const denied = (reason: string): RowsAnswer['verdict'] => {
+    deny(context, from, 'strong', request.name, reason)
+    return { is: 'failed', reason }
+  }
+  const version = versionOf(context, served, data)
+  if (clientOf(context, key, from).isWatching) startSelecting(context, key, from, version)
+  const plain: FieldUse[] = []
+  const selected = new Map<FieldUse, MapVersion>()
+  let mustWait = false
+  for (const use of uses) {
+    const { name, keys, layout } = use
+    const field = mapOf(name)
+    const rule = readersOf(context, from)?.get(field)
+    if (rule === undefined && field === name) {
+      plain.push(use)
+      continue
+    }
+    const map = version.map(field)
+    if (map === undefined) return denied(`The server declares ${field.slice(0, 256)} differently.`)
+    if (rule && keys && layout === layoutHash(map.field.type) && field === name) {
+      plain.push({ ...use, keys: readableKeys(version, rule, keys) })
+      continue
+    }
+    const problem = problemOf(context, request, name, map)
+    if (problem !== undefined) return denied(problem)
+    startSelecting(context, key, from, version)
+    if (!prepare(context, request, use)) mustWait = true
+    selected.set(use, map)
+  }
+  if (mustWait) return undefined
+  const rest = dataFor(served, plain, data)
+  const own = entriesFrom(new Map([...selected].flatMap(([use, map]) => [...entriesFor(context, request, use, map)])))
+  const canPatch = [...selected].every(([{ layout }, { field }]) => layout === 0 || layout === layoutHash(field.type))
+  return { ...rest, entries: { ...rest.entries, ...own }, canPatch: canPatch && rest.canPatch }
+}
+
+/** Returns why a client cannot have one more selection. */
+function problemOf(
+  context: SelectionContext,
+  { key, from }: RowRequest,
+  name: string,
+  { field, rows }: MapVersion,
+): string | undefined {
+  const { filters, selections } = clientOf(context, key, from)
+  if (name === field.name || selections.has(name)) return undefined
+  if (!filters.has(name)) return notWatched
+  const count = [...selections].reduce((sum, [each, own]) => sum + (mapOf(each) === field.name ? own.rows.size : 0), 0)
+  return count > rowsMin + 4 * rows.state.size ? tooManyRows : undefined
+}
+
+/** Selects the rows, and finds those that the client holds. Returns false if either takes further steps. */
+function prepare(context: SelectionContext, request: RowRequest, use: FieldUse): boolean {
+  const { key, from, sinceMs } = request
+  const { name, keys, digest } = use
+  const { filters, selections } = clientOf(context, key, from)
+  const canWait = timeOf(context) - sinceMs < waitMsMax
+  if (!selections.has(name)) {
+    const { selector, version } = context.selected.get(key) as SelectedRegister
+    const field = mapOf(name)
+    const rule = readersOf(context, from)?.get(field) ?? { field }
+    const filter = filters.get(name) ?? filterOf(field, {})
+    if (canWait && !isReady(selector, version, rule, filter)) return false
+    setSelection(context, key, from, name, selectRows(selector, version, rule, filter))
+  }
+  const pinned = selections.get(name)?.id ? undefined : pinnedFor(context, context.sentAnswers, from, name)
+  if (keys !== undefined || !canWait || (pinned && canResume(pinned, digest))) return true
+  return !awaitsHeldRows(context, request, use)
+}
+
+/** Returns the entries that update one selection, and records them as sent. */
+function entriesFor(
+  context: SelectionContext,
+  { key, from }: RowRequest,
+  use: FieldUse,
+  map: MapVersion,
+): ReadonlyMap<string, Entries[string]> {
+  const { name } = use
+  const before = clientOf(context, key, from).selections.get(name) as SelectedRows
+  const [entry, sent] = pinnedEntry(context, from, use, map, before)
+  setSelection(context, key, from, name, { selection: before.selection, rows: before.rows, ...sent })
+  const entries = new Map([[name, entry]])
+  if (!(entry instanceof LogTail)) entries.set(layoutEntry(name), layoutText(map.field.type))
+  const cut = cutIn(before)
+  return cut ? entries.set(cutEntry(name), cutText(cut)) : entries
+}
+
+/** Like `entryFor`, but pins a large answer. The first one on a connection continues from such a pin. */
+function pinnedEntry(
+  context: SelectionContext,
+  peer: string,
+  { name, keys, digest }: FieldUse,
+  { field: { type }, rows }: MapVersion,
+  before: SelectedRows,
+): readonly [Entries[string], SentRows] {
+  const held = keys ? 0 : digest
+  const now = withState(before.rows, rows)
+  const last = pinnedFor(context, context.sentAnswers, peer, name)
+  function pin(value: SentAnswer): void {
+    const bytes = value.pieces.reduce((sum, piece) => sum + piece.bytes.length, 0)
+    if (last !== undefined || bytes >= pinnedBytesMin)
+      context.sentAnswers = addPin(context, selectionsPart, context.sentAnswers, { peer, name, value, bytes })
+  }
+  const resumed = last && before.id === 0 && resumedAnswer(type, last, now, held)
+  if (resumed) {
+    pin(resumed)
+    return [entryOfAnswer(resumed), resumed.result]
+  }
+  const [entry, after] = entryFor(type, before, now, held)
+  pin(sentAnswer(before, entry, after))
+  return [entry, after]
+}

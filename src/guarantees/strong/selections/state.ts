@@ -1,0 +1,96 @@
+/** The state of `part.ts`. A selection is the part of a map that a filter or read rule lets through. */
+
+import type { AnyChamp } from '../../../core/collections/champ'
+import type { OrderedMap } from '../../../core/collections/ordered-map'
+import type { StepContext } from '../../../protocol/kernel/part'
+import type { Filter } from '../../../protocol/selection/filter'
+import type { ReadRules } from '../../../protocol/selection/rights'
+import type { Selection } from '../../../protocol/selection/selection'
+import type { Selector } from '../../../protocol/selection/selector'
+import type { NodeState } from '../../../protocol/state/node-state'
+import type { WithLive } from '../../live/part'
+import { connectionOf, isVoter } from '../../membership/operations'
+import type { Pins } from '../../membership/pins'
+import type { BucketHashes } from '../../row-log/compared-rows'
+import type { SentAnswer } from '../../row-log/resumed-selection'
+import type { SelectedRows } from '../../row-log/selection'
+import type { RegisterValue } from '../register/register-value'
+import type { WithStrong } from '../register/state'
+import type { WithRowGuard } from '../rows/row-server'
+import type { RegisterVersion } from './version'
+
+/** The hashes of `rows`, which a client was asked to compare with its version `id`. */
+interface Comparison extends BucketHashes {
+  readonly id: number
+  readonly rows: AnyChamp
+  readonly untilMs: number
+}
+
+export interface ServedRows extends SelectedRows {
+  readonly comparison?: Comparison
+}
+
+/** One client's selections and subscriptions in a register. */
+export interface Client {
+  /** Its watched filters, by the names of their selections. */
+  readonly filters: ReadonlyMap<string, Filter>
+  /** The selections that it has read from this member. That of a whole map has the name of the map. */
+  readonly selections: ReadonlyMap<string, ServedRows>
+  /** True if it watches the whole register, and a read rule decides about its notices. */
+  readonly isWatching: boolean
+  /** True if it has read from this member, and so relies on its notices. */
+  readonly hasRead: boolean
+}
+
+/** One selection of a client. Its cut may be outdated, which `isAffected` ignores. */
+interface Interest {
+  readonly peer: string
+  readonly name: string
+  readonly selection: Selection
+}
+
+/** An index of all clients' subscriptions in a register. */
+export interface Interests {
+  readonly selections: readonly Interest[]
+  /** By field: the clients that watch the register, and have not selected all their rows of that field. */
+  readonly watchers: ReadonlyMap<string, readonly string[]>
+}
+
+/** A register with selections. */
+export interface SelectedRegister {
+  /** The register value from which all its selections were computed. */
+  readonly version: RegisterVersion
+  /** Its indexes, which outlast the clients. */
+  readonly selector: Selector
+  readonly isWorkTimed: boolean
+  /** The value of this member's acceptor when that was last looked at. */
+  readonly stored: RegisterValue | undefined
+  readonly clients: OrderedMap<Client>
+  /** Derived from `clients` on demand. */
+  readonly interests?: Interests | undefined
+}
+
+export interface WithSelections extends WithRowGuard {
+  /** On a member: the registers with selections or indexes, by key. */
+  selected: OrderedMap<SelectedRegister>
+  /** On a member: the last answers about large selections, which outlast their connections. */
+  sentAnswers: Pins<SentAnswer>
+  /** On a member: the clients whose permissions are being replaced. */
+  renewing: readonly string[]
+  /** On a client: the maps whose read rules apply to it. */
+  ruledMaps: readonly string[]
+  /** On a client: the maps that are a parent or have one. */
+  linkedMaps: readonly string[]
+  /** On a client: the last versions whose rows it has listed at length. */
+  listedIds: readonly number[]
+  isSweepTimed: boolean
+}
+
+export type SelectionContext = StepContext & WithStrong & WithLive & WithSelections
+
+type PeerView = Pick<NodeState, 'members' | 'outbox'>
+
+/** Returns the read rules of a peer. Members hold all rows. */
+export function readersOf(node: PeerView, peer: string): ReadRules | undefined {
+  return isVoter(node, peer) ? undefined : connectionOf(node, peer)?.readers
+}

@@ -1,0 +1,108 @@
+/**
+ * The *ledger* records the changes that were rejected (*voids*), and those whose content a server has lost in some
+ * fields (*missing*). Changes are identified by their *dots*: a writer and a counter.
+ *
+ * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before
+ * they sync.
+ */
+
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, mapReplicas } from '../../clocks/replica-map'
+import type { ByteReader } from '../../codec/byte-reader'
+import type { ByteWriter } from '../../codec/byte-writer'
+import { readContext, writeContext } from '../../codec/replica-map'
+import { memoByIdentity } from '../../core/base/memo'
+import { readText } from '../wire/blobs'
+
+export interface Ledger {
+  /** The dots of rejected changes. They are listed here before their empty placeholders are merged. */
+  readonly voids: CausalContext
+  /** By field, the dots that count as seen although their content is lost. */
+  readonly missing: ReadonlyMap<string, CausalContext>
+  /** The same for every field that `missing` does not list. */
+  readonly missingElsewhere: CausalContext
+}
+
+export const emptyLedger: Ledger = {
+  voids: /* @__PURE__ */ emptyContext(),
+  missing: /* @__PURE__ */ new Map(),
+  missingElsewhere: /* @__PURE__ */ emptyContext(),
+}
+
+export const hasDots = (dots: CausalContext): boolean => countReplicas(dots) > 0
+
+export const commonDots = (a: CausalContext, b: CausalContext): CausalContext =>
+  contextsDisjoint(a, b) ? emptyContext() : subtractContexts(a, subtractContexts(a, b))
+
+export function unionOf<Item>(items: Iterable<Item>, dotsOf: (item: Item) => CausalContext): CausalContext {
+  let all = emptyContext()
+  for (const item of items) all = joinContexts(all, dotsOf(item))
+  return all
+}
+
+export const filterWriters = (dots: CausalContext, isKept: (id: ReplicaId) => boolean): CausalContext =>
+  mapReplicas(dots, (runs, id) => (isKept(id) ? runs : undefined))
+
+export const withVoids = (ledger: Ledger, voids: CausalContext): Ledger => ({
+  ...ledger,
+  voids: joinContexts(ledger.voids, voids),
+})
+
+export const voidsOnlyIn = (a: Ledger, b: Ledger): CausalContext => subtractContexts(a.voids, b.voids)
+
+/** Returns the dots that a field lacks. Undefined stands for the fields that no ledger lists. */
+export function missingIn({ missing, missingElsewhere }: Ledger, field: string | undefined): CausalContext {
+  return (field === undefined ? undefined : missing.get(field)) ?? missingElsewhere
+}
+
+/** Returns the dots that at least one field lacks. */
+export const missingAnywhere: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
+  [...ledger.missing.values()].reduce(joinContexts, ledger.missingElsewhere),
+)
+
+export const hasMissing = (ledger: Ledger): boolean => hasDots(missingAnywhere(ledger))
+
+/** Builds a ledger from the missing dots of some fields, and of all unlisted ones. */
+export function ledgerOf(
+  voids: CausalContext,
+  fields: Iterable<string>,
+  missingOf: (field: string | undefined) => CausalContext,
+): Ledger {
+  const missingElsewhere = missingOf(undefined)
+  const listed = Array.from(new Set(fields), field => [field, missingOf(field)] as const)
+  return {
+    voids,
+    missing: new Map(listed.filter(([, dots]) => !sameContexts(dots, missingElsewhere))),
+    missingElsewhere,
+  }
+}
+
+export function writeLedger(head: ByteWriter, { voids, missing, missingElsewhere }: Ledger): void {
+  writeContext(head, voids)
+  writeContext(head, missingElsewhere)
+  head.list([...missing], ([field, dots]) => {
+    head.value(field)
+    writeContext(head, dots)
+  })
+}
+
+export function readLedger(head: ByteReader): Ledger {
+  const [voids, missingElsewhere] = [readContext(head), readContext(head)]
+  const missing = new Map(head.list(() => [readText({ head }), readContext(head)] as const))
+  return hasDots(voids) || hasDots(missingElsewhere) || missing.size > 0
+    ? { voids, missing, missingElsewhere }
+    : emptyLedger
+}
+
+/** The start of the ids that mark rebased or restamped changes (`outbox/common/agreement.ts`). */
+export const rewriteName = '~rewritten'
+
+export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(rewriteName))

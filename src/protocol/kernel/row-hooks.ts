@@ -1,0 +1,49 @@
+/**
+ * The interface through which the outbox and actions call the code for partly loaded maps, which most nodes never load.
+ */
+
+import type { CausalContext } from '../../clocks/causal-context'
+import { hashKey } from '../../core/collections/key'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../wire/node-message'
+import type { Follow, Reason } from '../wire/outbox-messages'
+import type { StaleRows } from '../wire/row-messages'
+import type { StepContext } from './part'
+
+/** Starts anti-entropy with a follower again, as its `follow` did. */
+export type RestartSync = (context: StepContext, of: DataClass) => void
+
+export interface RowsHooks {
+  /** Starts to send rows to a peer whose `follow` was accepted. */
+  serve(context: StepContext, peer: string, follow: Follow, restartSync: RestartSync | undefined): void
+  /** Sends a client the ids of some changes, even if it may read none of their rows. */
+  mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
+  /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */
+  isHeld(context: StepContext, peer: string): boolean
+  /** Returns true if a returning peer will get the rows that belong to an earlier version of the other fields. */
+  canResume(context: StepContext, peer: string, of: DataClass, fields: CausalContext): boolean
+  /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
+  afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
+  /** Sends what must precede a repair. Returns confirmed state with its rows, if the repair itself must have those. */
+  beforeRepair(context: StepContext, to: string, of: DataClass): Delta<AnyCrdt> | undefined
+  /** Returns the stale rows of a client's repair. Undefined stands for all. */
+  staleRowsOf(context: StepContext, client: string, of: DataClass): StaleRows | undefined
+  /** Passes the rows of a version that hold lost dots to the application. */
+  reportLost(context: StepContext, of: DataClass, version: Delta<AnyCrdt>, losses: readonly Reason[]): void
+  /** Adds the rows of another tab's repair, if that has changed confirmed state. */
+  afterRepair(context: StepContext, from: string, of: DataClass, isMerged: boolean): void
+  /** Returns true if this store has the rows that another tab's pending changes may build on. */
+  hasRowsOf(context: StepContext, neighbor: string): boolean
+  /** Returns true if this store has all rows of a partly loaded map that it may read. */
+  hasAllRows(context: StepContext, of: DataClass, map: string): boolean
+  /** Returns true if a patch of an upstream has taken effect since the start. */
+  hasPatch(context: StepContext, of: DataClass): boolean
+}
+
+/** Returns undefined if the node has not added the plug-in for partly loaded maps. */
+export const rowsHooks = ({ parts }: StepContext): RowsHooks | undefined =>
+  parts.find(({ name }) => name === 'rows') as RowsHooks | undefined
+
+/** Returns the number under which `StaleRows` lists a key. */
+export const staleHashOf = (key: string): number => hashKey(key, 0) >>> 0

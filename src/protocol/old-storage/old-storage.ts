@@ -1,0 +1,105 @@
+/**
+ * The code that opens the storages of release 0ea9a66 in which old writers were *retired*: replaced by one summary
+ * writer. A store loads it on first use.
+ */
+
+import { diff } from '../../replica/diff'
+import { decode, encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { unite, withFieldsOf } from '../base/field-set'
+import type { ClassSettings } from '../kernel/class-settings'
+import { newInstanceId, persist, setTimer } from '../kernel/effects'
+import type { NodeStart } from '../kernel/node-event'
+import type { StepContext } from '../kernel/part'
+import { isConfirmedSynced } from '../outbox/client/queries'
+import { isFollowing } from '../outbox/client/roles'
+import { keepOwn, write } from '../replicated/class-data'
+import type { OldStorage } from '../replicated/peers'
+import { fieldsOf, lacksOf } from '../state/partial-state'
+import { schemasOf } from '../state/schema-state'
+import { noLimits, numbersOf } from '../storage/load'
+import { editionOf } from '../storage/old-editions'
+import type { DeferredMerge } from '../storage/record-log'
+import { readBlobs, withBlobs } from '../wire/blobs'
+import { texts } from '../wire/formats'
+import { unlessDamaged } from '../wire/members-codec'
+import type { DataClass } from '../wire/node-message'
+import { restoreWriters, withoutEdition } from './retired-writers'
+
+// A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If the two
+// have retired different writers (`storage/old-editions.ts`), the merge is deferred until the store has received the retired
+// writers. Meanwhile the data is saved under `<class>/aside/<number>`.
+
+const retryMs = 2000
+const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`
+
+function deferMerge(
+  context: StepContext,
+  { of, type, isVolatile }: ClassSettings,
+  version: Delta<AnyCrdt>,
+  lacks: readonly string[],
+): void {
+  const number = newInstanceId(context.moment)
+  const record = withBlobs(to => {
+    texts.write(to, lacks)
+    to.blob(encode(type, version))
+  })
+  if (!isVolatile) persist(context, keyOf(of, number), record)
+  setDeferred(context, of, [...context[of].deferred, { number, version, lacks }])
+}
+
+function setDeferred(context: StepContext, of: DataClass, versions: readonly DeferredMerge[]): void {
+  context[of] = { ...context[of], deferred: versions }
+  if (versions.length > 0) setTimer(context, [of, 'aside'], retryMs)
+}
+
+/** Loads the merges that an earlier start deferred. An unreadable record stays on disk. */
+function loadDeferred(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
+  const read = (number: number): DeferredMerge =>
+    readBlobs(records.get(keyOf(of, number)) as Uint8Array, noLimits, from => ({
+      number,
+      lacks: texts.read(from),
+      version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
+    }))
+  const numbers = numbersOf(keyOf(of, ''), [...records.keys()])
+  setDeferred(
+    context,
+    of,
+    numbers.flatMap(number => unlessDamaged(context, keyOf(of, number), () => read(number)) ?? []),
+  )
+}
+
+/**
+ * Merges the versions like imports, once the store has all that its server has. A record is deleted when the result is
+ * saved.
+ */
+function mergeDeferred(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))
+  const stays = ({ number, version, lacks }: DeferredMerge): boolean => {
+    const { replica } = context[of].sync
+    const edition = editionOf(replica.seen)
+    if (!isReady || (edition !== '' && edition !== editionOf(version.seen))) return true
+    const all = merge(type, deltaOf(replica), edition === '' ? withoutEdition(type, version) : version)
+    // A field that the version lacked must not look as if its content was removed.
+    const state = withFieldsOf(
+      type,
+      all.state,
+      replica.state,
+      unite(fieldsOf(context, settings, lacks), lacksOf(context, settings)),
+    )
+    const delta = diff(type, { ...all, state }, replica)
+    const next = merge(type, replica, delta)
+    if (next !== replica) keepOwn(context, settings, next, delta)
+    // Delete the record in the same write, so that changes which the server rejects are not sent again.
+    if (context[of].disk.writing ?? context.outbox[of].disk.writing) return true
+    write(context, settings)
+    persist(context, keyOf(of, number), undefined)
+    return false
+  }
+  setDeferred(context, of, context[of].deferred.filter(stays))
+}
+
+export const oldStorage: OldStorage = { restoreWriters, loadDeferred, deferMerge, mergeDeferred }

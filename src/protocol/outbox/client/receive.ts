@@ -1,0 +1,179 @@
+/**
+ * Handles the messages that a follower gets from the peers that it syncs from. `outbox/serving.ts` routes the rest.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The
+ * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). An *edge* is a
+ * server that is itself the client of a central server.
+ */
+
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
+import { DecodeError } from '../../../codec/format'
+import { ForkedReplicaError } from '../../../replica/chain'
+import { withVoids } from '../../base/ledger'
+import {
+  confirmedOf,
+  contactOf,
+  disconnect,
+  findContact,
+  followerOf,
+  isAuthorityPeer,
+  isFollower,
+  isSourceOpen,
+  isUpstream,
+  keepReasons,
+  ledgerIn,
+  moveLink,
+  noteOnLink,
+  post,
+  setContact,
+  setFollower,
+  syncedOf,
+} from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { receiveSyncMessage } from '../../replicated/part'
+import { asked } from '../../state/link'
+import { markNeedsUpgrade } from '../../sync/core/receive-changes'
+import type { SyncState } from '../../sync/core/sync-state'
+import { type ClassMessage, classes, type DataClass } from '../../wire/node-message'
+import type { Body, OutboxMessage, Reason } from '../../wire/outbox-messages'
+import { restarted } from '../common/link-sending'
+import type { OutboxSettings } from '../common/settings'
+import { adoptLedger, endLinks, receiveAnswer, restartMachine } from './follow'
+import { arrange } from './roles'
+import { dropSaved, showConfirmed } from './shown'
+import { uploadingIn } from './submit'
+
+/**
+ * Adds new voids to the ledger. Returns false if they contradict confirmed state, which only those from another
+ * follower can.
+ */
+function receiveVoids(
+  context: StepContext,
+  settings: OutboxSettings,
+  { of, dots, reasons }: { readonly of: DataClass; readonly reasons: readonly Reason[] } & Pick<Reason, 'dots'>,
+): boolean {
+  const { reset } = followerOf(context, of)
+  const before = reset?.ledger ?? ledgerIn(context, of)
+  if (!contextsDisjoint(subtractContexts(dots, before.voids), syncedOf(context, of).seen)) return false
+  const ledger = withVoids(before, dots)
+  // An edge server keeps its own reason for a rejection that it has requested, which is more specific.
+  const vetoes = context.outbox.isEdge ? context.outbox[of].reasons : []
+  const news = reasons.filter(({ dots }) => !vetoes.some(veto => sameContexts(veto.dots, dots)))
+  keepReasons(context, of, news)
+  if (reset === undefined) adoptLedger(context, settings, of, ledger)
+  else setFollower(context, of, { reset: { ...reset, ledger } })
+  return true
+}
+
+export type Message = ClassMessage | OutboxMessage
+
+/** Returns a function that rolls the step back to this point. */
+export function checkpoint(context: StepContext): () => void {
+  const { eventual, causal, outbox, partial, token } = context
+  const [effects, gained] = [context.effects.length, context.gained.length]
+  return () => {
+    Object.assign(context, { eventual, causal, outbox, partial, token })
+    context.effects.length = effects
+    context.gained.length = gained
+    context.joined.length = 0
+  }
+}
+
+/** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
+export function guarded(context: StepContext, from: string, run: () => void, message?: Message): void {
+  const restore = checkpoint(context)
+  try {
+    run()
+  } catch (error) {
+    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
+    restore()
+    const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
+    if (error instanceof DecodeError && error.code === 'upgrade') {
+      // The peer has a newer schema, so block its later entries too.
+      for (const each of of ? [of] : classes) {
+        moveLink(context, from, each, asked)
+        const sync = context[each].sync as SyncState<never>
+        if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
+      }
+    } else disconnect(context, from, error.message)
+  }
+}
+
+export function receive(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
+  const { isServing } = context.outbox
+  const contact = findContact(context, from)
+  if (contact === undefined) {
+    // A network that may lose messages has no connections, and only equals can use it.
+    if (message.to !== 'outbox' && !settings.isReliable && !isFollower(context))
+      receiveSyncMessage(context, settings, from, message)
+  } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
+    settings.serving().route(context, settings, contact, message)
+  else if (message.to === 'outbox') receiveAsFollower(context, settings, from, message.body)
+  else if (contact.source?.isOpen) {
+    receiveSyncMessage(context, settings, from, message)
+    showJoined(context, settings)
+  }
+}
+
+/** Updates what the application sees after confirmed state has grown. Returns false if it has not. */
+export function showJoined(context: StepContext, settings: OutboxSettings): boolean {
+  if (context.joined.length === 0) return false
+  const joined = context.joined.splice(0)
+  for (const of of isFollower(context) ? classes : []) {
+    const own = joined.filter(each => each.of === of)
+    if (own.length === 0) continue
+    showConfirmed(
+      context,
+      settings[of],
+      own.map(({ delta }) => delta),
+    )
+    if (!own.some(({ isUnverified }) => isUnverified)) continue
+    // The sync machine does not know that it has gained these changes, and they must be offered to the authority in a
+    // new handshake.
+    endLinks(context, settings)
+    restartMachine(context, settings[of], confirmedOf(context, of))
+    arrange(context, settings)
+  }
+  return true
+}
+
+export function receiveAsFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  const contact = contactOf(context, from)
+
+  const isOpen = isSourceOpen(context, from)
+  const isFromUpstream = isOpen && isUpstream(context, from)
+  if (body.kind === 'answer') {
+    receiveAnswer(context, settings, from, body)
+    arrange(context, settings)
+  } else if (body.kind === 'again' || (body.kind === 'voids' && isOpen && !receiveVoids(context, settings, body))) {
+    if (contact.source === undefined) return
+    if (isUpstream(context, from)) endLinks(context, settings)
+    else setContact(context, from, { source: undefined })
+    arrange(context, settings)
+  } else if (body.kind === 'resend') {
+    if (contact.upload) uploadingIn(context, settings).beforeResend({ context, settings, to: from, of: body.of })
+    moveLink(context, from, body.of, restarted, body.isSplit)
+    noteOnLink(context, from, body.of, { received: emptyContext() })
+  } else if (body.kind === 'saved' && isFromUpstream) {
+    const { savedBy } = followerOf(context, body.of)
+    const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
+    if (body.by.length > 0)
+      setFollower(context, body.of, {
+        savedBy: body.by.map(({ name, dots }) => ({ name, dots: joinContexts(known(name), dots) })),
+      })
+    dropSaved(context, settings[body.of], body.dots)
+  } else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
+  else if (body.kind === 'confirmed' && isFromUpstream)
+    uploadingIn(context, settings).receiveConfirmed({ context, settings, to: from, of: body.of }, body)
+  else if (body.kind === 'clock' && isFromUpstream) {
+    for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
+    context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
+  } else if (!isAuthorityPeer(contact)) settings.serving().receiveFromFollower(context, settings, from, body)
+}

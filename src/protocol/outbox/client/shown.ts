@@ -1,0 +1,247 @@
+/**
+ * Maintains `shown`, the replica that the application sees: confirmed state merged with the undecided entries of the
+ * outbox.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. *Confirmed state* is a store's data without its pending changes.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
+import { replicaId } from '../../../clocks/replica-id'
+import { logItems } from '../../../core/collections/log'
+import { ForkedReplicaError } from '../../../replica/chain'
+import { merge } from '../../../replica/merge'
+import { type Delta, deltaOf, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { hasField, historyOf } from '../../base/field-set'
+import { commonDots, hasDots, hasRewrite, type Ledger, missingAnywhere, missingIn } from '../../base/ledger'
+import type { ClassSettings } from '../../kernel/class-settings'
+import { newInstanceId } from '../../kernel/effects'
+import {
+  baseOf,
+  confirmedOf,
+  copyFollower,
+  followerOf,
+  ledgerIn,
+  markDirty,
+  type OfNode,
+  setClass,
+  setFollower,
+  syncedOf,
+  upstreamOf,
+} from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { keepOwn, notifySync, writerIn } from '../../replicated/class-data'
+import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
+import type { NodeState } from '../../state/node-state'
+import { joinOf, openPage, withoutFirst } from '../../state/pages'
+import { lacksOf } from '../../state/partial-state'
+import { schemasOf } from '../../state/schema-state'
+import type { Stored } from '../../storage/outbox-records'
+import { namesHeld } from '../../sync/core/leaf-fields'
+import type { DataClass } from '../../wire/node-message'
+
+export type OfClass = Pick<ClassSettings, 'of' | 'type'>
+type Reading = OfNode & Pick<NodeState, 'schema'>
+
+/** Returns true if a version has some changes in every field that they touch. */
+export function isDecided(type: AnyCrdt, seen: CausalContext, ledger: Ledger, delta: Delta<AnyCrdt>): boolean {
+  const dots = dotsOf(delta)
+  if (!contextLeq(dots, seen)) return false
+  if (contextsDisjoint(dots, missingAnywhere(ledger))) return true
+  return namesHeld(type, delta.state).every(field => contextsDisjoint(dots, missingIn(ledger, field)))
+}
+
+/** Undecided changes: one entry, or a whole page. */
+export interface Pending {
+  readonly delta: Delta<AnyCrdt>
+  readonly count: number
+}
+
+/**
+ * Lists the undecided changes in order, without those in `except`. It decodes a page only if some of its entries are
+ * decided.
+ */
+export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyContext()): Generator<Pending> {
+  const ledger = ledgerIn(node, of)
+  const { outbox } = followerOf(node, of)
+  const seen = joinContexts(confirmedOf(node, of).seen, except)
+  function* undecided(entries: Iterable<Entry>): Generator<Pending> {
+    for (const { delta } of entries) if (!isDecided(type, seen, ledger, delta)) yield { delta, count: 1 }
+  }
+  if (contextLeq(outbox.dots, seen) && contextsDisjoint(outbox.dots, missingAnywhere(ledger))) return
+  for (const page of outbox.pages) {
+    if (contextsDisjoint(dotsOf(page.delta), seen)) yield page
+    else if (!isDecided(type, seen, ledger, page.delta)) yield* undecided(openPage(type, page, schemasOf(node)))
+  }
+  yield* undecided(logItems(outbox.recent))
+}
+
+/** Returns the dots of the undecided changes. */
+export function pendingDots(node: Reading, settings: OfClass): CausalContext {
+  const ledger = ledgerIn(node, settings.of)
+  const { dots } = followerOf(node, settings.of).outbox
+  if (contextsDisjoint(dots, missingAnywhere(ledger)))
+    return subtractContexts(dots, confirmedOf(node, settings.of).seen)
+  return dotsOfAll(pendingOf(node, settings))
+}
+
+/** Returns a version that has not seen some dots, so that changes which it lacks in some fields can be merged again. */
+export function withoutDots(version: Delta<AnyCrdt>, dots: CausalContext): Delta<AnyCrdt> {
+  if (contextsDisjoint(version.seen, dots)) return deltaOf(version)
+  return { ...deltaOf(version), seen: subtractContexts(version.seen, dots) }
+}
+
+/**
+ * Computes what the application sees from confirmed state and the outbox. `joined` is their join, if the caller has it.
+ */
+export function rebuildShown(context: StepContext, settings: OfClass, joined?: Delta<AnyCrdt>): void {
+  const { of, type } = settings
+  const { shown, isExact } = followerOf(context, of)
+  const dots = pendingDots(context, settings)
+  let version = joined ?? withoutDots(baseOf(context, of), dots)
+  if (!joined) for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
+  const hasPending = hasDots(dots)
+  setFollower(context, of, {
+    shown: replicaOf(shown.id, version, emptyDeltaLog()),
+    hasPending,
+    isExact: isExact || !hasPending,
+  })
+}
+
+export const replicaWithout = (replica: Replica<AnyCrdt>, dots: CausalContext): Replica<AnyCrdt> =>
+  replicaOf(replica.id, withoutDots(replica, dots), emptyDeltaLog())
+
+/** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
+export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
+  notifySync(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
+}
+
+/**
+ * Turns the replica into confirmed state. The application's writer id moves to `shown`, so that confirmed state can
+ * receive its changes like remote ones.
+ */
+export function startFollower(
+  context: StepContext,
+  settings: ClassSettings,
+  { outbox, unverified, doubtful = emptyContext(), provisional = emptyContext() }: Stored,
+): void {
+  const { of } = settings
+  const shown = syncedOf(context, of)
+  const isExact = !hasDots(outbox.dots)
+  setClass(context, of, {
+    follower: {
+      shown,
+      outbox,
+      hasPending: false,
+      isExact,
+      durable: emptyContext(),
+      savedBy: [],
+      wanted: emptyContext(),
+      provisional,
+      unverified: unverified ?? shown.seen,
+      isOffering: false,
+      doubtful,
+      reset: undefined,
+      noted: emptyContext(),
+      reported: emptyContext(),
+    },
+  })
+  setReplica(context, settings, replicaOf(replicaId(context.self, 1), shown, shown.log))
+  if (!isExact) rebuildShown(context, settings)
+}
+
+/**
+ * Applies what confirmed state has gained.
+ *
+ * @throws ForkedReplicaError if it has other changes under the dots of this store's writer.
+ */
+export function showConfirmed(context: StepContext, settings: ClassSettings, deltas: readonly Delta<AnyCrdt>[]): void {
+  const { of, type } = settings
+  const { shown, outbox, hasPending, isExact } = followerOf(context, of)
+  const confirmed = baseOf(context, of)
+  for (const delta of deltas) refuseFork(shown, delta)
+  if (!hasPending) {
+    copyFollower(context, of).shown = replicaOf(shown.id, confirmed, confirmed.log)
+    return
+  }
+  const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
+  const isDrained = decides && !hasDots(pendingDots(context, settings))
+  // A rebuild for each part of an upload would take quadratic time. While nothing is rewritten, the last one is enough.
+  const sending = upstreamOf(context)?.[of].sending
+  const hasNextPart = !isDrained && sending?.state === 'streaming' && sending.flights.length > 1
+  const isSameForm = isExact || (hasNextPart && !hasDots(outbox.voids) && !hasRewrite(ledgerIn(context, of).voids))
+  // With `history: false`, the confirmed form of a local change can carry history that this store lacked.
+  const mayDiffer = !isSameForm || hasField(lacksOf(context, settings), historyOf(of))
+  // Deltas omit the rows of partly loaded maps, so a merge would treat those as deleted.
+  const next =
+    (decides && mayDiffer) || 'rows' in context
+      ? undefined
+      : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
+  // Different timestamps mean that the authority has lowered those of a change that another tab submitted.
+  if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)
+  else {
+    setFollower(context, of, { shown: next, hasPending: !isDrained })
+    // Both are equal now. Sharing one state halves the memory, and values keep their identity.
+    if (isDrained) setReplica(context, settings, replicaOf(confirmed.id, next, confirmed.log))
+  }
+  if (decides) dropSaved(context, settings)
+}
+
+/** Throws if a delta has or refers to changes that the writer of a replica never made. */
+export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>): void {
+  const named = Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id))
+  if (named > 0 && named > highestOf(seen, id)) throw new ForkedReplicaError(id, highestOf(seen, id) + 1)
+}
+
+/**
+ * Records what the authority has saved, and drops those entries.
+ *
+ * Invariant: a client keeps a change until the server has saved its content. That takes a `saved` report since the last
+ * handshake, and a ledger in which no field of the change is missing. `outbox/repair/resume-authority.ts` asserts the server's share.
+ */
+export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
+  const { of } = settings
+  const { outbox, reset, provisional, durable: before } = followerOf(context, of)
+  const durable = joinContexts(before, saved)
+  if (contextsDisjoint(durable, outbox.dots) && durable === before) return
+  const done = reset
+    ? emptyContext()
+    : subtractContexts(commonDots(outbox.dots, durable), pendingDots(context, settings))
+  const rest = hasDots(done) ? withoutFirst(outbox, done) : outbox
+  setFollower(context, of, { durable, outbox: rest, provisional: commonDots(provisional, rest.dots) })
+  if (rest !== outbox) markDirty(context, settings)
+}
+
+/** A store that has never had peers keeps at least this many entries, and drops older ones once it has a tenth more. */
+const entriesWithoutPeers = 10_000
+
+/** Merges the oldest pages of a store without peers into confirmed state. */
+export function trimOutbox(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const { pages, first, recentFirst } = followerOf(context, of).outbox
+  let extra = recentFirst - first - entriesWithoutPeers
+  if (extra < entriesWithoutPeers / 10) return
+  const oldest = pages.filter(({ count }) => {
+    extra -= count
+    return extra >= 0
+  })
+  if (oldest.length === 0) return
+  const join = joinOf(type, oldest)
+  keepOwn(context, settings, merge(type, confirmedOf(context, of), join), join)
+  setFollower(context, of, { outbox: withoutFirst(followerOf(context, of).outbox, dotsOf(join)) })
+}
+
+/** Makes the application's next changes under a new writer id. */
+export function startNewWriter(context: StepContext, of: DataClass): void {
+  const { shown } = followerOf(context, of)
+  setFollower(context, of, { shown: replicaOf(writerIn(context, of, newInstanceId(context.moment)), shown, shown.log) })
+}

@@ -1,0 +1,46 @@
+/**
+ * A server that has lost a change lists its ids (*dots*) as *missing* until it has all of that change again. A single
+ * row can restore some of its writes earlier. Their dots are then *returned*: joins count them as seen, and other
+ * changes can edit their content. The remaining missing dots are *lost*.
+ *
+ * The ledger lists returned dots as markers (`agreement.ts`), so versions with and without them never merge.
+ */
+
+import { type CausalContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { memoByIdentity } from '../../../core/base/memo'
+import {
+  filterWriters,
+  hasDots,
+  type Ledger,
+  missingAnywhere,
+  missingIn,
+  rewriteName,
+  withVoids,
+} from '../../base/ledger'
+import { markedDots, markersOf } from './agreement'
+
+const isReturnMarker = (id: ReplicaId): boolean => id.startsWith(`${rewriteName}0#`)
+
+const returnMarkers = /* @__PURE__ */ memoByIdentity((voids: CausalContext) => filterWriters(voids, isReturnMarker))
+
+export const returnedIn: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
+  markedDots(returnMarkers(ledger.voids), missingAnywhere(ledger)),
+)
+
+export const withReturned = (ledger: Ledger, dots: CausalContext): Ledger =>
+  hasDots(dots) ? withVoids(ledger, markersOf(undefined, dots)) : ledger
+
+export const lostIn = (ledger: Ledger, field: string): CausalContext =>
+  subtractContexts(missingIn(ledger, field), returnedIn(ledger))
+
+export const lostAnywhere: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
+  subtractContexts(missingAnywhere(ledger), returnedIn(ledger)),
+)
+
+/**
+ * Returns the context with which a field of a version is joined. It includes the markers, because a returned text also
+ * has deletions without a dot. A join must not take it for an earlier version of the other side.
+ */
+export const knownIn = (seen: CausalContext, ledger: Ledger, field: string): CausalContext =>
+  joinContexts(subtractContexts(seen, lostIn(ledger, field)), returnMarkers(ledger.voids))

@@ -1,0 +1,297 @@
+/**
+ * The part of a node that handles eventual and causal data. It dispatches each event by the node's role, and detects a
+ * stalled sync.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab. An *edge*
+ * is a server that is itself the client of a central server.
+ */
+
+import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
+import { ok } from '../../core/base/outcome'
+import { commonDots, hasDots } from '../base/ledger'
+import { reply } from '../kernel/effects'
+import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
+import {
+  allContacts,
+  byClass,
+  followerOf,
+  isConnected,
+  isFollower,
+  isResetting,
+  isSourceOpen,
+  isVoter,
+  markDirty,
+  ownerOf,
+  raiseContacted,
+  setContact,
+  setDisk,
+  setOutbox,
+  shownOf,
+  startTimer,
+  syncedOf,
+  upstreamOf,
+} from '../kernel/outbox-context'
+import type { Part, StepContext, Timer } from '../kernel/part'
+import { rowsHooks } from '../kernel/row-hooks'
+import { findWriters } from '../replicated/handover'
+import {
+  announceMembers,
+  joinsOf,
+  loadClasses,
+  notifyMachines,
+  type ReplicatedTimer,
+  replicatedTimerOut,
+  requestReplicated,
+  savedUpTo,
+  scheduleCompaction,
+} from '../replicated/part'
+import { refuseMovedFields } from '../schema-versions/moved-fields'
+import type { NodeState } from '../state/node-state'
+import type { Contact, Follower, OutboxState, TimerName } from '../state/outbox-state'
+import { endOf } from '../state/pages'
+import { editionOf } from '../storage/old-editions'
+import { loadOutbox } from '../storage/outbox-records'
+import { classes } from '../wire/node-message'
+import { outboxCodec } from '../wire/outbox-codec'
+import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
+import { endLinksAndResets, requestSavedReports } from './client/follow'
+import { checkpoint, guarded, type Message, receive, showJoined } from './client/receive'
+import { arrange, connected, firstRole, forget } from './client/roles'
+import { startFollower, trimOutbox } from './client/shown'
+import { submitAll } from './client/submit'
+import type { OutboxSettings } from './common/settings'
+
+const stallMs = 10_000
+const stallDoublingsMax = 5
+
+/** Returns a fingerprint of a follower's sync progress, or an empty string if it waits for nothing. */
+function progressOf(context: StepContext): string {
+  const upstream = upstreamOf(context)
+  const isAsking = allContacts(context).some(({ source }) => source?.isOpen === false)
+  const { role, path } = upstream?.hello ?? {}
+  // An edge server that is cut off from its own server can only accept entries provisionally.
+  const isOpen = ({ outbox, provisional }: Follower): boolean =>
+    role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
+  const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
+  if (!isAsking && !isWaiting) return ''
+  const decided = classes.map(of => {
+    const { outbox, reset } = followerOf(context, of)
+    return `${outbox.first} ${countDots(commonDots(outbox.dots, syncedOf(context, of).seen))} ${!reset}`
+  })
+  // A slow connection may still be delivering.
+  const nowMs = context.moment.monotonicMs
+  const isDelivering = ({ event, source, isSlow, upload }: Contact): boolean =>
+    source !== undefined && (isSlow || context.traffic.isBusy(event.peer, 'data') || nowMs < (upload?.dueMs ?? nowMs))
+  const isBusy = isResetting(context) || context.outbox.fence?.awaitsResult || allContacts(context).some(isDelivering)
+  return `${decided} ${upstream?.queue.length} ${isBusy ? nowMs : ''}`
+}
+
+/** Starts the stall timer if the follower waits for something. */
+function watchStall(context: StepContext): void {
+  if (context.outbox.timers.stall) return
+  const mark = progressOf(context)
+  const { count } = context.outbox.stall
+  if (mark === '' && count === 0) return
+  setOutbox(context, { stall: { mark, count: mark === '' ? 0 : count } })
+  if (mark !== '') startTimer(context, 'stall', stallMs << Math.min(count, stallDoublingsMax))
+}
+
+/** Restarts the sync if there was no progress since the timer was set. */
+function checkStall(context: StepContext, settings: OutboxSettings): void {
+  const { stall } = context.outbox
+  const mark = progressOf(context)
+  const isStalled = mark !== '' && mark === stall.mark
+  setOutbox(context, { stall: { mark, count: isStalled ? stall.count + 1 : 0 } })
+  if (isStalled) settings.settling().restartSync(context, settings)
+}
+
+export function replicatedPart(settings: OutboxSettings): Part {
+  const part: Part<unknown, Message, ReplicatedRequest> = {
+    name: 'replicated',
+    codec: outboxCodec,
+    addresses: [...classes, 'outbox'],
+    requests: ['change', 'join', 'offer', 'attest', 'relayed', 'await', 'save', 'flush', 'leave', 'rewrite', 'fence'],
+    start: (context, event) => start(context, settings, event),
+    request: (context, event) => request(context, settings, event),
+    message: (context, from, message) =>
+      guarded(context, from, () => receive(context, settings, from, message), message),
+    timer: (context, timer) =>
+      timer[0] === 'outbox'
+        ? timerOut(context, settings, timer)
+        : replicatedTimerOut(context, settings, timer as ReplicatedTimer),
+    saved: (context, token) => saved(context, settings, token),
+    connected: (context, event) => connected(context, settings, event),
+    disconnected(context, peer) {
+      forget(context, settings, peer)
+      arrange(context, settings)
+    },
+    pressed(context, peer, isSlow) {
+      if (isConnected(context, peer)) setContact(context, peer, { isSlow })
+      if (!rowsHooks(context)?.isHeld(context, peer))
+        notifyMachines(context, settings, { kind: 'pressed', peer, isSlow })
+    },
+    membersChanged(context) {
+      arrange(context, settings)
+      announceMembers(context, settings)
+    },
+    followUp: context =>
+      showJoined(context, settings) || (context.outbox.isServing && settings.serving().followUp(context, settings)),
+    afterEvent(context, before) {
+      if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
+      afterEvent(context, settings, before)
+    },
+    // A follower hands over nothing: its next node reads this one's state when it starts.
+    handOver: state => (isFollower(state) ? [] : joinsOf(state)),
+  }
+  return part as Part
+}
+
+function start(context: StepContext, settings: OutboxSettings, event: NodeStart): void {
+  const { options } = settings
+  const previous = event.previous && isFollower(event.previous) ? event.previous : undefined
+  loadClasses(context, settings, event)
+  for (const part of context.parts) part.classesLoaded?.(context, event)
+  const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
+  const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
+  const decides = options.decides || options.isRelayed || wasEdge || isVoter(context)
+  const isEdge = decides && (options.dials > 0 || wasEdge)
+  const expectsServer =
+    context.outbox.expectsServer || options.dials > 0 || isEdge || previous?.outbox.expectsServer === true
+  setOutbox(context, { decides, isEdge, expectsServer })
+  const role = firstRole(context, settings)
+  setOutbox(context, {
+    role,
+    earlierOwners: previous ? [...previous.outbox.earlierOwners, ownerOf(previous.self)] : [],
+  })
+  if (previous !== undefined) raiseContacted(context, previous.outbox.contacted)
+  const isCloser = options.hasPeers && raiseContacted(context, 'none')
+  for (const { of, ...found } of stored) {
+    if (editionOf(syncedOf(context, of).seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
+      // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
+      const code = settings.oldStorage()
+      if (role === 'authority') code.restoreWriters(context, settings[of], event)
+    }
+    const { disk } = context.outbox[of]
+    if (role === 'authority' && event.previous?.outbox.role === role)
+      settings.deciding().resumeAuthority(context, settings, of, event.previous)
+    if (role !== 'follower' && found.unverified === undefined && disk.records.length === 0 && previous === undefined)
+      continue
+    // The record of rejected and lost changes goes with the first write, so that opening a storage writes nothing.
+    if (isCloser || found.unverified === undefined) setDisk(context, of, { isLedgerDirty: true })
+    startFollower(context, settings[of], found)
+    setDisk(context, of, { saved: shownOf(context, of).seen })
+    if (previous !== undefined) takeOverFrom(context, settings, of, previous)
+    if (role === 'follower') continue
+    settings.serving().endFollower(context, settings[of])
+    markDirty(context, settings[of], true)
+  }
+  refuseMovedFields(
+    context,
+    byClass(of => settings[of].type),
+    event,
+  )
+  findWriters(context, event)
+}
+
+function request(context: StepContext, settings: OutboxSettings, event: RequestEvent<ReplicatedRequest>): void {
+  const { request: body, operation } = event
+  if (body.kind === 'join') join(context, settings, event, body)
+  else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
+  else if (body.kind === 'fence') setOutbox(context, { fence: body.fence })
+  else if (body.kind === 'relayed') {
+    settings.deciding().receiveNotice(context, settings, body.notice)
+    reply(context, operation, ok({ kind: 'changed', operation: undefined }))
+  } else requestReplicated(context, settings, event)
+  if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+}
+
+/** An import that fails changes nothing. */
+function join(
+  context: StepContext,
+  settings: OutboxSettings,
+  event: RequestEvent<ReplicatedRequest>,
+  { of, exported }: Extract<ReplicatedRequest, { kind: 'join' }>,
+): void {
+  const restore = checkpoint(context)
+  if (isResetting(context)) endLinksAndResets(context, settings)
+  const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
+  if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
+  requestReplicated(context, settings, event)
+  const last = context.effects.at(-1)
+  if (last?.kind === 'reply' && last.outcome.kind !== 'ok') {
+    restore()
+    context.effects.push(last)
+    return
+  }
+  showJoined(context, settings)
+  importEntries(context, settings, of, entries)
+  arrange(context, settings)
+}
+
+function saved(context: StepContext, settings: OutboxSettings, token: number): void {
+  const before = context.outbox
+  savedUpTo(context, settings, token)
+  if (before.role === 'follower' && before.contacted === 'no peers')
+    for (const of of classes) trimOutbox(context, settings[of])
+  for (const of of before.role === 'authority' ? classes : []) {
+    const voids = subtractContexts(before[of].unsavedVoids, context.outbox[of].unsavedVoids)
+    if (hasDots(voids)) settings.deciding().releaseVoids(context, settings, of, voids)
+  }
+}
+
+function timerOut(context: StepContext, settings: OutboxSettings, timer: Timer): void {
+  const name = timer[1] as TimerName
+  const { timers } = context.outbox
+  setOutbox(context, { timers: { ...timers, [name]: false } })
+  if (name === 'submit' || name === 'upload') submitAll(context, settings, name === 'upload')
+  else if (name !== 'stall') settings.serving().timerOut(context, settings, name)
+  else if (isFollower(context)) checkStall(context, settings)
+}
+
+const fewContacts = 16
+
+function afterEvent(context: StepContext, settings: OutboxSettings, before: NodeState): void {
+  const { isServing, contacts, upstream } = context.outbox
+  if (isServing) settings.serving().watchSaved(context, settings, before)
+  if (!isFollower(context) || contacts.size === 0 || isIdle(context.outbox, before.outbox)) return
+
+  const isOpen = upstream !== undefined && isSourceOpen(context, upstream)
+  for (const of of classes)
+    if (isOpen && followerOf(context, of).reset !== undefined)
+      settings.settling().finishReset(context, settings, of, upstream)
+  if (isServing) settings.serving().tendNeighbors(context, settings, before)
+  // Half the batch time, because the authority batches again before it broadcasts.
+  const gatherMs = settings.batchMs / 2
+  // A single change is sent at once. Changes that follow it closely are batched.
+  const isBurst = classes.some(of => {
+    const old = before.outbox[of].follower
+    const isNew = old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
+    const sentMs = upstreamOf(context)?.[of].sentMs
+    return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
+  })
+  // With many peers, one timer batches the scan over all of them. Its own expiry must not start it again.
+  if (isBurst || (contacts.size > fewContacts && context.outbox !== before.outbox && !before.outbox.timers.submit))
+    startTimer(context, 'submit', gatherMs)
+  else if (!context.outbox.timers.submit && contacts.size <= fewContacts) submitAll(context, settings)
+  if (context.outbox !== before.outbox) watchStall(context)
+}
+
+/**
+ * Returns true if a step has changed nothing but confirmed state, which no entry, upload, refetch of the state, or
+ * neighbor waits for.
+ */
+function isIdle(now: OutboxState, before: OutboxState): boolean {
+  const { eventual, causal, contacts } = now
+  return (
+    contacts === before.contacts &&
+    contacts.size === 1 &&
+    !contacts.get(now.upstream ?? '')?.upload &&
+    now.timers === before.timers &&
+    now.fence === before.fence &&
+    eventual.follower?.outbox === before.eventual.follower?.outbox &&
+    causal.follower?.outbox === before.causal.follower?.outbox &&
+    eventual.follower?.reset === causal.follower?.reset &&
+    (!now.isServing || now.hello?.path.length === 1)
+  )
+}

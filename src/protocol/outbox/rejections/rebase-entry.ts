@@ -1,0 +1,248 @@
+/**
+ * One step of *settling*, the pass that rebases pending changes (*entries*) after a rejection. An entry becomes its
+ * blank, or the change that its author would have made without the rejected ones before it.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
+ * whose content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same
+ * ids, no visible content.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  hasSeen,
+  joinContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { type Champ, champEntries, champGet } from '../../../core/collections/champ'
+import { merge } from '../../../replica/merge'
+import type { Delta } from '../../../replica/replica'
+import { emptyDelta, makeDelta } from '../../../replica/replica'
+import { authorOf, blankDelta, rebaseDelta, removesMissing } from '../../../replica/settle'
+import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../../replica/undo-after-void'
+import type { AnyCrdt } from '../../../types/contract'
+import { namedSeen } from '../../../types/contract'
+import { hasProperties, isCreated, type Row } from '../../../types/row-marks'
+import { hasDots, hasMissing, type Ledger } from '../../base/ledger'
+import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
+import { fieldsAcross } from '../../sync/core/leaf-fields'
+import { isDecided, withoutDots } from '../client/shown'
+import { lostIn } from '../common/returned-dots'
+import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
+
+export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
+  readonly now: Version
+  /** Undefined while both versions are the same, and without `hasSeveralWriters`. */
+  readonly trail: Trail | undefined
+  /** False if all entries have one writer, who then saw every void. */
+  readonly hasSeveralWriters: boolean
+  readonly voids: CausalContext
+  /** The changes of this pass whose undo would restore rejected content. */
+  readonly irreversible: CausalContext
+  /** The stored names of the maps that may have a read rule. */
+  readonly privateMaps: readonly string[]
+  /** Set only if the server has lost content: the ledger, and the merged original forms of the rejected changes. */
+  readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
+}
+
+/**
+ * Returns the entries that a version has not decided, and that version without their dots, so that they can be merged
+ * again.
+ */
+export function undecidedIn(
+  type: AnyCrdt,
+  version: Delta<AnyCrdt>,
+  ledger: Ledger,
+  entries: readonly Entry[],
+): readonly [undecided: readonly Entry[], start: Delta<AnyCrdt>] {
+  const undecided = entries.filter(({ delta }) => !isDecided(type, version.seen, ledger, delta))
+  return [undecided, withoutDots(version, dotsOfAll(undecided))]
+}
+
+/** @param hasUndo by default true if an undo history may have some of the entries. */
+export function startPass<Version extends Delta<AnyCrdt>>(
+  base: Version,
+  voids: CausalContext,
+  entries: readonly Entry[],
+  privateMaps: readonly string[],
+  hasUndo = entries.some(({ undoes }) => undoes !== undefined),
+): Pass<Version> {
+  const hasSeveralWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
+  return {
+    was: base,
+    now: base,
+    trail: undefined,
+    hasSeveralWriters,
+    voids,
+    irreversible: emptyContext(),
+    hasUndo,
+    privateMaps,
+  }
+}
+
+/** Adds the ledger to a pass if it lists lost content. */
+export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger): P {
+  return hasMissing(ledger) ? { ...pass, loss: { ledger, rejected: emptyDelta(type) } } : pass
+}
+
+function needsMissing(type: AnyCrdt, { loss, now }: Pass, { delta }: Entry): boolean {
+  if (loss === undefined) return false
+  return fieldsAcross(type, delta.state, loss.rejected.state, now.state).some(({ name, type: field, parts }) =>
+    removesMissing(field, parts[0], parts.slice(1), lostIn(loss.ledger, name)),
+  )
+}
+
+const undoesVoid = 'It reverts a change that was rejected.'
+const restoresVoid = 'It restores what a rejected change had written.'
+export const needsVoid = 'It depends on a change that was rejected.'
+export const needsLost = 'It depends on a change that the server has lost.'
+
+const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions =>
+  pass.trail === undefined ? pass : versionsFor(type, pass.trail, pass, entry)
+
+/** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
+export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
+  const { voids, irreversible } = pass
+  const { undoes = emptyContext() } = entry
+  if (!contextsDisjoint(undoes, voids)) return undoesVoid
+  if (!contextsDisjoint(undoes, irreversible)) return restoresVoid
+  if (entry.isVetoed) return hasDots(undoes) ? restoresVoid : needsVoid
+  if (needsMissing(type, pass, entry)) return needsLost
+  const { was, now } = authorsVersions(type, pass, entry)
+  const delta = rebaseDelta(type, entry.delta, was, now, { voids })
+  if (delta === entry.delta) return entry
+  return delta === undefined || createsPrivateRow(type, pass, entry.delta, delta) ? needsVoid : { ...entry, delta }
+}
+
+/**
+ * Returns true if an edit would now create its row, because the row's creation was rejected. All other properties would
+ * have their defaults, and those must not decide who reads the edit.
+ */
+function createsPrivateRow(
+  type: AnyCrdt,
+  { privateMaps }: Pass,
+  made: Delta<AnyCrdt>,
+  settled: Delta<AnyCrdt>,
+): boolean {
+  return fieldsAcross(type, made.state, settled.state).some(({ name, type: map, parts }) => {
+    if (!privateMaps.includes(name) || !map.isKeyed || !hasProperties(map.children[0]?.[1])) return false
+    const [edits, rebased] = parts as [Champ<string, Row>, Champ<string, Row>]
+    return [...champEntries(edits)].some(([key, edit]) => !isCreated(edit) && isCreated(champGet(rebased, key) ?? edit))
+  })
+}
+
+/**
+ * Like `rebased`, for a client. A failed rebase is not final: another user may have created the same row meanwhile, and
+ * another tab may get the entry accepted. So the entry is only *vetoed*: it asks the server for a rejection, and stays
+ * until the verdict.
+ *
+ * An undo of a void change is void at once, unless it is vetoed or also reverts a change outside `decided`. Without the
+ * undo, a repeated removal would become empty, and could not replace that change if it is rejected too.
+ */
+export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
+  const form = rebased(type, pass, entry)
+  if (typeof form !== 'string') return form
+  const isCertain = form === undoesVoid && !entry.isVetoed
+  if (isCertain && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided)) return form
+  const { was, now } = authorsVersions(type, pass, entry)
+  return {
+    ...entry,
+    delta: rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta,
+    isVetoed: true,
+  }
+}
+
+/** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */
+export function isIn(changes: CausalContext, { delta }: Entry): boolean {
+  const { ids, values } = dotsOf(delta)
+  return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
+}
+
+export function blanked(type: AnyCrdt, entry: Entry): Entry {
+  return { ...entry, delta: blankDelta(type, entry.delta), undoes: undefined, isVoid: true, isVetoed: false }
+}
+
+/**
+ * @param settled undefined for an entry that is dropped.
+ * @param next `now` with the settled entry, if the caller has merged them already.
+ */
+export function advanced<Version extends Delta<AnyCrdt>>(
+  type: AnyCrdt,
+  pass: Pass<Version>,
+  made: Entry,
+  settled: Entry | undefined,
+  next = settled === undefined ? pass.now : (merge(type, pass.now, settled.delta) as Version),
+): Pass<Version> {
+  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo, loss, lastWrites = type.bottom } = pass
+  const { delta } = made
+  const isSame = was === now && (made === settled || made.isVoid)
+  const after = isSame
+    ? next
+    : ((settled && sharing(type, { was, now, next }, delta, settled.delta)) ?? merge(type, was, delta))
+  const isKept = settled?.isVoid === false
+  const dots = dotsOf(delta)
+  const isRebased = settled?.delta.stamp === delta.stamp && settled.delta.state !== delta.state
+  const isAffected = isRebased || !contextsDisjoint(delta.ahead, voids)
+  const reveals = (kept: Entry): boolean => {
+    // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
+    const own = authorsVersions(type, pass, made)
+    if (own.was === own.now) return false
+    if (replacesVoidWrite(type, delta.state, own.lastWrites ?? type.bottom, voids)) return true
+    const ownAfter = own.was === was ? after : merge(type, own.was, delta)
+    const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
+    return undoRevealsVoid(type, delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
+  }
+  return {
+    was: after,
+    now: next,
+    trail: isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), pass, made, settled),
+    hasSeveralWriters,
+    voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
+    irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
+    hasUndo,
+    privateMaps: pass.privateMaps,
+    loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, delta) } : loss,
+    lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, delta.state) : undefined,
+  }
+}
+
+/**
+ * Merges a change into `was` by joining only the fields that differ from `now`. So the other fields need no rebase
+ * either. Returns undefined if the two differ in their dots too, or carry unknown fields.
+ */
+function sharing(
+  type: AnyCrdt,
+  { was, now, next }: Readonly<Record<'was' | 'now' | 'next', Delta<AnyCrdt>>>,
+  made: Delta<AnyCrdt>,
+  settled: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | undefined {
+  const isPlain = [was, made, next].every(({ state }) => state.length === type.children.length)
+  if (!isPlain || !made.names || next === now || was.seen !== now.seen || made.seen !== settled.seen) return undefined
+  const state = type.children.map(([, child], at): unknown => {
+    const [old, part] = [was.state[at], made.state[at]]
+    if (old === now.state[at] && part === settled.state[at]) return next.state[at]
+    return part === child.bottom ? old : child.join(old, part, was.seen, namedSeen(made.seen), null)
+  })
+  return makeDelta<AnyCrdt>(false, next.seen, next.ahead, next.chains, next.stamp, state)
+}
+
+/** Settles entries that were made on `base` against some voids. */
+export function settleAll(
+  type: AnyCrdt,
+  base: Delta<AnyCrdt>,
+  voids: CausalContext,
+  entries: readonly Entry[],
+  privateMaps: readonly string[],
+): readonly Entry[] {
+  let pass = startPass(base, voids, entries, privateMaps)
+  return entries.map(entry => {
+    const isVoided = isIn(voids, entry)
+    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry, base.seen)
+    const settled = typeof form === 'string' ? blanked(type, entry) : form
+    pass = advanced(type, pass, entry, settled)
+    return settled
+  })
+}

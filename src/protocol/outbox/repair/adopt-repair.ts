@@ -1,0 +1,105 @@
+/** Installs a confirmed state in which a client has restored lost changes (`repair.ts`), and informs the peers. */
+
+import { emptyContext, joinContexts, sameContexts, subtractContexts } from '../../../clocks/causal-context'
+import { merge } from '../../../replica/merge'
+import type { Delta, Replica } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { noFields } from '../../base/field-set'
+import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from '../../base/ledger'
+import { markDirty, peerNames, setClass, setFollower, setServers, warn } from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { keepOwn } from '../../replicated/class-data'
+import { newsFor } from '../../sync/core/receive-changes'
+import type { DataClass } from '../../wire/node-message'
+import { adoptLedger, endLinks, replaceConfirmed } from '../client/follow'
+import { arrange } from '../client/roles'
+import { rebuildShown } from '../client/shown'
+import { haveSameMissing, listedFields, markedDots } from '../common/agreement'
+import type { Confirmed } from '../common/field-join'
+import type { Inbound, OutboxSettings } from '../common/settings'
+import { startOver } from '../peers/direct-peers'
+import { publishVoids } from '../server/answer-follow'
+
+/**
+ * Installs a repaired state. If it only adds whole changes, anti-entropy spreads them. Otherwise all followers
+ * repeat their handshake.
+ */
+export function adoptRepair(
+  { context, settings, of }: Inbound,
+  before: Confirmed,
+  after: Confirmed,
+  delta?: Delta<AnyCrdt>,
+  unverified = emptyContext(),
+): void {
+  const { type } = settings[of]
+  const { replica, ledger } = after
+  const { replica: old, ledger: oldLedger } = before
+  const names = listedFields(oldLedger, ledger, noFields)
+  const voids = voidsOnlyIn(ledger, oldLedger)
+  const returned = markedDots(voids, commonDots(missingAnywhere(oldLedger), old.seen))
+  const isSame = haveSameMissing(oldLedger, ledger) && !hasDots(returned)
+  if (isSame && sameContexts(replica.seen, old.seen)) return
+  // Imported (`unverified`) dots do not count as lost. Other clients get them only from this server, so they agree with
+  // it until the missing content is restored.
+  const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), old.seen), unverified)
+  const filled = (replica.state === old.state ? [] : names).map(field =>
+    subtractContexts(missingIn(oldLedger, field), missingIn(ledger, field)),
+  )
+  const { follower } = context.outbox[of]
+  const checksChanges = follower === undefined || context.outbox.decides
+  if (follower !== undefined) adoptLedger(context, settings, of, ledger)
+  else if (hasDots(voids) || !isSame) {
+    setClass(context, of, {
+      ledger,
+      repaired: [lost, returned, ...filled].reduce(joinContexts, context.outbox[of].repaired),
+    })
+    markDirty(context, settings[of], true)
+  }
+  if (isSame) {
+    if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
+    const news =
+      delta?.names && sameContexts(joinContexts(old.seen, delta.seen), replica.seen)
+        ? delta
+        : newsFor(type, replica, old)
+    keepOwn(context, settings[of], merge(type, old, news), news)
+  } else if (follower === undefined) restartAuthority(context, settings, of, replica)
+  else {
+    // A follower offers the result to its own server.
+    endLinks(context, settings)
+    const taken = checksChanges ? subtractContexts(replica.seen, old.seen) : emptyContext()
+    setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
+    markDirty(context, settings[of], true)
+    replaceConfirmed(context, settings[of], replica)
+    rebuildShown(context, settings[of])
+    arrange(context, settings)
+  }
+  // A client with a `read` list does not show which fields are incomplete. A later repair may.
+  const named = incompleteIn(oldLedger)
+  const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
+  if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
+}
+
+export function restartAuthority(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  replica: Replica<AnyCrdt>,
+): void {
+  // Entries that wait for other authors get their time again, as long as lost content arrives.
+  setServers(context, of, { forAuthors: undefined })
+  replaceConfirmed(context, settings[of], replica)
+  for (const name of peerNames(context)) startOver(context, settings, name)
+}
+
+const incompleteIn = ({ missing }: Ledger): string[] =>
+  [...missing].flatMap(([name, dots]) => (hasDots(dots) ? [name] : []))
+
+function warnOfLoss(context: StepContext, ledger: Ledger): void {
+  const fields = incompleteIn(ledger)
+  warn(
+    context,
+    'Store: this server lost changes, and its clients have restored only a part of them. ' +
+      `${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may ` +
+      'write there.',
+  )
+}

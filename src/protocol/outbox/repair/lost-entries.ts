@@ -1,0 +1,155 @@
+/**
+ * Handles submitted changes (*entries*) that a server has accepted and then lost, or that need such lost content.
+ *
+ * A *void* is a rejected change. A *blank* is the placeholder that replaces a rejected change: the same ids, no visible
+ * content. A *veto* asks the server to reject an entry.
+ */
+
+import { contextLeq, contextsDisjoint } from '../../../clocks/causal-context'
+import type { Delta } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { noFields } from '../../base/field-set'
+import { emptyLedger, hasDots } from '../../base/ledger'
+import { markedMaps } from '../../base/row-markers'
+import { note } from '../../kernel/effects'
+import { findContact, ledgerIn, moveLink, serversOf, setServers, startTimer } from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { dotsOf, type Entry } from '../../state/entry'
+import { asked } from '../../state/link'
+import { joinOf } from '../../state/pages'
+import { classes } from '../../wire/node-message'
+import { isDecided, replicaWithout } from '../client/shown'
+import { type Confirmed, confirmedWithLedger, withAllGains } from '../common/field-join'
+import { isBusy } from '../common/link-receiving'
+import { lostIn } from '../common/returned-dots'
+import type { Inbound } from '../common/settings'
+import { nowMs } from '../peers/holds'
+import { needsLost } from '../rejections/rebase-entry'
+import { lacksFor } from '../server/answer-follow'
+import { missingCause, type Problem, problemOf, safeBlank, withValidStamps } from '../server/checks'
+import { requestResend, sendDrop, typeOf } from '../server/incoming'
+import { adoptRepair } from './adopt-repair'
+import { otherVerdicts } from './repair'
+import { withIncludedDots } from './row-versions'
+import { authorTimeoutMs } from './waiting-repairs'
+
+/**
+ * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
+ * row's author may reconnect later. The sender then resubmits the entry.
+ */
+export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason, data, reads }: Problem): boolean {
+  // A rule may forbid an edit only because it sees the row without its lost content.
+  const { refusedRows } = serversOf(context, of)
+  const ledger = ledgerIn(context, of)
+  // `refusedRows` is set once a client has offered rows. So a loss from before this server's start delays nothing.
+  const lacksRows =
+    refusedRows !== undefined &&
+    (data.some(field => !contextsDisjoint(refusedRows, lostIn(ledger, field))) ||
+      reads?.some(field => hasDots(lostIn(ledger, field))))
+  if (reason !== needsLost && !lacksRows) return false
+  const now = nowMs(context)
+  const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
+  if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
+  setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
+  // Only the timer asks for a restart. If the next part of an upload did, the two would loop until then.
+  moveLink(context, from, of, asked)
+  startTimer(context, 'authors', untilMs - now)
+  return true
+}
+
+/** Asks the senders whose wait has timed out to resubmit. */
+export function stopAwaitingAuthors(context: StepContext): void {
+  for (const of of classes) {
+    const { untilMs = 0, senders = [] } = serversOf(context, of).forAuthors ?? {}
+    const leftMs = untilMs - nowMs(context)
+    if (leftMs > 0) startTimer(context, 'authors', leftMs)
+    if (leftMs > 0 || senders.length === 0) continue
+    setServers(context, of, { forAuthors: { untilMs, senders: [] } })
+    for (const from of senders) {
+      const contact = findContact(context, from)
+      const isWaiting = contact?.isSink && contact[of].receiving.state !== 'open' && !isBusy(contact[of])
+      if (isWaiting) requestResend({ context, from, of })
+    }
+  }
+}
+
+/**
+ * Restores the content of the leading entries in the fields that have lost it. The sender then repeats its handshake,
+ * or drops an entry that is not allowed.
+ */
+export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
+  const { context, of } = inbound
+  const type = typeOf(inbound)
+  const before = confirmedWithLedger(context, of)
+  const end = entries.findIndex(
+    ({ delta, isVoid }) =>
+      !contextLeq(dotsOf(delta), before.replica.seen) ||
+      (!isVoid && !contextsDisjoint(dotsOf(delta), before.ledger.voids)),
+  )
+  const lost = end < 0 ? entries : entries.slice(0, end)
+  let held = before
+  for (let at = 0; at < lost.length; at++) {
+    const entry = lost[at] as Entry
+    if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
+    const alone = filled(inbound, held, entry)
+    if ('replica' in alone) held = alone
+    else if (held !== before) break
+    else {
+      const together = filledTogether(inbound, held, lost.slice(at))
+      if (together === undefined) {
+        if (!awaitsAuthor(inbound, alone)) sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
+        return
+      }
+      held = together
+    }
+  }
+  note(context, 'missing fields filled')
+  adoptRepair(inbound, before, held)
+}
+
+/** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
+function filled(
+  inbound: Inbound,
+  held: Confirmed,
+  { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
+  isJoined = false,
+): Confirmed | Problem {
+  const type = typeOf(inbound)
+  // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
+  const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
+  // The sender has altered a void or vetoed entry since it was accepted.
+  if (inbound.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
+    return { reason: otherVerdicts, data: [] }
+  const fitting = withValidStamps(inbound, held.replica, delta)
+  const offer = { delta: isBlank ? blankFor(inbound, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
+  const known = withIncludedDots(inbound, held, offer.delta)
+  const next = withAllGains(type, known, offer)
+  if (isBlank) return next
+  return (
+    problemOf(inbound, held.replica, next.replica, delta, false, { isJoined }) ??
+    missingCause(type, known.ledger, delta, next.replica) ??
+    next
+  )
+}
+
+/**
+ * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a
+ * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
+ * check costs a join.
+ */
+function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
+  const type = typeOf(inbound)
+  const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
+  const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
+  for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
+    const next = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false }, true)
+    if ('replica' in next) return next
+  }
+  return undefined
+}
+
+const shortRunMax = 8
+
+function blankFor(inbound: Inbound, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return safeBlank(inbound, replicaWithout(replica, dotsOf(delta)), delta).delta
+}

@@ -1,0 +1,265 @@
+/**
+ * A server's checks of a submitted change: permissions, rules, limits and timestamps.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. An *edge* is a server that is itself a follower. The *ledger* lists
+ * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
+ * that replaces a rejected change: the same ids, no visible content.
+ */
+
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../../clocks/causal-context'
+import { hlcTick, perMs, type Stamp } from '../../../clocks/hlc'
+import { type ReplicaId, replicaIdParts } from '../../../clocks/replica-id'
+import { getOf, mapReplicas } from '../../../clocks/replica-map'
+import { aheadIn } from '../../../codec/hash-writer'
+import { findLast } from '../../../core/collections/arrays'
+import { latestStamp, type Mark, replacementStamp } from '../../../replica/chain'
+import { merge } from '../../../replica/merge'
+import { type Delta, makeDelta, type Replica } from '../../../replica/replica'
+import {
+  authorOf,
+  blankDelta,
+  emptyChange,
+  hasCustomBlank,
+  meetsWaiting,
+  omitsSeed,
+  restampDelta,
+  somePart,
+  staysWaiting,
+  unwrittenSeeds,
+} from '../../../replica/settle'
+import { type AnyCrdt, shownState } from '../../../types/contract'
+import { showsSame } from '../../../types/shows-same'
+import { incomingOf, splitRowReason } from '../../base/change-filter'
+import { commonDots, hasDots, hasMissing, type Ledger } from '../../base/ledger'
+import { timeSpan } from '../../base/steady-clock'
+import { isConnected, isUpstream, keepReasons, ledgerIn, ownerOf, post } from '../../kernel/outbox-context'
+import type { Entry } from '../../state/entry'
+import { latestStampIn } from '../../sync/core/change-filter'
+import { fieldsAcross, namesHeld } from '../../sync/core/leaf-fields'
+import type { Rejection } from '../../sync/core/sync'
+import { replicaWithout } from '../client/shown'
+import type { Confirmed } from '../common/field-join'
+import { lostIn } from '../common/returned-dots'
+import type { Inbound } from '../common/settings'
+import { needsLost, needsVoid } from '../rejections/rebase-entry'
+import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
+
+type Version = Replica<AnyCrdt>
+
+export interface Problem extends Rejection {
+  /** The fields that the refusing rule has read. With other content there, it might allow the change. */
+  readonly reads?: readonly string[]
+}
+
+interface Circumstances {
+  /** True if the change may consist of several, which the caller can check one by one. */
+  readonly isJoined?: boolean
+  /** The version before the repair that the change is a part of. */
+  readonly start?: Version
+}
+
+/**
+ * Returns why the step from one version to the next is not allowed. Unless `isWhole`, only the fields that differ count
+ * as changed.
+ */
+export function problemOf(
+  inbound: Inbound,
+  before: Version,
+  after: Version,
+  delta: Delta<AnyCrdt>,
+  isWhole = true,
+  { isJoined = false, start = before }: Circumstances = {},
+): Problem | undefined {
+  const { context, settings, from, of } = inbound
+  const { type, judge } = settings[of]
+  const earlier = start.state === before.state ? undefined : () => incomingOf(of, from, type, start, before)
+  const checking = { isJoined, earlier, reads: new Set<string>() }
+  const rejection = judge?.(from, { before, after, checking }, isWhole ? delta : undefined)
+  const ledger = ledgerIn(context, of)
+  if (rejection?.reason === splitRowReason)
+    return lostRowCause(type, ledger, delta, before) ?? missingCause(type, ledger, delta, after) ?? rejection
+  if (rejection !== undefined) return Object.assign(rejection, { reads: [...checking.reads] })
+  const reason = growthProblem(inbound, before, after, delta)
+  if (reason !== undefined) return { reason, data: [] }
+  return isWhole ? missingCause(type, ledger, delta, after) : undefined
+}
+
+/** A row that the server has lost looks like a deleted one, but its author may still return it. */
+function lostRowCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>, before: Version): Rejection | undefined {
+  const maps = fieldsAcross(type, delta.state, before.state).filter(
+    ({ name, type: map, parts: [edits, rows] }) =>
+      hasDots(lostIn(ledger, name)) && somePart(map, edits, [rows], (cell, _, [row]) => !cell.alive(row)),
+  )
+  return maps.length === 0 ? undefined : { reason: needsLost, data: maps.map(({ name }) => name) }
+}
+
+/**
+ * Returns a rejection if a change refers to content that the server has lost. It would have no effect, even after a
+ * *repair*, in which a client returns that content.
+ *
+ * Delivery is causal, so an insertion can only be waiting because its adjacent element is lost. The ledger may not list
+ * that element, because a refused repair records no missing dots.
+ */
+export function missingCause(
+  type: AnyCrdt,
+  ledger: Ledger,
+  delta: Delta<AnyCrdt>,
+  after: Version,
+): Rejection | undefined {
+  if (!hasMissing(ledger) && !staysWaiting(type, delta.state, after.state)) return undefined
+  const fields = fieldsAcross(type, delta.state, after.state).filter(
+    ({ name, type: field, parts: [change, merged] }) => {
+      if (staysWaiting(field, change, merged)) return true
+      const missing = subtractContexts(lostIn(ledger, name), delta.seen)
+      if (contextsDisjoint(delta.ahead, missing)) return false
+      return !contextsDisjoint(subtractContexts(aheadIn(field, change), ledger.voids), missing)
+    },
+  )
+  const data = fields.map(({ name }) => name)
+  return data.length === 0 ? undefined : { reason: needsLost, data }
+}
+
+/**
+ * Returns true if a merge has dropped a removal because its target is lost. A later repair would then revive the
+ * removed content.
+ */
+export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
+  return inputs.some(({ state, ahead }) =>
+    fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
+      const dots = subtractContexts(commonDots(ahead, lostIn(ledger, name)), ledger.voids)
+      // Texts and lists keep such a deletion, so check whether the merge has really dropped it.
+      return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
+    }),
+  )
+}
+
+/** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
+export function permissionProblem({ settings, from, of }: Inbound, data: readonly string[]): string | undefined {
+  return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
+}
+
+/**
+ * Returns true if the sender may cause the rejection of an entry. That consumes its dots, so a read-only peer may do it
+ * only for its own changes. A peer with any write permission could consume them anyway, by forwarding a change under
+ * them.
+ *
+ * An entry that the sender got from an edge is left to its author, unless it is a blank. The edge has then asked for
+ * the rejection, and the sender's insertions may be anchored to its tombstones.
+ */
+export function mayVoid(inbound: Inbound, { delta, isForeign, isVoid }: Entry): boolean {
+  const { context, from } = inbound
+  const { name } = replicaIdParts(authorOf(delta))
+  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !isConnected(context, name))
+  return isAuthor || ((!isForeign || isVoid) && permissionProblem(inbound, []) === undefined)
+}
+
+/** Blanks take space too, and may exceed the limits by a quarter. */
+const voidShare = 1.25
+
+/**
+ * Returns the blank of a change, and the version with it. A blank that would reveal content which no rule has seen is
+ * replaced by the empty change.
+ */
+export function safeBlank(
+  inbound: Inbound,
+  before: Version,
+  change: Delta<AnyCrdt>,
+): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
+  const type = typeOf(inbound)
+  const blank = blankDelta(type, change)
+  const after = merge(type, before, blank)
+  // Comparing values costs O(size of the fields), so avoid it. A built-in blank changes a value only if content was
+  // waiting for its dots, or if it replaces initial content.
+  const isSafe =
+    after.state === before.state ||
+    (contextsDisjoint(before.ahead, blank.seen) &&
+      !meetsWaiting(type, blank.state, before.state) &&
+      !unwrittenSeeds(type, before.state).some(seed => omitsSeed(blank, seed)) &&
+      !hasCustomBlank(type)) ||
+    showsSame(type, shownState(type, before.state), shownState(type, after.state))
+  const delta = isSafe ? blank : emptyChange(type, change)
+  const { fieldBytesMax, storeBytesMax, writersMax } = inbound.settings.limits
+  const limits = {
+    fieldBytesMax: voidShare * fieldBytesMax,
+    storeBytesMax: voidShare * storeBytesMax,
+    writersMax: Math.ceil(voidShare * writersMax),
+  }
+  const problem = growthProblem(inbound, before, after, delta, limits)
+  if (problem !== undefined) throw limitError(problem)
+  return isSafe ? { delta, after } : { delta, after: merge(type, before, delta), isRewritten: true }
+}
+
+/**
+ * Corrects the timestamps of a delta: none may be too far ahead of this clock, and each writer's must ascend from its
+ * last one in `version`. Returns `delta` itself if they are valid.
+ */
+export function withValidStamps(inbound: Inbound, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { context, settings, of } = inbound
+  const { type } = settings[of]
+  const { fromMs } = timeSpan(context.clock, context.moment)
+  // A second after the newest timestamp is always allowed, or writers that have seen it would be locked out.
+  const limit = Math.max((fromMs + settings.clockAheadMs) * perMs, version.stamp + 1000 * perMs)
+  const known = (id: ReplicaId, { counter }: Mark): Mark | undefined =>
+    findLast(getOf(version.chains, id) ?? [], mark => mark.counter === counter)
+  const isAhead = Math.max(delta.stamp, latestStampIn(type, delta.state)) > limit
+  const isAligned = delta.chains.ids.every((id, i) => {
+    const first = delta.chains.values[i]?.[0] as Mark
+    return (known(id, first) ?? first).stamp === first.stamp
+  })
+  if (!isAhead && isAligned) return delta
+
+  const stamp = replacementStamp(hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs))))
+  const { state } = isAhead ? restampDelta(type, delta, limit, stamp, version.state) : delta
+  const chains = mapReplicas(delta.chains, (marks, id) => {
+    let last = 0
+    return marks.map(mark => {
+      const wanted = known(id, mark)?.stamp ?? (mark.stamp > limit ? stamp : mark.stamp)
+      last = wanted > last ? wanted : replacementStamp(last + 1)
+      return { ...mark, stamp: last }
+    })
+  })
+  return makeDelta<AnyCrdt>(delta.names, delta.seen, delta.ahead, chains, latestStamp(chains), state)
+}
+
+/**
+ * Checks an entry at an edge, which cannot reject it for good. Returns the entry if it is allowed, or else its blank,
+ * which asks the authority to reject it. Returns undefined if the edge keeps neither.
+ *
+ * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of
+ * permission counts.
+ */
+export function checkAtEdge(
+  inbound: Inbound,
+  shown: Replica<AnyCrdt>,
+  entry: Entry,
+  isAfterVeto: boolean,
+): Entry | undefined {
+  const { context, settings, from, of } = inbound
+  const { type, judge } = settings[of]
+  const { delta } = entry
+  const dots = checkedDots(entry)
+  const isNew = contextsDisjoint(dots, shown.seen)
+  const before = isNew ? shown : replicaWithout(shown, dots)
+  const written = namesHeld(type, delta.state)
+  const denied = entry.isVoid ? undefined : permissionProblem(inbound, written)
+  if (isAfterVeto && denied === undefined) return undefined
+  const after = merge(type, before, delta)
+  const tooLarge = growthProblem(inbound, before, after, delta)
+  const refusal = denied ?? tooLarge
+  const problem = entry.isVoid
+    ? { reason: needsVoid, data: [] }
+    : (judge?.(from, { before, after }, delta) ?? (refusal ? { reason: refusal, data: written } : undefined))
+  if (problem === undefined) return entry
+  const isAbove = isUpstream(context, from)
+  if (isAbove && !entry.isVoid) return undefined
+  const reason = { dots, reason: problem.reason, data: problem.data }
+  if (!isAbove && !contextLeq(dots, ledgerIn(context, of).voids) && !(isNew && mayVoid(inbound, entry))) {
+    post(context, from, { kind: 'drop', of, reason })
+    return undefined
+  }
+  const blank = safeBlank(inbound, before, delta).delta
+  if (entry.isVoid) return { ...entry, delta: blank }
+  keepReasons(context, of, [{ ...reason, sender: from }])
+  return { delta: blank, undoes: undefined, isVoid: true, saw: entry.saw }
+}

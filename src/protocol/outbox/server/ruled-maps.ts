@@ -1,0 +1,35 @@
+/**
+ * An *edge* is a server that is itself the client of another. Its row rules would take a row that it lacks for a new
+ * one. So it loads those maps whole, and leaves their changes with its clients until it has them.
+ */
+
+import { contextLeq } from '../../../clocks/causal-context'
+import { rowsMarker } from '../../base/row-markers'
+import { confirmedOf, followerOf, isFollower } from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { rowsHooks } from '../../kernel/row-hooks'
+import type { Entry } from '../../state/entry'
+import { namesHeld } from '../../sync/core/leaf-fields'
+import type { DataClass } from '../../wire/node-message'
+import type { Inbound, OutboxSettings } from '../common/settings'
+
+/** Returns true if an edge has yet to load a map with row rules, or its parent. */
+export function lacksRuledMaps(context: StepContext, { options }: OutboxSettings, of: DataClass): boolean {
+  const { ruledMaps = [] } = options
+  return isFollower(context) && ruledMaps.some(map => map.of === of && !isLoaded(context, of, map.name))
+}
+
+export function changesRuledMap({ settings, of }: Inbound, { delta }: Entry): boolean {
+  const { ruledMaps = [] } = settings.options
+  return namesHeld(settings[of].type, delta.state).some(name => ruledMaps.some(map => map.name === name))
+}
+
+function isLoaded(context: StepContext, of: DataClass, map: string): boolean {
+  const rows = rowsHooks(context)
+  // Its storage may be from a run without these rules, or its server may send single rows.
+  if (context.partial.lacks.includes(rowsMarker(of, map))) return rows?.hasAllRows(context, of, map) === true
+  const { isUpstreamEmpty, unverified } = followerOf(context, of)
+  // The first download takes effect in one step, so any change or patch from a server shows that it has arrived.
+  const hasChanges = !contextLeq(confirmedOf(context, of).seen, unverified)
+  return hasChanges || isUpstreamEmpty || rows?.hasPatch(context, of) === true
+}

@@ -1,0 +1,191 @@
+/**
+ * The lazy module for every store except a client whose only peer is its server. It routes messages and timers by role.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab.
+ */
+
+import { joinContexts } from '../../clocks/causal-context'
+import { once } from '../../core/base/memo'
+import {
+  confirmedOf,
+  contactOf,
+  isAuthority,
+  isAuthorityPeer,
+  isEqualServer,
+  isFollower,
+  isFollowerPeer,
+  isUpstream,
+  noteOnLink,
+  serversOf,
+  setContact,
+  upstreamOf,
+} from '../kernel/outbox-context'
+import type { StepContext } from '../kernel/part'
+import { rowsHooks } from '../kernel/row-hooks'
+import { receiveSyncMessage } from '../replicated/part'
+import { type Contact, newContact, type TimerName } from '../state/outbox-state'
+import type { DataClass } from '../wire/node-message'
+import type { Body } from '../wire/outbox-messages'
+import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
+import { endLink, endLinks, postAwait } from './client/follow'
+import { type Message, showJoined } from './client/receive'
+import { assumedHello, forget } from './client/roles'
+import { uploading } from './client/uploading'
+import type { Inbound, OutboxSettings, Serving } from './common/settings'
+import { hideUnknown, refusesEarlier, startOver } from './peers/direct-peers'
+import { openMutual, receiveCheckedBody, receiveCheckedSync } from './peers/several-sources'
+import { answerFollow, closeSink, publishVoids } from './server/answer-follow'
+import { receiveChunk } from './server/incoming'
+import { addAwaited, reportSaved, watchSaved } from './server/saved-reports'
+import { advanceFirstCopy, tickFirstCopy } from './tabs/first-copy'
+import { receiveList } from './tabs/held-entries'
+import {
+  addProvisional,
+  mustWait,
+  needsDecided,
+  passRepair,
+  receiveEntries,
+  submitToAll,
+  tendNeighbors,
+} from './tabs/neighbors'
+import { meetTab, tabsPart } from './tabs/part'
+
+const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
+
+/** Routes a message by the roles of this store and of the sender. */
+function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
+  const { event, isDirect, isSink, source } = contact
+  const from = event.peer
+  if (message.to === 'outbox') {
+    if (event.hasOutbox && !receiveList(context, from, message.body)) receiveBody(context, settings, from, message.body)
+    return
+  }
+  const { kind } = message.sync
+  const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
+  if (isDirect) {
+    if (event.hasOutbox || !refusesEarlier(context, from, message)) receiveSyncMessage(context, settings, from, message)
+  } else if (isFollower(context)) {
+    if (source?.isOpen || isAcknowledging) receiveCheckedSync(context, settings, from, message)
+  } else if (isSink && message.sync.kind === 'changes')
+    settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
+  else if (isAcknowledging) receiveSyncMessage(context, settings, from, message)
+}
+
+function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  const contact = contactOf(context, from)
+  if (body.kind === 'hello') {
+    // The peer has reconnected without this store noticing.
+    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
+    if (isRenewed) {
+      forget(context, settings, from)
+      setContact(context, from, { ...contact, ...newContact })
+    }
+    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
+    // Messages that were sent to the peer in its previous role are obsolete.
+    if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
+      // If the peer was taken for a second server, the upstream may not have compared all data. Only then are all
+      // handshakes repeated, since that also repeats a download.
+      const wasSecondServer =
+        isAuthorityPeer(contact) && (contact.source?.isOpen || upstreamOf(context)?.source?.isMutual)
+      if (isUpstream(context, from) || wasSecondServer) endLinks(context, settings)
+      else endLink(context, settings, from)
+    }
+    arrangeAll(context, settings, from)
+  } else if (body.kind === 'chunk') {
+    const whole = context.outbox.role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
+    if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
+  } else if (isEqualServer(context.outbox, contact)) settings.deciding().receiveFromEqual(context, settings, from, body)
+  else if (isAuthority(context)) receiveFromFollower(context, settings, from, body)
+  else if (isFollower(context)) receiveCheckedBody(context, settings, from, body)
+}
+
+/** Handles a follower's message, as its authority or as its neighbor. */
+function receiveFromFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  // Clients send no `hello`.
+  if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
+  if (!isFollowerPeer(contactOf(context, from))) return
+  if (body.kind === 'follow') answerFollow(context, settings, from, body)
+  else if (body.kind === 'unfollow') closeSink(context, settings, from)
+  else if ('of' in body) {
+    const receive = isAuthority(context) ? receiveAsAuthority : receiveAsNeighbor
+    receive({ context, settings, from, of: body.of }, body)
+  }
+}
+
+function receiveAsAuthority(inbound: Inbound, body: Body): void {
+  const { context, settings, from } = inbound
+  if (body.kind === 'submit') settings.deciding().receiveSubmit(inbound, body)
+  else if (body.kind === 'repair') settings.deciding().receiveRepair(inbound, body)
+  else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(inbound, body.dots)
+}
+
+function receiveAsNeighbor(inbound: Inbound, body: Body): void {
+  const { context, settings, from, of } = inbound
+  const { upstream, decides } = context.outbox
+  if (body.kind === 'taken')
+    noteOnLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
+  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
+  else if (body.kind === 'submit') receiveEntries(inbound, body)
+  else if (body.kind === 'repair') {
+    const { seen } = confirmedOf(context, of)
+    if (decides) settings.deciding().receiveRepair(inbound, body)
+    else passRepair(inbound, body)
+    showJoined(context, settings)
+    rowsHooks(context)?.afterRepair(context, from, of, confirmedOf(context, of).seen !== seen)
+  } else if (body.kind === 'await' && upstream !== undefined) {
+    addAwaited(inbound, body.dots)
+    postAwait(context, of, body.dots)
+  }
+}
+
+function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {
+  if (name === 'tab') tickFirstCopy(context)
+  if (name === 'saved') reportSaved(context, settings)
+  else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
+  else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
+  else if (name === 'authors') settings.deciding().stopAwaitingAuthors(context)
+  else if (isFollower(context)) arrangeAll(context, settings)
+}
+
+function followUp(context: StepContext, settings: OutboxSettings): boolean {
+  const gained = context.gained.shift()
+  if (gained?.delta)
+    for (const name of settings.peers().growCopies(context, settings[gained.of], gained.delta))
+      startOver(context, settings, name)
+  else if (gained) hideUnknown(context, settings, gained.of)
+  else if (advanceFirstCopy(context, settings)) {
+    arrangeAll(context, settings)
+    return true
+  }
+  return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
+}
+
+function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
+  const { waiting, asked } = serversOf(context, of)
+  return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
+}
+
+export const serving: Serving & { readonly tabsPart: typeof tabsPart } = {
+  uploading,
+  meet(context, settings, peer, isAsking) {
+    meet(context, settings, peer, isAsking)
+    meetTab(context, peer, !settings.eventual.isVolatile)
+  },
+  tabsPart,
+  arrangeAll,
+  termsOf,
+  route,
+  receiveFromFollower,
+  openMutual,
+  publishVoids,
+  endFollower,
+  submitToAll,
+  mustWait,
+  needsDecided,
+  timerOut,
+  followUp,
+  watchSaved,
+  tendNeighbors,
+}

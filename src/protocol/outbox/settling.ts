@@ -1,0 +1,18 @@
+/**
+ * The lazy module that a client needs after a rejection, or after its server has lost data.
+ */
+
+import type { Settling } from './common/settings'
+import { settleAll } from './rejections/rebase-entry'
+import { dropEntry, settleOutbox } from './rejections/rebase-outbox'
+import { compareTakenOver, finishReset, repairOrReset, restartSync } from './repair/reset'
+
+export const settling: Settling = {
+  settleOutbox,
+  settleAll,
+  dropEntry,
+  repairOrReset,
+  finishReset,
+  compareTakenOver,
+  restartSync,
+}

@@ -1,0 +1,321 @@
+/**
+ * Keeps a client's rows of partly loaded maps at the version of its confirmed state. A *cell* is the CRDT state of one
+ * row. An outbox entry is *decided* once the server has accepted or rejected it.
+ *
+ * Invariant: a row that a pending change touches stays, and contains exactly the decided entries. Patches ensure that
+ * for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
+ *
+ * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
+ * counter. The *upstream* is the peer that a client syncs from, usually its server.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { champEach, champGet, champUpdate } from '../../core/collections/champ'
+import { logItems } from '../../core/collections/log'
+import type { Delta } from '../../replica/replica'
+import { type AnyCrdt, namedSeen } from '../../types/contract'
+import { dotsIn } from '../base/change-filter'
+import { commonDots, hasDots } from '../base/ledger'
+import { confirmedOf, followerOf } from '../kernel/outbox-context'
+import { pendingOf, startNewWriter } from '../outbox/client/shown'
+import { type Filter, type Filters, isInside, isOrdered, matches, rankOf } from '../selection/filter'
+import { filterSetOf, selectedRow } from '../selection/filter-set'
+import { changedCells, liveRow } from '../selection/version'
+import { dotsOf } from '../state/entry'
+import { entriesOf, type Outbox } from '../state/pages'
+import { schemasOf } from '../state/schema-state'
+import type { DataClass } from '../wire/node-message'
+import type { PatchEnd } from '../wire/row-messages'
+import {
+  addWriters,
+  bucketOf,
+  cellsIn,
+  contentOf,
+  eachCell,
+  hasMap,
+  mapsOf,
+  type RowMap,
+  type RowsSettings,
+  type Table,
+  withCells,
+} from './fields'
+import { staleRowsAfter } from './stale-rows'
+import {
+  type Cache,
+  cachedMaps,
+  filtersOf,
+  newIn,
+  onlyIn,
+  type Patch,
+  type RowsContext,
+  rowId,
+  setCache,
+} from './state'
+
+/** The rows of the eventual or causal maps while a step changes them. */
+export interface Draft {
+  readonly context: RowsContext
+  readonly settings: RowsSettings
+  readonly of: DataClass
+  readonly maps: readonly RowMap[]
+  table: Table
+  readonly kept: Map<string, readonly [RowMap, string]>
+  /** The rows received from a store that had already merged the decided entries into them. */
+  readonly fresh: Set<string>
+}
+
+export function draftOf(context: RowsContext, settings: RowsSettings, of: DataClass): Draft {
+  const { table, kept } = context.rows[of]
+  const maps = cachedMaps(context, settings, of)
+  return { context, settings, of, maps, table, kept: new Map(kept), fresh: new Set() }
+}
+
+const cellIn = ({ table }: Draft, map: RowMap, key: string): unknown => champGet(cellsIn(table, map), key)
+
+function setCell(draft: Draft, map: RowMap, key: string, cell: unknown): void {
+  const next = cell === map.cell.bottom ? undefined : cell
+  draft.table = withCells(
+    draft.table,
+    map,
+    champUpdate(cellsIn(draft.table, map), key, () => next),
+  )
+}
+
+function setFresh(draft: Draft, map: RowMap, key: string, cell: unknown): void {
+  setCell(draft, map, key, cell)
+  draft.fresh.add(rowId(map, key))
+  draft.kept.delete(rowId(map, key))
+}
+
+/** Notes that a row is no longer sent. `finish` removes it, unless something needs it. */
+function drop(draft: Draft, map: RowMap, key: string): void {
+  if (cellIn(draft, map, key) !== undefined) draft.kept.set(rowId(map, key), [map, key])
+}
+
+/** Applies a patch of the upstream. Confirmed state has its dots already. */
+export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: PatchEnd): void {
+  const { context, of } = draft
+  for (const map of draft.maps) {
+    for (const { count, buckets } of end.cleared.filter(each => each.map === map.name && each.buckets.length > 0)) {
+      const cleared = new Set(buckets)
+      eachCell(draft.table, map, (_, key) => cleared.has(bucketOf(key, count)) && drop(draft, map, key))
+    }
+    for (const { keys } of end.dropped.filter(each => each.map === map.name))
+      for (const key of keys) drop(draft, map, key)
+    for (const { state } of parts) eachCell(state, map, (cell, key) => setFresh(draft, map, key, cell))
+    if (edits === undefined) continue
+    const seen = subtractContexts(confirmedOf(context, of).seen, edits.seen)
+    eachCell(edits.state, map, (edit, key) => {
+      const cell = cellIn(draft, map, key)
+      // The row can be absent only if a read rule is not pure.
+      if (cell !== undefined) setFresh(draft, map, key, map.cell.join(cell, edit, seen, namedSeen(edits.seen), null))
+    })
+  }
+  const { loaded: before } = context.rows[of]
+  const isSame = end.mode === 'next' && end.added.length + end.removed.length === 0
+  const loaded = isSame ? undefined : new Map(end.mode === 'first' ? [] : before)
+  for (const { id } of end.removed) loaded?.delete(id)
+  for (const filter of end.added) if (hasMap(draft.maps, filter.field)) loaded?.set(filter.id, filter)
+  setCache(context, of, { loaded: loaded ?? before, position: end.position, round, hasCompared: false })
+}
+
+/** The rows of another tab, of an import, or of the node that this one replaces. */
+export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
+
+/**
+ * Adds the rows of another store of the same user. Of a row that both should have, the later version stays, also if
+ * that is its absence.
+ */
+export function combine(draft: Draft, offered: Offered): void {
+  const { context, of } = draft
+  const { loaded, position } = context.rows[of]
+  const own = { table: draft.table, loaded, position }
+  const isNewer = offered.position > position
+  const pinned = pinnedRows(draft)
+  const older = new Set<string>()
+  for (const map of draft.maps) {
+    const theirs = cellsIn(offered.table, map)
+    const ourFilters = filterSetOf(map, loaded.values())
+    const theirFilters = filterSetOf(map, offered.loaded.values())
+    eachCell(draft.table, map, (cell, key) => {
+      if (!isNewer || champGet(theirs, key) !== undefined) return
+      older.add(rowId(map, key))
+      if (selectedRow(theirFilters, key, cell) !== undefined) drop(draft, map, key)
+    })
+    champEach(theirs, (cell, key) => {
+      const ours = cellIn(draft, map, key)
+      const isGone = selectedRow(ourFilters, key, cell) !== undefined
+      if (!isNewer && (ours !== undefined || (isGone && !pinned.has(rowId(map, key))))) return
+      // Either version of the row may lack counter increments of this store's current writer.
+      for (const each of [ours, cell]) if (each !== undefined) endWriterOf(draft, map, each)
+      setFresh(draft, map, key, cell)
+      if (!isNewer) older.add(rowId(map, key))
+      if (!isNewer && isGone) drop(draft, map, key)
+    })
+  }
+  const { outbox } = followerOf(context, of)
+  mergeEntries(draft, outbox, commonDots(outbox.dots, confirmedOf(context, of).seen), id => older.has(id))
+  const broken = isNewer ? brokenWindows(draft, own, offered, pinned) : brokenWindows(draft, offered, own, pinned)
+  const isWhole = ({ id }: Filter): boolean => !broken.has(id)
+  const left = [...loaded.values()].filter(isWhole)
+  const added = isNewer ? newIn(offered.loaded, loaded) : onlyIn(offered.loaded, loaded).filter(isWhole)
+  setCache(context, of, {
+    loaded: added.length === 0 && left.length === loaded.size ? loaded : filtersOf([...left, ...added]),
+    position: Math.max(position, offered.position),
+  })
+}
+
+/**
+ * Returns the windows of the older cache whose rows the newer one has added, moved or removed. They could have gaps and
+ * wrong totals, so they are incomplete until a server sends them again.
+ */
+function brokenWindows(draft: Draft, older: Offered, newer: Offered, pinned: Draft['kept']): Filters {
+  const isBroken = (filter: Filter, map: RowMap): boolean => {
+    const cells = cellsIn(older.table, map)
+    const rankIn = (cell: unknown, key: string): unknown => {
+      const row = liveRow(map, cell, key)
+      if (row === undefined || !matches(filter, key, row)) return undefined
+      const rank = rankOf(filter, key, row)
+      return isInside(filter, { key, rank }) ? rank : undefined
+    }
+    const keys = changedCells(cells, cellsIn(draft.table, map)).map(({ key }) => key)
+    return [...keys, ...Array.from(draft.kept.values(), ([, key]) => key)].some(key => {
+      const id = rowId(map, key)
+      const cell = draft.kept.has(id) ? undefined : cellIn(draft, map, key)
+      return !pinned.has(id) && rankIn(champGet(cells, key), key) !== rankIn(cell, key)
+    })
+  }
+  const windows = onlyIn(older.loaded, newer.loaded).filter(isOrdered)
+  return filtersOf(windows.filter(filter => draft.maps.some(map => map.name === filter.field && isBroken(filter, map))))
+}
+
+/** Lists the entries and whole pages with some dots. */
+function* changesWith(
+  context: RowsContext,
+  type: AnyCrdt,
+  outbox: Outbox,
+  dots: CausalContext,
+): Iterable<Delta<AnyCrdt>> {
+  const has = (delta: Delta<AnyCrdt>): boolean => contextLeq(dotsOf(delta), dots)
+  for (const page of outbox.pages) {
+    if (has(page.delta)) yield page.delta
+    else if (!contextsDisjoint(page.delta.seen, dots))
+      for (const { delta } of entriesOf(type, page, schemasOf(context))) if (has(delta)) yield delta
+  }
+  for (const { delta } of logItems(outbox.recent)) if (has(delta)) yield delta
+}
+
+/**
+ * Merges decided entries into the rows that lack them. A row that was not held is kept only as long as something needs
+ * it.
+ */
+function mergeEntries(
+  draft: Draft,
+  outbox: Outbox,
+  dots: CausalContext,
+  lacks: (id: string, isHeld: boolean) => boolean,
+): void {
+  if (!hasDots(dots)) return
+  const { context, settings, of } = draft
+  const { type } = settings[of]
+  let seen = subtractContexts(confirmedOf(context, of).seen, dots)
+  for (const delta of changesWith(context, type, outbox, dots)) {
+    // The placeholder of a rejected change names no keys, but it removes nothing either.
+    const theirs = namedSeen(delta.seen)
+    for (const map of draft.maps)
+      eachCell(delta.state, map, (edit, key) => {
+        const [id, cell] = [rowId(map, key), cellIn(draft, map, key)]
+        if (!lacks(id, cell !== undefined)) return
+        setCell(draft, map, key, map.cell.join(cell ?? map.cell.bottom, edit, seen, theirs, null))
+        if (cell === undefined) drop(draft, map, key)
+      })
+    seen = joinContexts(seen, delta.seen)
+  }
+}
+
+/** Returns the rows that pending changes touch. */
+export function pinnedRows({
+  context,
+  settings,
+  of,
+  maps,
+}: Pick<Draft, 'context' | 'settings' | 'of' | 'maps'>): Draft['kept'] {
+  const pinned: Draft['kept'] = new Map()
+  for (const { delta } of pendingOf(context, settings[of]))
+    for (const map of maps) eachCell(delta.state, map, (_, key) => pinned.set(rowId(map, key), [map, key]))
+  return pinned
+}
+
+const hasCounts = ({ tag, rebase, children }: AnyCrdt): boolean =>
+  tag.endsWith('Counter') || rebase !== undefined || children.some(([, child]) => hasCounts(child))
+
+/**
+ * Starts a new writer if the cell has counts of the current one. A counter stores a total per writer, which would
+ * restart at zero without the cell.
+ */
+function endWriterOf({ context, of }: Draft, map: RowMap, cell: unknown): void {
+  if (!hasCounts(map.type)) return
+  const { shown } = followerOf(context, of)
+  const writers = new Set<ReplicaId>()
+  addWriters(writers, map.cell, cell)
+  const { handover } = context
+  if (handover?.found?.writers.some(({ id }) => writers.has(id))) context.handover = { ...handover, found: undefined }
+  if (!writers.has(shown.id)) return
+  if (of === 'causal') context.past = emptyContext()
+  startNewWriter(context, of)
+}
+
+function remove(draft: Draft, map: RowMap, key: string): void {
+  const cell = cellIn(draft, map, key)
+  if (cell !== undefined) endWriterOf(draft, map, cell)
+  setCell(draft, map, key, undefined)
+  draft.kept.delete(rowId(map, key))
+}
+
+/**
+ * Removes the rows with dots that confirmed state lacks, after that was replaced. Such a version could not be saved.
+ */
+export function removeUnconfirmed(draft: Draft, isSuspect: (id: string) => boolean): void {
+  const { context, of } = draft
+  const { seen } = confirmedOf(context, of)
+  for (const map of draft.maps)
+    eachCell(draft.table, map, (cell, key) => {
+      if (isSuspect(rowId(map, key)) && !contextLeq(dotsIn(map.cell, cell).dots, seen)) remove(draft, map, key)
+    })
+}
+
+/**
+ * Merges the entries that this step has decided, removes the rows that nothing needs, and stores the result.
+ *
+ * @param isLive True if the upstream has sent all that confirmed state has for the rows that it sends.
+ */
+export function finish(draft: Draft, isLive: boolean): void {
+  const { context, settings, of, maps, kept, fresh } = draft
+  const { seen } = confirmedOf(context, of)
+  const { outbox } = followerOf(context, of)
+  const earlier = context.outboxBefore?.[of].follower?.outbox ?? outbox
+  const decided = subtractContexts(commonDots(joinContexts(outbox.dots, earlier.dots), seen), context.rows[of].seen)
+  // An entry that is saved already has left the outbox in this step.
+  mergeEntries(draft, contextLeq(decided, outbox.dots) ? outbox : earlier, decided, (id, isHeld) =>
+    kept.has(id) ? true : !fresh.has(id) && !(isLive && isHeld),
+  )
+  const pinned = kept.size > 0 ? pinnedRows(draft) : kept
+  for (const [id, [map, key]] of kept) {
+    const cell = cellIn(draft, map, key)
+    // Only the author of a deletion keeps its tombstone, which an undo needs.
+    const isUndoable = context.rows.written.has(id) && contentOf(map.show, key, cell) === undefined
+    if (!maps.includes(map) || !(pinned.has(id) || isUndoable)) remove(draft, map, key)
+  }
+  for (const map of mapsOf(settings, of))
+    if (!maps.includes(map)) eachCell(draft.table, map, (_, key) => remove(draft, map, key))
+  const stale = staleRowsAfter(draft, isLive)
+  setCache(context, of, { table: draft.table, stale, kept, seen, first: outbox.first, lacks: context.partial.lacks })
+}

@@ -1,0 +1,198 @@
+/**
+ * The plug-in that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such
+ * a map.
+ */
+
+import { ok } from '../../core/base/outcome'
+import { reply } from '../kernel/effects'
+import type { ReplicatedRequest, RequestEvent } from '../kernel/node-event'
+import { isConnected, isFollower } from '../kernel/outbox-context'
+import type { Part } from '../kernel/part'
+import type { RowsHooks } from '../kernel/row-hooks'
+import { type Filter, filterOf, isCovered } from '../selection/filter'
+import { classes, type DataClass } from '../wire/node-message'
+import { type RowsMessage, rowsCodec } from '../wire/row-messages'
+import { answerComparison, receiveComparison } from './compare'
+import {
+  hasRows,
+  informNeighbors,
+  keepDeletions,
+  keepRows,
+  keepWritten,
+  receiveRefusals,
+  requestDots,
+  requestRows,
+} from './demand'
+import type { RowsSettings } from './fields'
+import { findLostRows, reportLater, reportStillLost } from './lost-rows'
+import { endPause, receiveSeries, trackProgress } from './progress'
+import { afterReset, receivePart, updateRows } from './receive'
+import { changedRecords, loadRows, saveRows } from './records'
+import { afterRepair, beforeRepair, keepForRepair, staleRowsOf } from './repairs'
+import { cacheBytesOf, doWork, scheduleWork } from './selectors'
+import { deferHello, deliverHellos, sendPatches } from './send'
+import { canResume, expireSeries, park } from './series'
+import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
+import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
+import { endIdle, inheritFilters, restoreFilters, shareFilters, subscribe } from './subscriptions'
+
+/** Some filters gain a subscriber, or lose one. */
+export interface RowsRequest {
+  readonly kind: 'rows'
+  readonly counts: readonly (readonly [Filter, 1 | -1])[]
+}
+
+/** A saved undo history needs these rows of the map with this stored name. */
+export interface WrittenRows {
+  readonly kind: 'written rows'
+  readonly field: string
+  readonly keys: readonly string[]
+}
+
+/** The node that this one replaces passes on its rows and filters. */
+interface HandOver {
+  readonly kind: 'previous rows'
+  readonly to: 'rows'
+  readonly rows: RowsState
+  readonly lacks: readonly string[]
+}
+
+type Request =
+  | RowsRequest
+  | WrittenRows
+  | HandOver
+  | Extract<ReplicatedRequest, { kind: 'change' }>
+  | { readonly kind: 'quit' }
+
+export function rowsPart(settings: RowsSettings): Part {
+  const part: Part<WithRows, RowsMessage, Request> & RowsHooks = {
+    name: 'rows',
+    requests: ['rows', 'written rows', 'previous rows', 'change', 'quit'],
+    initial: { rows: emptyRows() },
+    codec: rowsCodec,
+    classesLoaded(context, event) {
+      for (const of of classes) loadRows(context, settings, of, event)
+      keepDeletions(context, settings, event)
+    },
+    start(context, event) {
+      restoreFilters(context, settings, event)
+      if (context.damaged.some(key => key.startsWith('rows/')) && context.handover)
+        context.handover = { ...context.handover, found: undefined }
+    },
+    request: (context, event) => request(context, settings, event),
+    message(context, from, { body }) {
+      if (!isConnected(context, from)) return
+      if (body.kind === 'patch') receivePart(context, settings, from, body)
+      else if (body.kind === 'want') receiveWant(context, settings, from, body)
+      else if (body.kind === 'filters') receiveFilters(context, from, body)
+      else if (body.kind === 'refused') receiveRefusals(context, from, body)
+      else if (body.kind === 'compare') answerComparison(context, settings, from, body)
+      else if (body.kind === 'compared') receiveComparison(context, from, body)
+      else if (body.kind === 'resume') receiveResume(context, from, body)
+      else if (body.kind === 'repair' || body.kind === 'returning') keepForRepair(context, settings, from, body)
+      else if (body.kind !== 'interest') receiveSeries(context, from, body)
+      else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
+    },
+    timer(context, [, name, id]) {
+      if (name === 'idle') endIdle(context, settings, id as string)
+      else if (name === 'pause') endPause(context, id as DataClass)
+      else if (name === 'lost') reportStillLost(context)
+      else if (name === 'work') doWork(context, settings, id as DataClass)
+      else if (name === 'series') expireSeries(context)
+      else if (name === 'hellos') deliverHellos(context, id as string)
+    },
+    refuses: deferHello,
+    connected: (context, { peer }) => forget(context, peer),
+    disconnected: forget,
+    beforeEvent(context: RowsContext, before) {
+      context.outboxBefore = before.outbox
+    },
+    followUp(context: RowsContext) {
+      // Copy the merged deltas now, because the plug-in for eventual and causal data empties this list next.
+      for (const gain of context.gained) {
+        const isOfRows = cachedMaps(context, settings, gain.of).length === 0
+        if (isOfRows) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)
+      }
+      return updateRows(context, settings, 'eventual') || updateRows(context, settings, 'causal')
+    },
+    afterEvent(context, before) {
+      sendPatches(context, settings, before)
+      for (const of of classes) scheduleWork(context, of)
+      if (!isFollower(context)) return
+      for (const of of classes) trackProgress(context, of, before)
+      shareFilters(context, settings, before)
+      requestRows(context, settings, before)
+      if (context.outbox.isServing) requestDots(context)
+      informNeighbors(context, settings, before)
+      for (const of of classes) saveRows(context, settings, of)
+    },
+    cacheBytes: ({ rows }) => cacheBytesOf(rows),
+    handOver: ({ rows, partial }) => [{ kind: 'previous rows', to: 'rows', rows, lacks: partial.lacks }],
+    backup: state =>
+      classes.flatMap(of => {
+        const [records] = changedRecords(state, settings, of, emptyRows()[of].disk)
+        return records.flatMap(({ key, value }) => (value && state.rows[of].position > 0 ? { key, value } : []))
+      }),
+    serve: (context, ...rest) => serve(context as RowsContext, settings, ...rest),
+    mention,
+    canResume,
+    isHeld: (context, peer) =>
+      (context as RowsContext).rows.due.includes(peer) &&
+      (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
+    afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
+    beforeRepair: (context, to, of) => beforeRepair(context as RowsContext, settings, to, of),
+    staleRowsOf,
+    reportLost: (context, of, version, losses) => findLostRows(context as RowsContext, settings, of, version, losses),
+    afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
+    hasAllRows: (context, of, map) => isCovered(filterOf(map, {}), (context as RowsContext).rows[of].loaded),
+    hasPatch: (context, of) => (context as RowsContext).rows[of].round !== undefined,
+    hasRowsOf(context, neighbor) {
+      const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
+      return loaded.every(filter => hasRows(context as RowsContext, settings, filter))
+    },
+  }
+  return part as unknown as Part
+}
+
+function request(
+  context: RowsContext,
+  settings: RowsSettings,
+  { request: body, operation }: RequestEvent<Request>,
+): void {
+  if (body.kind === 'quit') {
+    reportStillLost(context)
+    return
+  }
+  if (body.kind === 'change') {
+    if (body.undoes !== undefined) keepWritten(context, settings, body.of)
+    return
+  }
+  if (body.kind === 'rows') for (const [filter, count] of body.counts) subscribe(context, settings, filter, count)
+  else if (body.kind === 'written rows')
+    for (const map of settings.maps) keepRows(context, map, map.name === body.field ? body.keys : [])
+  else {
+    const { own, written, lost } = body.rows
+    for (const each of lost) reportLater(context, each)
+    inheritFilters(context, settings, own)
+    for (const map of settings.maps)
+      for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
+    // The rows of another user, or of another read list, do not count.
+    if (body.lacks.join() === context.partial.lacks.join())
+      for (const of of classes) updateRows(context, settings, of, body.rows[of])
+  }
+  reply(context, operation, ok({ kind: 'changed', operation: undefined }))
+}
+
+function forget(context: RowsContext, peer: string): void {
+  park(context, peer)
+  const { sinks, theirs, informed, repairs, due } = context.rows
+  const isOther = (name: string): boolean => name !== peer
+  context.hasNewDemand ||= sinks.has(peer)
+  setRows(context, {
+    sinks: sinks.without(peer),
+    theirs: theirs.has(peer) ? new Map([...theirs].filter(([name]) => isOther(name))) : theirs,
+    informed: informed.filter(isOther),
+    repairs: repairs.filter(({ from }) => isOther(from)),
+    due: due.filter(isOther),
+  })
+}

@@ -1,0 +1,331 @@
+/**
+ * Builds the patch that updates the rows of a follower (a client, or a server that is the client of another). The
+ * eventual and the causal maps each form a *class*, with separate patches. *Dots* are the ids of changes: a writer and
+ * a counter.
+ */
+
+import {
+  contextLeq,
+  contextsDisjoint,
+  countDots,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { memoByIdentity, once } from '../../core/base/memo'
+import { champOf } from '../../core/collections/champ'
+import { encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { fieldSet } from '../base/field-set'
+import { markedMaps } from '../base/row-markers'
+import { baseOf } from '../kernel/outbox-context'
+import { type Filter, isSameCut } from '../selection/filter'
+import { select } from '../selection/selection'
+import { type Change, changeBetween } from '../selection/version'
+import type { NodeState } from '../state/node-state'
+import { hiddenFor, syncWith } from '../state/partial-state'
+import { bytesOf } from '../sync/core/item-size'
+import type { DataClass } from '../wire/node-message'
+import type { PatchEnd } from '../wire/row-messages'
+import { requestComparison } from './compare'
+import {
+  addWriters,
+  dotsBy,
+  hasMap,
+  mapsOf,
+  type RowMap,
+  type RowsSettings,
+  stateOf,
+  type Table,
+  versionOfCells,
+  withCells,
+} from './fields'
+import { withRowDiffs } from './row-diffs'
+import { selectorOf, versionOf } from './selectors'
+import { type Serving, servable } from './servable'
+import {
+  cachedMaps,
+  filtersOf,
+  newIn,
+  noFilters,
+  onlyIn,
+  type RowsContext,
+  type Sink,
+  type Stream,
+  type Unsent,
+} from './state'
+import { type Entry, firstUpdate, type Holding, nextUpdate, offeredUpdate, type RowUpdate, readerOf } from './updates'
+
+/** One class at the end of a step, with the work that its followers share. */
+export interface Step {
+  readonly of: DataClass
+  readonly type: AnyCrdt
+  readonly before: Delta<AnyCrdt>
+  readonly now: Delta<AnyCrdt>
+  readonly editBytesMax: number
+  /** True if a field has changed. Any field can change the rights to a map. */
+  readonly hasChanged: boolean
+  readonly gain: Delta<AnyCrdt> | undefined
+  /** The maps of which this store holds only some rows itself. */
+  readonly cached: readonly RowMap[]
+  readonly changeSince: (base: Delta<AnyCrdt>) => Change
+  /** The followers whose first patch waits, even if later work in this step finishes their index. */
+  readonly waiting: Set<string>
+  /** Followers that get the same rows share their bytes. */
+  readonly made: Map<string, PatchContent>
+}
+
+interface PatchContent {
+  readonly parts: readonly Pick<Unsent, 'rows' | 'bytes'>[]
+  readonly delta: Delta<AnyCrdt> | undefined
+  readonly edits: Uint8Array | undefined
+}
+
+export const haveChanged = (maps: readonly RowMap[], { before, now }: Pick<Step, 'before' | 'now'>): boolean =>
+  maps.some(({ at }) => before.state[at] !== now.state[at])
+
+export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
+  const { type } = settings[of]
+  const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
+  const hasChanged = type.children.some((_, at) => before.state[at] !== now.state[at])
+  const gain = haveChanged(mapsOf(settings, of), { before, now }) ? gainOf(context, type, of, before, now) : undefined
+  const version = once(() => versionOf(context, settings, of, now))
+  const changeSince = memoByIdentity((base: Delta<AnyCrdt>) =>
+    changeBetween(versionOf(context, settings, of, base), version()),
+  )
+  return {
+    of,
+    type,
+    before,
+    now,
+    editBytesMax: (settings.messageBytes ?? Infinity) / 2,
+    hasChanged,
+    gain,
+    cached: cachedMaps(context, settings, of),
+    changeSince,
+    waiting: new Set(),
+    made: new Map(),
+  }
+}
+
+/**
+ * Returns the delta of a step, if a follower can apply it to single rows. It cannot if a removal has arrived before its
+ * target.
+ */
+function gainOf(
+  { rowGains }: RowsContext,
+  type: AnyCrdt,
+  of: DataClass,
+  before: Delta<AnyCrdt>,
+  now: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | undefined {
+  const gains = [...(rowGains?.values() ?? [])].flatMap(gain => (gain.of === of ? [gain.delta] : []))
+  if (gains.length === 0 || !gains.every(delta => delta?.names)) return undefined
+  const gain = (gains as Delta<AnyCrdt>[]).reduce((all, delta) => merge(type, all, delta))
+  const isNext = contextsDisjoint(gain.seen, before.seen) && contextsDisjoint(gain.seen, before.ahead)
+  return isNext && contextLeq(gain.ahead, now.seen) ? gain : undefined
+}
+
+/** One follower in a step. */
+export interface Sending {
+  readonly context: RowsContext
+  readonly peer: string
+  /** True if more than the rows may have changed for this peer. */
+  readonly isNamed: boolean
+}
+
+export function servingOf(
+  { context, peer }: Omit<Sending, 'isNamed'>,
+  step: Step,
+  sink: Sink,
+  stream: Stream,
+): Serving {
+  const { of, cached } = step
+  const base = stream.base ?? step.before
+  return {
+    context,
+    peer,
+    sink,
+    stream,
+    cached,
+    selector: selectorOf(context, of),
+    change: step.changeSince(base),
+    gain: base === step.before ? step.gain : undefined,
+  }
+}
+
+/** The rows and filters that a follower has after a patch, and the updates that lead there. */
+interface Selected extends Pick<Stream, 'served' | 'holdings'> {
+  readonly updates: readonly RowUpdate[]
+}
+
+/** Returns undefined if the patch must wait. */
+function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>): Selected | undefined {
+  const { context, peer, sink, stream, selector, change } = serving
+  const { maps, mode, served, compared } = stream
+  if (compared === 'requested') return undefined
+  const readers = maps.map(map => readerOf(context, peer, map))
+  const wanted = readers.map(
+    reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || servable(serving, reader),
+  )
+  if (wanted.includes(undefined)) return undefined
+  const holdings = new Map<RowMap, Holding>()
+  const updates: RowUpdate[] = []
+  const filters = readers.flatMap((reader, at) => {
+    const { map, rule, isRuled } = reader
+    const given = wanted[at] as readonly Filter[]
+    if (mode === 'offer' && !isRuled) {
+      updates.push(offeredUpdate(map, change.to.cellsOf(map.name)))
+      return given
+    }
+    const last = mode === 'next' ? stream.holdings.get(map) : undefined
+    const selection = select(selector, change, rule, given, last?.selection)
+    const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
+    const finer = compared?.find(each => each.map === map.name)
+    const update = last
+      ? nextUpdate(reader, serving, last, selection, writers)
+      : firstUpdate(reader, serving, selection, digests, finer)
+    if (update !== undefined) updates.push(update)
+    holdings.set(map, last?.selection === selection && !last.withdrawn ? last : { selection })
+    return selection.filters
+  })
+  const isServed = ({ id, cut }: Filter): boolean => served.has(id) && isSameCut(cut, served.get(id)?.cut)
+  return {
+    updates,
+    served: filters.length === served.size && filters.every(isServed) ? served : filtersOf(filters),
+    holdings: maps.every(map => holdings.get(map) === stream.holdings.get(map)) ? stream.holdings : holdings,
+  }
+}
+
+/** Returns the next patch of a stream, `later` if that must wait, or undefined if there is nothing to send. */
+export function patchFor(
+  sending: Sending,
+  step: Step,
+  sink: Sink,
+  stream: Stream,
+): { readonly parts: readonly Unsent[]; readonly stream: Stream } | 'later' | undefined {
+  const { context, peer } = sending
+  const { of, now, cached } = step
+  const { round, maps, mode, served, unsent } = stream
+  const base = stream.base ?? step.before
+  if (step.waiting.has(peer)) return 'later'
+  const serving = servingOf(sending, step, sink, stream)
+  const writers = new Set(unsent.ids)
+  const selected = selectRows(serving, sending.isNamed, writers)
+  if (selected === undefined) return 'later'
+  const { updates, served: filters, holdings } = selected
+  if (requestComparison(serving, updates)) return { parts: [], stream: { ...stream, compared: 'requested' } }
+  if (mode === 'offer' && !stream.isDue && !haveChanged(maps, step) && filters === served) return undefined
+  if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served) {
+    const isSame = !stream.isDue && holdings === stream.holdings
+    return isSame ? undefined : { parts: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+  }
+  // The follower's next timestamps must be later than those of the deletions that it has missed.
+  if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
+  const diffed = withRowDiffs(step.type, base, now, updates, step.editBytesMax)
+  const { parts, delta, edits } = diffed
+    ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
+    : contentFor(step, updates, writers)
+  const { seen: needed } = syncWith(context, of, peer).replica
+  const end: PatchEnd = {
+    mode,
+    position: cached.length > 0 ? context.rows[of].position : countDots(now.seen),
+    needs: subtractContexts(needed, stream.needed),
+    edits,
+    dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
+    cleared: updates
+      .flatMap(({ cleared }) => cleared ?? [])
+      .concat(mode === 'first' ? withheld(sending, of, maps) : []),
+    added: newIn(filters, mode === 'next' ? served : noFilters),
+    removed: mode === 'next' ? onlyIn(served, filters) : [],
+  }
+  const sent = joinContexts(stream.sent, dotsBy(now.seen, unsent.ids))
+  let left = parts.reduce((sum, { bytes }) => sum + bytes, 0)
+  return {
+    parts: parts.map(({ rows, bytes }, at) => {
+      const isLast = at === parts.length - 1
+      left -= bytes
+      const bytesAfter = parts.length > 1 ? left : undefined
+      return {
+        kind: 'part',
+        of,
+        round,
+        rows,
+        edits: isLast ? delta : undefined,
+        bytes,
+        bytesAfter,
+        end: isLast ? end : undefined,
+      }
+    }),
+    stream: {
+      round,
+      maps,
+      mode: mode === 'offer' ? mode : 'next',
+      hasPatch: true,
+      served: filters,
+      holdings,
+      base: undefined,
+      isDue: false,
+      needed,
+      unsent: emptyContext(),
+      sent,
+      series: stream.series,
+    },
+  }
+}
+
+/** Clears the private maps that this schema lacks. The follower's rows may be those of an earlier user. */
+function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
+  const marked = markedMaps(fieldSet(hiddenFor(context, peer)), of)
+  return marked.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
+}
+
+function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {
+  const id = chains.ids.find((_, at) => chains.values[at]?.at(-1)?.stamp === stamp)
+  if (id !== undefined) writers.add(id)
+}
+
+const sharedRowsMax = 64
+const partBytes = 64 * 1024
+
+function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
+  if (updates.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax))
+    return buildContent(step, updates, writers)
+  const keysOf = (entries: readonly Entry[]): string[] => entries.map(([key]) => key)
+  const rows = updates.map(({ map, isStripped, whole, edits }) => [map.at, isStripped, keysOf(whole), keysOf(edits)])
+  const name = JSON.stringify([rows, ...writers])
+  const content = step.made.get(name) ?? buildContent(step, updates, writers)
+  step.made.set(name, content)
+  return content
+}
+
+/** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
+function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
+  const parts: PatchContent['parts'][number][] = []
+  let [table, edited, bytes]: [Table, Table, number] = [[], [], 0]
+  for (const { map, whole, edits } of updates) {
+    let from = 0
+    const endPart = (to: number): void => {
+      parts.push({ rows: versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, to)))), bytes })
+      table = []
+      from = to
+      bytes = 0
+    }
+    whole.forEach(([key, cell], at) => {
+      const size = key.length + bytesOf(map.cell, cell)
+      // A long row has its own part, whose bytes then stay the same if another row is withdrawn after a break.
+      if (size >= partBytes && bytes > 0) endPart(at)
+      bytes += size
+      if (bytes >= partBytes) endPart(at + 1)
+    })
+    table = withCells(table, map, champOf(whole.slice(from)))
+    edited = withCells(edited, map, champOf(edits))
+  }
+  const delta = gain && edited.length > 0 ? { ...gain, state: stateOf(type, edited) } : undefined
+  if (delta !== undefined) addWriters(writers, type, delta.state)
+  parts.push({ rows: versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]), bytes })
+  return { parts, delta, edits: delta && encode(type, delta) }
+}

@@ -1,0 +1,99 @@
+/**
+ * Keeps a follower's position in a series (`series.ts`), and its unapplied patches after a break. Those stay invisible
+ * and in memory. They count only if their sender continues the series, and nothing else has changed the rows.
+ */
+
+import { sameContexts } from '../../clocks/causal-context'
+import { cancelTimer, partFor, setTimer } from '../kernel/effects'
+import { confirmedOf, findContact, followerOf } from '../kernel/outbox-context'
+import type { NodeState } from '../state/node-state'
+import { classes, type DataClass } from '../wire/node-message'
+import type { OutboxMessage } from '../wire/outbox-messages'
+import type { PatchPart, Resume, Resumed, SeriesStart } from '../wire/row-messages'
+import { knowsSeries, seriesMs } from './series'
+import { type Pause, type RowsContext, setCache, setRows, type WithRows } from './state'
+
+/** The most parts that are kept besides those of the longest patch. They pile up if changes outrun the connection. */
+const partsMax = 1024
+
+/** Returns true if the sync of a handshake is still running. */
+export function isCurrent(
+  context: RowsContext,
+  { from, round }: { readonly from: string | undefined; readonly round: number | undefined },
+): boolean {
+  const source = findContact(context, from)?.source
+  return source?.isOpen === true && source.round === round
+}
+
+export function receiveSeries(context: RowsContext, from: string, body: SeriesStart | Resumed): void {
+  const { kind, of, round, id, count } = body
+  if (!isCurrent(context, { from, round })) return
+  const { progress } = context.rows[of]
+  if (kind === 'series') setCache(context, of, { progress: { from, round, id, count, outdated: 0, pause: undefined } })
+  else if (progress?.pause !== undefined && progress.id === id && progress.from === from) {
+    const kept = progress.pause.patches.map(patch => ({ ...patch, round, isOutdated: true }))
+    setRows(context, { patches: [...context.rows.patches, ...kept] })
+    setCache(context, of, { progress: { ...progress, round, outdated: count, pause: undefined } })
+    cancelTimer(context, ['rows', 'pause', of])
+  } else {
+    // The patches were dropped after `resume` had left, so this takes a new handshake.
+    setCache(context, of, { progress: undefined })
+    const again: OutboxMessage = { to: 'outbox', body: { kind: 'again' } }
+    partFor(context, 'outbox')?.message?.(context, from, again)
+  }
+}
+
+/** Counts a part that has arrived. Returns true if it was made for an earlier handshake. */
+export function countPart(context: RowsContext, from: string, { of, round }: PatchPart): boolean {
+  const { progress } = context.rows[of]
+  if (progress?.from !== from) return false
+  const isNext = progress.round === round
+  setCache(context, of, { progress: isNext ? { ...progress, count: progress.count + 1 } : undefined })
+  return isNext && progress.count < progress.outdated
+}
+
+/** Pauses a series whose sync has ended in this step, and ends one that can no longer continue. */
+export function trackProgress(context: RowsContext, of: DataClass, before: NodeState): void {
+  const { progress } = context.rows[of]
+  if (progress === undefined || (progress.pause === undefined && isCurrent(context, progress))) return
+  const { rows } = before as NodeState & Partial<WithRows>
+  // The state before the step counts. If a part has arrived since, it may be the reason for the end.
+  const pause =
+    progress.pause ??
+    (rows?.[of].progress === progress && {
+      patches: rows.patches.filter(patch => patch.of === of && patch.round === progress.round),
+      table: rows[of].table,
+      seen: confirmedOf(before, of).seen,
+      lacks: before.partial.lacks,
+      isReset: before.outbox[of].follower?.reset !== undefined,
+    })
+  if (pause === false || !canContinue(context, of, pause)) setCache(context, of, { progress: undefined })
+  else if (pause !== progress.pause) {
+    setCache(context, of, { progress: { ...progress, pause } })
+    setTimer(context, ['rows', 'pause', of], seriesMs)
+  }
+}
+
+function canContinue(context: RowsContext, of: DataClass, { patches, table, seen, lacks }: Pause): boolean {
+  const counts = patches.map(({ parts }) => parts.length).sort((a, b) => b - a)
+  return (
+    counts.slice(1).reduce((sum, count) => sum + count, 0) <= partsMax &&
+    context.rows[of].table === table &&
+    sameContexts(confirmedOf(context, of).seen, seen) &&
+    context.partial.lacks.join() === lacks.join()
+  )
+}
+
+export function endPause(context: RowsContext, of: DataClass): void {
+  if (context.rows[of].progress?.pause !== undefined) setCache(context, of, { progress: undefined })
+}
+
+/** Returns the requests to continue with an upstream. A reset needs all rows, so it continues only another reset. */
+export function resumesFor(context: RowsContext, upstream: string, round: number): Resume[] {
+  return classes.flatMap(of => {
+    const { progress } = context.rows[of]
+    const isReset = followerOf(context, of).reset !== undefined
+    if (progress?.from !== upstream || progress.pause?.isReset !== isReset || !knowsSeries(context, upstream)) return []
+    return { kind: 'resume', of, round, id: progress.id, count: progress.count }
+  })
+}

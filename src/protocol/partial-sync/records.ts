@@ -1,0 +1,190 @@
+/**
+ * Saves the rows that a client holds. A record is replaced as a whole, so a row that is dropped also leaves the disk.
+ * `<class>` is `eventual` or `causal`.
+ *
+ * | record | holds |
+ * |---|---|
+ * | `rows/<class>/<digits>` | an encoded version with the rows whose hashes start with these digits |
+ * | `rows/<class>/filters` | the loaded filters that are basic |
+ * | `rows/<class>/position` | the position of the last patch |
+ * | `windows/<class>` | the other loaded filters, with their cuts |
+ * | `windows/<class>/rows` | the position and the number of the rows that those belong to |
+ * | `stale/<class>` | the stale rows; without it, all are |
+ *
+ * Earlier releases skip the last three. So they can change the rows without the windows, which then no longer count.
+ */
+
+import { sameBytes } from '../../codec/byte-values'
+import { DecodeError } from '../../codec/format'
+import { memoByIdentity } from '../../core/base/memo'
+import { champEntries, champOf } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import { champUnder } from '../../core/collections/champ-join'
+import { hashKey } from '../../core/collections/key'
+import { decode, encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import { carriedIn } from '../../types/carried'
+import type { AnyCrdt } from '../../types/contract'
+import { persist } from '../kernel/effects'
+import type { NodeStart } from '../kernel/node-event'
+import { confirmedOf, syncedOf } from '../kernel/outbox-context'
+import { type Filter, type Filters, isBasic } from '../selection/filter'
+import type { Cells } from '../selection/version'
+import type { NodeState } from '../state/node-state'
+import { schemasOf } from '../state/schema-state'
+import { noLimits } from '../storage/load'
+import { checked, opened, tryDecode } from '../wire/blobs'
+import { listOf, number } from '../wire/formats'
+import type { DataClass } from '../wire/node-message'
+import { loadedFilters, staleRows } from '../wire/row-messages'
+import { cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, type Table, tableOf, versionOfCells } from './fields'
+import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
+
+/** The checksum seed of these records: `row1` in ASCII. */
+const mark = 0x726f7731
+
+const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
+const staleKey = (of: DataClass): string => `stale/${of}`
+const windowsKey = (of: DataClass): string => `windows/${of}`
+const stampKey = (of: DataClass): string => `windows/${of}/rows`
+
+const countRows = (table: Table): number => table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)
+
+/** Digits are those of the trie, five bits each, so that the rows of a record are one of its nodes. */
+function digitsOf(key: string, count: number): string {
+  const hash = hashKey(key, 0)
+  return Array.from({ length: count }, (_, level) => ((hash >>> (5 * level)) & 31).toString(32)).join('')
+}
+
+/** A record holds at most about 16 rows. */
+const digitsFor = (rows: number): number => (rows <= 512 ? 1 : rows <= 16_384 ? 2 : 3)
+
+type Written = { readonly key: string; readonly value: Uint8Array | undefined }
+
+type Saved = NonNullable<CacheDisk['saved']>
+
+const stampOf = ({ position, table }: Pick<Saved, 'position' | 'table'>): Uint8Array =>
+  checked(mark, to => listOf(number).write(to, [position, countRows(table)]))
+
+const byKind = /* @__PURE__ */ memoByIdentity((loaded: Filters) => {
+  const all = [...loaded.values()]
+  return { basic: all.filter(isBasic), windows: all.filter(filter => !isBasic(filter)) }
+})
+
+/** Returns the changed records of the loaded filters. */
+function filterRecords(of: DataClass, now: Saved, saved: Saved | undefined): Written[] {
+  const { basic, windows } = byKind(now.loaded)
+  const old = saved && byKind(saved.loaded)
+  const differs = (a: readonly Filter[], b?: readonly Filter[]): boolean =>
+    a !== b && (a.length !== b?.length || a.some((filter, at) => filter !== b[at]))
+  const encoded = (filters: readonly Filter[]): Uint8Array => checked(mark, to => loadedFilters.write(to, filters))
+  const hasWindows = windows.length > 0
+  const hasOtherWindows = differs(windows, old?.windows)
+  const records: Written[] = []
+  if (differs(basic, old?.basic)) records.push({ key: keyOf(of, 'filters'), value: encoded(basic) })
+  if (hasOtherWindows) records.push({ key: windowsKey(of), value: hasWindows ? encoded(windows) : undefined })
+  if (hasOtherWindows || hasWindows) records.push({ key: stampKey(of), value: hasWindows ? stampOf(now) : undefined })
+  return records
+}
+
+/** Returns the saved windows. Undefined if their records are damaged, or belong to other rows. */
+function savedWindows({ records }: NodeStart, of: DataClass, stamp: Uint8Array): readonly Filter[] | undefined {
+  const record = records.get(windowsKey(of))
+  if (record === undefined) return []
+  const isCurrent = sameBytes(records.get(stampKey(of)) ?? new Uint8Array(), stamp)
+  return isCurrent ? tryDecode(() => opened(record, mark, loadedFilters.read, noLimits)) : undefined
+}
+
+/** Returns the records that differ from those of `disk`, and the disk with them. */
+export function changedRecords(
+  node: Pick<NodeState, 'outbox' | DataClass> & WithRows,
+  settings: RowsSettings,
+  of: DataClass,
+  disk: CacheDisk,
+): readonly [readonly Written[], CacheDisk] {
+  const { table, loaded, position, stale } = node.rows[of]
+  const { type } = settings[of]
+  const maps = mapsOf(settings, of)
+  const digits = Math.max(disk.digits, digitsFor(countRows(table)))
+  const saved = digits === disk.digits ? disk.saved : undefined
+  const names = new Set<string>()
+  for (const map of maps)
+    eachDifference(cellsIn(saved?.table ?? [], map), cellsIn(table, map), key => names.add(digitsOf(key, digits)))
+  const records = new Map<string, Uint8Array | undefined>(saved ? [] : Array.from(disk.keys, key => [key, undefined]))
+  for (const name of names) {
+    const prefix = Array.from(name, digit => Number.parseInt(digit, 32))
+    // An inner node of the trie is not a valid map, so it is rebuilt.
+    const part = tableOf(maps, map => champOf(champEntries(champUnder(cellsIn(table, map), prefix) as Cells)))
+    const version = part.length > 0 ? versionOfCells(type, confirmedOf(node, of), part) : undefined
+    records.set(keyOf(of, name), version && encodeQuickly(type, version))
+  }
+  const keys = new Set(records.size > 0 ? disk.keys : [])
+  for (const [key, value] of records) value === undefined ? keys.delete(key) : keys.add(key)
+  const next = { saved: { table, loaded, position, stale }, keys: records.size > 0 ? keys : disk.keys, digits }
+  for (const { key, value } of filterRecords(of, next.saved, saved)) records.set(key, value)
+  if (position !== saved?.position)
+    records.set(
+      keyOf(of, 'position'),
+      checked(mark, to => number.write(to, position)),
+    )
+  if (!saved || stale !== saved.stale)
+    records.set(staleKey(of), stale && checked(mark, to => staleRows.write(to, stale)))
+  return [Array.from(records, ([key, value]) => ({ key, value })), next]
+}
+
+/**
+ * Rows and confirmed state must match on disk. So rows wait while changes are being batched, and are written with them.
+ */
+export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
+  const { table, loaded, position, stale, disk } = context.rows[of]
+  const { saved } = disk
+  const isSaved =
+    table === saved?.table && loaded === saved.loaded && position === saved.position && stale === saved.stale
+  if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
+  const [records, next] = changedRecords(context, settings, of, disk)
+  for (const { key, value } of records) persist(context, key, value)
+  setCache(context, of, { disk: next })
+}
+
+/**
+ * Rows are a cache, so a damaged record loses only its own. No filter then counts as loaded until the server has
+ * compared the rows.
+ */
+export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
+  const { type } = settings[of]
+  const maps = mapsOf(settings, of)
+  const prefix = keyOf(of, '')
+  const parts: Delta<AnyCrdt>[] = []
+  const [keys, damaged] = [new Set<string>(), [] as string[]]
+  let [loaded, position, digits, isExact] = [noFilters, 0, 1, true]
+  for (const key of [...start.records.keys(), ...start.damaged]) {
+    if (!key.startsWith(prefix)) continue
+    const name = key.slice(prefix.length)
+    const bytes = start.records.get(key) ?? new Uint8Array()
+    try {
+      if (name === 'filters') loaded = filtersOf(opened(bytes, mark, loadedFilters.read, noLimits))
+      else if (name === 'position') position = opened(bytes, mark, number.read)
+      else {
+        keys.add(key)
+        digits = Math.max(digits, name.length)
+        const part = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
+        parts.push(part)
+        isExact &&= carriedIn(type, part.state).length === 0
+      }
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      damaged.push(key)
+    }
+  }
+  const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
+  const windows = savedWindows(start, of, stampOf({ position, table }))
+  if (windows === undefined) isExact = false
+  else if (windows.length > 0) loaded = filtersOf([...loaded.values(), ...windows])
+  const known = [...loaded.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
+  if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
+  if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
+  const record = isExact ? start.records.get(staleKey(of)) : undefined
+  const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
+  const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
+  setCache(context, of, { table, loaded, position, stale, disk, seen: syncedOf(context, of).seen })
+}

@@ -1,0 +1,264 @@
+/**
+ * Sends each follower (a client, or a server that is the client of another) its rows. A patch is sent before the
+ * anti-entropy message with the other fields of its changes, and the follower waits for both. So they take effect
+ * together.
+ *
+ * While a follower is behind, its sync machines are stopped. Its changes then become one patch and one message.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { partFor, setTimer } from '../kernel/effects'
+import type { NodeEffect } from '../kernel/node-event'
+import { broadcastTo, byClass, contactOf, disconnect, findContact, syncedOf } from '../kernel/outbox-context'
+import { notifyMachines } from '../replicated/part'
+import { isAffected } from '../selection/selection'
+import { follow } from '../selection/selector'
+import type { NodeState } from '../state/node-state'
+import { syncWith } from '../state/partial-state'
+import type { Peer } from '../sync/core/sync-state'
+import { type ClassMessage, classes, type DataClass, type NodeMessage } from '../wire/node-message'
+import type { RowsMessage } from '../wire/row-messages'
+import type { RowMap, RowsSettings } from './fields'
+import { restartIfLate } from './late-start'
+import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
+import { longBytes, pin } from './series'
+import { waitingPeers } from './servable'
+import { mention, setSink } from './sinks'
+import { type Holder, type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
+
+/** Sends the patches of a step, and puts them before its anti-entropy messages. */
+export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
+  if (context.hasNewDemand) setRows(context, { holders: undefined })
+  const { selectors } = context.rows
+  if (context.rows.sinks.size === 0 && classes.every(of => selectors[of] === undefined)) return
+  const steps = classes.map(of => stepOf(context, settings, earlier, of))
+  for (const { of, before, hasChanged, changeSince } of steps)
+    if (hasChanged && selectors[of]) follow(selectors[of], changeSince(before).to)
+  const isDeciding = classes.some(of => syncedOf(context, of) !== syncedOf(earlier, of))
+  for (const peer of context.outbox.awaiting) {
+    const [contact, old] = [findContact(context, peer), findContact(earlier, peer)]
+    if (contact !== undefined && (contact !== old || isDeciding))
+      for (const of of classes) mention(context, peer, of, contact[of].awaits)
+  }
+  for (const peer of context.rows.due) for (const step of steps) restartIfLate(context, peer, step)
+  const { sinks } = context.rows
+  const named = context.hasFinishedWork ? [...context.rows.due, ...waitingPeers(context)] : context.rows.due
+  const hasLoaded = classes.some(
+    of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
+  )
+  const peers = new Set(hasLoaded ? sinks.keys() : named)
+  if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
+  for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)
+  if (peers.size === 0) return
+  const served = [...peers].filter(peer => sinks.get(peer)?.streams && findContact(context, peer)?.isSink)
+  const ready = new Set(served.filter(peer => hasRoom(context, peer)))
+  for (const peer of ready) if (sinks.get(peer)?.isHeld) press(context, settings, peer, false)
+  const messages = ready.size < served.length ? byClass(of => receiversOf(context, of, 0)) : undefined
+  const downloads = byClass(of => receiversOf(context, of, longBytes))
+  const namedPeers = new Set(named)
+  const sent = new Map<string, NodeEffect[]>()
+  const due: string[] = []
+  const builder = {}
+  let next = sinks
+  for (const peer of served) {
+    const sink = sinks.get(peer) as Sink
+    const sending = { context, peer, isNamed: hasLoaded || namedPeers.has(peer) }
+    // Other fields that this step sends need the rows of the same version, even if the connection is full.
+    const patched = addPatches(
+      sending,
+      steps,
+      sink,
+      of => ready.has(peer) || messages?.[of].has(peer) === true,
+      downloads,
+    )
+    if (patched === sink && !sending.isNamed) continue
+    const effects = queuedMessages(context, settings, peer, patched)
+    const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
+    const isHeld = queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
+    next = next.with(peer, { ...patched, queue, isHeld }, builder)
+    sent.set(peer, effects)
+    if (isHeld) due.push(peer)
+    if (sink.hellos.length > 0 && isLoading(sink) && !isLoading(patched)) setTimer(context, ['rows', 'hellos', peer], 0)
+  }
+  const holders = context.rows.holders?.map(holder =>
+    sent.has(holder.peer) ? holderOf(holder.peer, next.get(holder.peer) as Sink, holder.map) : holder,
+  )
+  setRows(context, { sinks: next, due, holders })
+  for (const peer of due) press(context, settings, peer, true)
+  if (sent.size > 0) reorder(context, sent)
+  // The end of backpressure is an event, and so is the arrival of rows. Room in a lane is not.
+  if (due.some(peer => sent.get(peer)?.length)) setTimer(context, ['rows', 'send'], 0)
+  else if (due.some(peer => !ready.has(peer) && !contactOf(context, peer).isSlow && !isLoading(next.get(peer) as Sink)))
+    setTimer(context, ['rows', 'send'], pollMs)
+}
+
+/** How often a full connection is checked for room. */
+const pollMs = 20
+
+/** Returns true if a new patch would leave at once. */
+function hasRoom(context: RowsContext, peer: string): boolean {
+  const { queue } = context.rows.sinks.get(peer) as Sink
+  return queue.length === 0 && !contactOf(context, peer).isSlow && !context.traffic.isFull(peer, 'data')
+}
+
+/** Stops or continues the sync machines of a peer. */
+function press(context: RowsContext, settings: RowsSettings, peer: string, isSlow: boolean): void {
+  const differs = (of: DataClass): boolean =>
+    (syncWith(context, of, peer).peers.get(peer) as Peer | undefined)?.out?.isSlow === !isSlow
+  if (classes.some(differs)) notifyMachines(context, settings, { kind: 'pressed', peer, isSlow })
+}
+
+/** Returns the peers to which this step sends the other fields of a class: in fragments, or in at least `bytesMin`. */
+function receiversOf({ effects }: RowsContext, of: DataClass, bytesMin: number): ReadonlySet<string> {
+  const peers = new Set<string>()
+  for (const effect of effects)
+    if (effect.kind === 'broadcast' && effect.of === of && effect.message.bytes.length >= bytesMin)
+      for (const peer of effect.to) peers.add(peer)
+    else if (effect.kind === 'send' && effect.message.to === of) {
+      const { sync } = effect.message as ClassMessage
+      if (sync.kind === 'changes' ? sync.bytes.length >= bytesMin : 'head' in sync && sync.head) peers.add(effect.to)
+    }
+  return peers
+}
+
+/** Returns true while this store has to load or index rows before it can send a follower's first patch. */
+const isLoading = ({ streams }: Sink): boolean => classes.some(of => streams?.[of]?.mode === 'first')
+
+/**
+ * Keeps a follower's sync handshake until its first patch exists, and returns true if it did. The answer would have the
+ * other fields at an earlier version than the rows.
+ */
+export function deferHello(context: RowsContext, from: string, message: NodeMessage): boolean {
+  const hello = message as ClassMessage
+  const sink = 'sync' in message && hello.sync.kind === 'hello' ? context.rows.sinks.get(from) : undefined
+  if (sink === undefined || !isLoading(sink) || !findContact(context, from)?.isSink) return false
+  setSink(context, from, { hellos: [...sink.hellos.filter(({ to }) => to !== hello.to), hello] })
+  return true
+}
+
+export function deliverHellos(context: RowsContext, peer: string): void {
+  const sink = context.rows.sinks.get(peer)
+  if (sink === undefined || isLoading(sink)) return
+  setSink(context, peer, { hellos: [] })
+  for (const hello of sink.hellos) partFor(context, hello.to)?.message?.(context, peer, hello)
+}
+
+const holderOf = (peer: string, { streams }: Sink, map: RowMap): Holder => ({
+  peer,
+  map,
+  selection: streams?.[map.of]?.holdings.get(map)?.selection,
+})
+
+/** Most followers have none of the rows that a step changes. */
+function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<string>): void {
+  const holders =
+    context.rows.holders ??
+    [...context.rows.sinks].flatMap(([peer, sink]) =>
+      streamsOf(sink).flatMap(({ maps }) => maps.map(map => holderOf(peer, sink, map))),
+    )
+  setRows(context, { holders })
+  for (const step of steps.filter(({ hasChanged }) => hasChanged)) {
+    const change = step.changeSince(step.before)
+    for (const { peer, map, selection } of holders)
+      if (map.of === step.of && (selection ? isAffected(change, selection) : haveChanged([map], step))) peers.add(peer)
+  }
+}
+
+/** Stopped machines only answer the follower's own messages, so few wait. */
+const messagesMax = 4096
+
+/**
+ * Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer with
+ * unsent rows join its queue.
+ */
+function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEffect[]>): void {
+  const sinkOf = (peer: string): Sink => context.rows.sinks.get(peer) as Sink
+  const due = context.rows.due.filter(peer => sinkOf(peer).queue.length > 0 || isLoading(sinkOf(peer)))
+  const later: NodeEffect[] = []
+  const delay = (peer: string, effect: NodeEffect): void => {
+    const { queue } = sinkOf(peer)
+    if (queue.filter(({ kind }) => kind !== 'part').length < messagesMax)
+      setSink(context, peer, { queue: [...queue, effect] })
+    else disconnect(context, peer, `More than ${messagesMax} messages wait behind its rows. It must reconnect.`)
+  }
+  for (const effect of context.effects.splice(0)) {
+    if (effect.kind === 'send' && 'sync' in effect.message && sent.has(effect.to)) {
+      if (due.includes(effect.to)) delay(effect.to, effect)
+      else later.push(effect)
+    } else if (effect.kind === 'broadcast' && effect.to.some(peer => sent.has(peer))) {
+      for (const peer of due)
+        if (effect.to.includes(peer))
+          delay(
+            peer,
+            broadcastTo(effect, each => each === peer),
+          )
+      later.push(due.length === 0 ? effect : broadcastTo(effect, peer => !due.includes(peer)))
+    } else context.effects.push(effect)
+  }
+  for (const effects of [...sent.values(), later]) for (const effect of effects) context.effects.push(effect)
+}
+
+/** The most that one step sends to a peer. The connection reports backpressure between steps. */
+const stepBytes = 128 * 1024
+
+/** Adds the patches of a step to a follower's queue. Returns `sink` itself if the step does not affect it. */
+function addPatches(
+  sending: Sending,
+  steps: readonly Step[],
+  sink: Sink,
+  isNow: (of: DataClass) => boolean,
+  downloads: Record<DataClass, ReadonlySet<string>>,
+): Sink {
+  const { context, peer, isNamed } = sending
+  let { queue } = sink
+  let streams = sink.streams as NonNullable<Sink['streams']>
+  for (const step of steps) {
+    const { of } = step
+    const stream = streams[of]
+    const hasLongFields = downloads[of].has(peer)
+    if (stream === undefined || !(step.hasChanged || isNamed || hasLongFields)) continue
+    // The first patch of a handshake precedes the sync handshake, after which the follower counts as synced.
+    const isFirst = !stream.hasPatch
+    const made = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
+    const patch = made ?? (hasLongFields ? { stream, parts: [] } : undefined)
+    if (patch === undefined || (patch === 'later' && !step.hasChanged)) continue
+    if (patch === 'later') streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
+    else {
+      const pinned = pin(context, peer, step, patch, hasLongFields)
+      streams = { ...streams, [of]: pinned.stream }
+      queue = stream.mode === 'first' ? [...pinned.queue, ...queue] : [...queue, ...pinned.queue]
+    }
+  }
+  return streams === sink.streams ? sink : { ...sink, streams, queue }
+}
+
+/** Returns the messages for the start of a follower's queue, as far as its connection takes them. */
+function queuedMessages(context: RowsContext, settings: RowsSettings, peer: string, sink: Sink): NodeEffect[] {
+  const effects: NodeEffect[] = []
+  if (contactOf(context, peer).isSlow || isLoading(sink)) return effects
+  let bytes = 0
+  for (const item of sink.queue) {
+    if (item.kind !== 'part') effects.push(item)
+    else if (bytes >= stepBytes) break
+    else {
+      const rows = encodedBy(settings[item.of].type)(item.rows)
+      effects.push({ kind: 'send', to: peer, message: messageOf(item, rows) })
+      bytes += rows.length
+    }
+  }
+  return effects
+}
+
+function messageOf({ of, round, end, bytes, bytesAfter }: Unsent, rows: Uint8Array): RowsMessage {
+  const body = { kind: 'patch', of, round, rows, end } as const
+  if (bytesAfter === undefined) return { to: 'rows', body }
+  // The later parts probably compress like this one.
+  return { to: 'rows', body, bytesAfter: end ? 0 : 1 + Math.floor(bytesAfter * Math.min(1, rows.length / bytes)) }
+}
+
+const encodedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity((version: Delta<AnyCrdt>) => encodeQuickly(type, version)),
+)

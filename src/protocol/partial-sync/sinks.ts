@@ -1,0 +1,164 @@
+/**
+ * Records which rows each *sink* wants. A sink is a follower: a peer that gets its data from this store. A *class* is
+ * all eventual fields, or all causal ones. *Dots* are the ids of changes: a writer and a counter.
+ */
+
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { memoByIdentity } from '../../core/base/memo'
+import { hasField, isHidden } from '../base/field-set'
+import { commonDots } from '../base/ledger'
+import { markedMaps, withMarkedMaps } from '../base/row-markers'
+import {
+  byClass,
+  contactOf,
+  disconnect,
+  hasUpstream,
+  isFollower,
+  setContact,
+  setOutbox,
+  syncedOf,
+} from '../kernel/outbox-context'
+import { bytesOfFilter, filterBytesMax, withinBudget } from '../selection/budget'
+import { type Filter, type Filters, filterOf } from '../selection/filter'
+import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../state/partial-state'
+import { withoutOutbox } from '../sync/core/queries'
+import { withoutStaleProgress } from '../sync/sending/parking'
+import { classes, type DataClass } from '../wire/node-message'
+import type { Follow } from '../wire/outbox-messages'
+import type { FilterChange, Resume, Want } from '../wire/row-messages'
+import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
+import { canResume, park, resume } from './series'
+import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
+
+const newSink: Sink = {
+  want: undefined,
+  wanted: noFilters,
+  refused: [],
+  streams: undefined,
+  queue: [],
+  isHeld: false,
+  hellos: [],
+  resumes: {},
+}
+
+export function setSink(context: RowsContext, peer: string, parts: Partial<Sink>): void {
+  const { sinks, due } = context.rows
+  const sink = { ...(sinks.get(peer) ?? newSink), ...parts }
+  setRows(context, { sinks: sinks.with(peer, sink), due: due.includes(peer) ? due : [...due, peer] })
+}
+
+/** Only an earlier release sends more filters than fit. Those wait until they do, as far as there is memory. */
+function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
+  const bytes = [...wanted.values()].reduce((sum, filter) => sum + bytesOfFilter(filter), 0)
+  if (bytes > filterBytesMax) disconnect(context, peer, 'Too many filters: at most 4 MiB in all.')
+  else setSink(context, peer, { wanted })
+  context.hasNewDemand = true
+}
+
+export function receiveWant(context: RowsContext, settings: RowsSettings, peer: string, want: Want): void {
+  const { event } = contactOf(context, peer)
+  const { hidden = [] } = event
+  // Mark a map as partly loaded for the peer only if this store has all of it. Marking any other would stop the two
+  // stores from exchanging pending changes.
+  const isWhole = ({ name, of }: RowMap): boolean =>
+    !settings.onDemand.includes(name) && !hasField(withMarkedMaps(lacksOf(context, settings[of]), of), name)
+  const names = settings.maps.flatMap(map =>
+    want.onDemand.includes(map.name) && !isHidden(hidden, map.name) && isWhole(map) ? map.name : [],
+  )
+  const markers = settings.markersOf(names).filter(marker => !hidden.includes(marker))
+  if (markers.length > 0) {
+    setContact(context, peer, { event: { ...event, hidden: [...hidden, ...markers] } })
+    setOutbox(context, { hidesFields: true })
+  }
+  // The request stays in memory, so a peer must not fill it with maps and dots that do not exist.
+  const held = settings.maps.flatMap(({ name }) => want.held.find(({ map }) => map === name) ?? [])
+  const onDemand = settings.maps.flatMap(({ name }) => (want.onDemand.includes(name) ? name : []))
+  const dots = byClass(of => dotsBy(syncedOf(context, of).seen, want.dots[of].ids))
+  park(context, peer)
+  setSink(context, peer, { ...newSink, want: { ...want, filters: [], onDemand, held, dots } })
+  setWanted(context, peer, filtersOf(want.filters))
+}
+
+export function receiveFilters(context: RowsContext, peer: string, { added, removed }: FilterChange): void {
+  const wanted = new Map(context.rows.sinks.get(peer)?.wanted)
+  for (const { id } of removed) wanted.delete(id)
+  for (const filter of added) wanted.set(filter.id, filter)
+  setWanted(context, peer, wanted)
+}
+
+export function receiveResume(context: RowsContext, peer: string, asked: Resume): void {
+  const sink = context.rows.sinks.get(peer)
+  if (sink?.want?.round === asked.round) setSink(context, peer, { resumes: { ...sink.resumes, [asked.of]: asked } })
+}
+
+const everyRow = /* @__PURE__ */ memoByIdentity(({ name }: RowMap) => filterOf(name, {}))
+
+const admitted = /* @__PURE__ */ memoByIdentity((wanted: Filters) => withinBudget([...wanted.values()]))
+
+/** Returns a follower's filters on a map. If it does not load that on demand, it gets all rows that it may read. */
+export function filtersIn({ want, wanted }: Sink, map: RowMap): Filter[] {
+  return want?.onDemand.includes(map.name)
+    ? admitted(wanted).filter(({ field }) => field === map.name)
+    : [everyRow(map)]
+}
+
+export function serve(
+  context: RowsContext,
+  settings: RowsSettings,
+  peer: string,
+  follow: Follow,
+  restartSync: Sink['restartSync'],
+): void {
+  const { round, claims, isMutual } = follow
+  // A client that has taken this edge for an authority follows again when it learns better. Rows would only delay that.
+  if (context.outbox.isEdge && isFollower(context) && classes.some(of => follow.sessions[of] !== 0)) return
+  const isOffer = isMutual && isFollower(context) && !hasUpstream(context)
+  const { want, resumes } = context.rows.sinks.get(peer) ?? newSink
+  const queue: Sink['queue'][number][] = []
+  const streamOf = (of: DataClass): Stream | undefined => {
+    const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
+    const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
+    if (names.length === 0) return undefined
+    const maps = mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
+    // Drop the buffered deltas, so that the peer catches up in one message. With several, it would show the other
+    // fields of a change before its rows.
+    if (isFollower(context)) {
+      const sync = withoutStaleProgress(context[of].sync, peer, fields => !canResume(context, peer, of, fields))
+      context[of] = { ...context[of], sync: withoutOutbox(sync) }
+    }
+    const { seen } = claims[of]
+    const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
+    const stream: Stream = {
+      round,
+      maps,
+      mode,
+      hasPatch: false,
+      served: noFilters,
+      holdings: new Map(),
+      base: undefined,
+      isDue: true,
+      needed: seen,
+      unsent,
+      sent: seen,
+      series: undefined,
+    }
+    const resumed = resume(context, settings, of, peer, stream, resumes[of])
+    for (const item of resumed?.queue ?? []) queue.push(item)
+    return resumed?.stream ?? stream
+  }
+  // The hashes in a request from an earlier handshake are outdated.
+  const current = want?.round === round ? want : want && { ...want, held: [] }
+  const streams = byClass(streamOf)
+  setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {}, restartSync })
+  context.hasNewDemand = true
+}
+
+export function mention(context: RowsContext, peer: string, of: DataClass, dots: CausalContext): void {
+  const streams = context.rows.sinks.get(peer)?.streams
+  const stream = streams?.[of]
+  if (streams === undefined || stream === undefined) return
+  // The dots that neither an earlier patch nor anti-entropy delivers.
+  const unknown = subtractContexts(subtractContexts(dots, stream.sent), syncWith(context, of, peer).replica.seen)
+  const unsent = joinContexts(stream.unsent, commonDots(unknown, syncedOf(context, of).seen))
+  if (unsent !== stream.unsent) setSink(context, peer, { streams: { ...streams, [of]: { ...stream, unsent } } })
+}

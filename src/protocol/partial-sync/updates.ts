@@ -1,0 +1,149 @@
+/**
+ * Computes the row updates that a follower (a client, or a server that is the client of another) needs. A *cell* is the
+ * CRDT state of one row. `../selection/` decides which rows it holds.
+ */
+
+import type { ReplicaId } from '../../clocks/replica-id'
+import { memoByIdentity } from '../../core/base/memo'
+import { champEntries, champGet } from '../../core/collections/champ'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { historyOf } from '../base/field-set'
+import { contactOf } from '../kernel/outbox-context'
+import type { StepContext } from '../kernel/part'
+import { isPlainEdit } from '../replicated/partial-copies'
+import type { ReadRule } from '../selection/rights'
+import { eachMoved, eachRow, has, type Selection } from '../selection/selection'
+import type { Selector } from '../selection/selector'
+import type { Cells, Change } from '../selection/version'
+import type { Digests, PatchEnd, RowHashes } from '../wire/row-messages'
+import { addWriters, bucketOf, cellsIn, digestsOf, type RowMap, rowBuckets, withoutPast } from './fields'
+
+/** One follower's view of one map. */
+export interface Reader {
+  readonly map: RowMap
+  readonly rule: ReadRule
+  /** False if the rule allows all rows, because the application has declared none. */
+  readonly isRuled: boolean
+  /** True if it gets rows without their deleted text. */
+  readonly isStripped: boolean
+}
+
+const openRule = /* @__PURE__ */ memoByIdentity(({ name }: RowMap): ReadRule => ({ field: name }))
+
+export function readerOf(context: StepContext, peer: string, map: RowMap): Reader {
+  const { readers, hidden = [] } = contactOf(context, peer).event
+  const rule = readers?.get(map.name)
+  const isRuled = rule !== undefined
+  return { map, rule: rule ?? openRule(map), isRuled, isStripped: isRuled || hidden.includes(historyOf(map.of)) }
+}
+
+export type Entry = readonly [key: string, cell: unknown]
+
+/** The update of one map for one follower. */
+export interface RowUpdate {
+  readonly map: RowMap
+  readonly isStripped: boolean
+  readonly whole: Entry[]
+  readonly edits: Entry[]
+  /** The follower's cells for the rows in `whole` that it has. */
+  readonly held: Entry[]
+  readonly dropped: string[]
+  readonly cleared?: PatchEnd['cleared']
+}
+
+/** The change that a patch covers. */
+export interface PatchSpan {
+  readonly selector: Selector
+  readonly change: Change
+  /** The delta that leads from the one version to the other, if it is known. */
+  readonly gain: Delta<AnyCrdt> | undefined
+}
+
+const updateOf = (map: RowMap, isStripped: boolean, whole: Entry[]): RowUpdate => ({
+  map,
+  isStripped,
+  whole,
+  edits: [],
+  held: [],
+  dropped: [],
+})
+
+const formOf = ({ map, isStripped }: Reader, cell: unknown): unknown => (isStripped ? withoutPast(map, cell) : cell)
+
+/** Returns the rows in the buckets whose hashes differ from those of the follower. */
+export function firstUpdate(
+  reader: Reader,
+  span: PatchSpan,
+  selection: Selection,
+  held?: Digests,
+  finer?: RowHashes,
+): RowUpdate {
+  const { map, isStripped } = reader
+  const all: Entry[] = []
+  eachRow(span.selector, span.change.to, selection, (cell, key) => all.push([key, formOf(reader, cell)]))
+  const count = held?.hashes.length ?? 1
+  const digests = held && digestsOf(map, all, count)
+  const differing = new Set(held?.hashes.flatMap((hash, at) => (hash === (digests?.get(at) ?? 0) ? [] : at)) ?? [0])
+  const compared = new Set(finer?.buckets)
+  for (const at of compared) differing.delete(at)
+  const rowsIn = (buckets: ReadonlySet<number>): Entry[] => all.filter(([key]) => buckets.has(bucketOf(key, count)))
+  const cleared = [{ map: map.name, count, buckets: [...differing] }]
+  if (finer === undefined) return { ...updateOf(map, isStripped, rowsIn(differing)), cleared }
+  const rows = rowsIn(compared)
+  const ours = digestsOf(map, rows, rowBuckets)
+  const theirs = new Map(finer.hashes.map(({ bucket, hash }) => [bucket, hash]))
+  const differs = (bucket: number): boolean => ours.get(bucket) !== theirs.get(bucket)
+  const lacking = rows.filter(([key]) => differs(bucketOf(key, rowBuckets)))
+  cleared.push({ map: map.name, count: rowBuckets, buckets: [...theirs.keys()].filter(differs) })
+  return { ...updateOf(map, isStripped, rowsIn(differing).concat(lacking)), cleared }
+}
+
+/** Returns all cells, for another store of the same user, such as a tab. */
+export const offeredUpdate = (map: RowMap, cells: Cells): RowUpdate => updateOf(map, false, [...champEntries(cells)])
+
+/** The rows of one map that a follower has after a patch. */
+export interface Holding {
+  readonly selection: Selection
+  /** The selected rows that it lacks, because they were withdrawn from a repeated patch. */
+  readonly withdrawn?: ReadonlySet<string>
+}
+
+/**
+ * Returns a follower's update for the changed rows, filters and rights, or undefined if they do not affect it.
+ *
+ * @param writers gains the writers of deletions, so that the follower's next stamps are later.
+ */
+export function nextUpdate(
+  reader: Reader,
+  { selector, change, gain }: PatchSpan,
+  { selection: before, withdrawn }: Holding,
+  after: Selection,
+  writers: Set<ReplicaId>,
+): RowUpdate | undefined {
+  const { map, isStripped } = reader
+  const cells = change.to.cellsOf(map.name)
+  // Only an `orMap` has edits inside a row. The rows of other maps are single values, and are sent whole.
+  const hasEdits = map.type.tag === 'orMap'
+  let update: RowUpdate | undefined
+  const add = (key: string, was: unknown, now: unknown): void => {
+    update ??= updateOf(map, isStripped, [])
+    const edit = hasEdits && was !== undefined && gain && champGet(cellsIn(gain.state, map), key)
+    if (now === undefined) {
+      const cell = champGet(cells, key)
+      update.dropped.push(key)
+      if (cell !== undefined && !map.show.shows(cell)) addWriters(writers, map.cell, cell)
+    } else if (gain && edit && (!isStripped || !map.cell.withoutHistory || isPlainEdit(edit, gain.seen)))
+      update.edits.push([key, edit])
+    else {
+      update.whole.push([key, formOf(reader, now)])
+      if (hasEdits && was !== undefined) update.held.push([key, formOf(reader, was)])
+    }
+  }
+  eachMoved(selector, change, before, after, (key, was, now) => withdrawn?.has(key) || add(key, was, now))
+  for (const key of withdrawn ?? []) {
+    const cell = champGet(cells, key)
+    if (has(change.to, after, key, cell)) add(key, undefined, cell)
+  }
+  return update
+}

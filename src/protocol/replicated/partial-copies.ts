@@ -1,0 +1,323 @@
+/**
+ * Sends confirmed state to peers that may not read some fields or deleted content. They sync with a *partial copy*: a
+ * replica without that data, with its own sync machine. Peers with the same permissions share one.
+ *
+ * A copy only sends. The changes of its peers arrive through the outbox protocol.
+ *
+ * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
+ * counter.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  hasSeen,
+  joinContexts,
+  runReaching,
+  sameContexts,
+  subtractContexts,
+  subtractRuns,
+} from '../../clocks/causal-context'
+import { type Dot, dotText } from '../../clocks/dot'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { isPlainObject } from '../../codec/value'
+import { memoByIdentity } from '../../core/base/memo'
+import { withItem } from '../../core/collections/arrays'
+import { marksWithin } from '../../replica/chain'
+import { diff } from '../../replica/diff'
+import { merge } from '../../replica/merge'
+import {
+  type Delta,
+  deltaOf,
+  emptyDeltaLog,
+  logDelta,
+  loggedDeltas,
+  makeDelta,
+  replicaOf,
+  withoutHistory,
+} from '../../replica/replica'
+import { carriedIn, withCarried } from '../../types/carried'
+import type { AnyCrdt } from '../../types/contract'
+import type { Revival, Revocation } from '../../types/sequences/revival'
+import { eachSpan } from '../../types/sequences/span-tree'
+import { goneOf, type SequenceState } from '../../types/sequences/state'
+import { declaredField, openStruct, type StructState } from '../../types/struct'
+import { type FieldSet, hasField, historyOf, sameFields } from '../base/field-set'
+import { allDotsMarker, withMarkedMaps } from '../base/row-markers'
+import { type ClassSettings, reportRejection } from '../kernel/class-settings'
+import type { StepContext } from '../kernel/part'
+import { rowsHooks } from '../kernel/row-hooks'
+import { type PartialCopy, partialWith } from '../state/partial-state'
+import { namesHeld } from '../sync/core/leaf-fields'
+import { unsplit, withoutOldSnapshot, withoutPast } from '../sync/core/queries'
+import { type SyncEvent, type SyncView, sendsOnly } from '../sync/core/sync'
+import type { SyncState } from '../sync/core/sync-state'
+import { absentNames, withNewerReplica, withoutProgress, withoutStaleProgress } from '../sync/sending/parking'
+import { applyEffect, type SyncInput } from './class-data'
+
+// The first functions choose the delta for peers that may not read deleted text. A *revocation* is the undo of a
+// deletion. docs/internals/outbox.md#clients-without-history explains the cases.
+
+/**
+ * Returns a delta that has the effect of `gained` on the copy and its peers, and no hidden text. Most changes are
+ * returned as they are.
+ *
+ * @param whole Returns the fields of the copy with their history.
+ */
+function visibleNews(copy: PartialCopy, gained: Delta<AnyCrdt>, whole: () => Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { type, sync } = copy
+  const sequences = sequencesIn(gained.state)
+  const newsIn = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => diff(type, version, sync.replica)
+  if (sequences.some(each => needsDeleteLogs(each, copy.hasRevivals))) return newsIn(withoutHistory(type, whole()))
+  if (sequences.some(each => deletesOwn(each, gained.seen)) || !contextsDisjoint(sync.replica.ahead, gained.seen))
+    return newsIn(withoutHistory(type, merge(type, sync.replica, gained)))
+  // The join drops an edit of a deleted list item.
+  return sequences.some(({ pending }) => pending.patches.length > 0)
+    ? newsIn(merge(type, sync.replica, gained))
+    : gained
+}
+
+const needsDeleteLogs = ({ revivals, floor, pending }: SequenceState, hasRevivals: boolean): boolean =>
+  revivals.length > 0 || floor.ids.length > 0 || (hasRevivals && pending.lost.ids.length > 0)
+
+const deletesOwn = ({ writerLogs, pending }: SequenceState, dots: CausalContext): boolean =>
+  !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), dots)
+
+/**
+ * Returns true if an edit with these dots contains no deleted text, and applies correctly to a state without history.
+ */
+export function isPlainEdit(edit: unknown, dots: CausalContext): boolean {
+  return sequencesIn(edit).every(
+    each => !needsDeleteLogs(each, true) && !deletesOwn(each, dots) && each.pending.patches.length === 0,
+  )
+}
+
+const hasRevivals = ({ state }: Delta<AnyCrdt>): boolean => revivalsIn(state).length > 0
+
+/**
+ * Returns true if a peer without history may be unable to reach a version by a merge.
+ *
+ * If an undo leaves an element deleted, such a peer marks its revocation as ended, permanently. A later undo normally
+ * restores the element with its own content. That fails if the later undo has no content, has ended too, or has a
+ * different child value than the visible one.
+ *
+ * @param gained All that the peer lacks, if that is known. An ending has no dot, so otherwise each one counts as new.
+ */
+export function needsReset(version: Delta<AnyCrdt>, seen: CausalContext, gained = version): boolean {
+  if (contextLeq(version.seen, seen)) return false
+  const news = revivalsIn(gained.state).flatMap(({ revocations }) => revocations)
+  const endings = new Set(news.filter(({ isEnded }) => isEnded).map(dotText))
+  const isSeen = ({ id, counter }: Dot): boolean => hasSeen(seen, id, counter)
+  const isNewEnding = (each: Revocation<unknown>): boolean => each.isEnded && endings.has(dotText(each))
+  return revivalsIn(version.state).some(({ revocations }) => {
+    const mayLackHolder =
+      revocations.some(each => !each.isEnded && isSeen(each)) &&
+      revocations.some(each => isNewEnding(each) || (each.child !== null && !isSeen(each)))
+    // A state without history drops an ended revocation that a later one replaces. The peer may still keep the
+    // element's content in it.
+    const isReplaced = ({ by, last }: Revocation<unknown>): boolean =>
+      last > 0 && revocations.some(each => each.by === by && each.last > last)
+    return mayLackHolder || revocations.some(each => isNewEnding(each) && isSeen(each) && isReplaced(each))
+  })
+}
+
+const revivalsIn = /* @__PURE__ */ memoByIdentity((state: unknown): readonly Revival<unknown>[] =>
+  sequencesIn(state).flatMap(({ revivals }) => revivals),
+)
+
+/** Returns the texts and lists in a state of any type, also in fields of other schema versions. O(n). */
+function sequencesIn(state: unknown): SequenceState[] {
+  const sequences: SequenceState[] = []
+  const found = new Set([state])
+  const add = (part: unknown): void => {
+    if (typeof part === 'object' && part !== null && !ArrayBuffer.isView(part)) found.add(part)
+  }
+  for (const part of found as Set<object>)
+    if ('writerLogs' in part && !isPlainObject(part)) {
+      const sequence = part as SequenceState
+      sequences.push(sequence)
+      eachSpan(sequence.root, ({ content }) => add(content))
+      for (const rest of [sequence.pending.pieces, sequence.pending.patches, sequence.revivals]) add(rest)
+    } else Object.values(part).forEach(add)
+  return sequences
+}
+
+/** Connects a peer to the copy without some fields. */
+export function joinCopy(
+  context: StepContext,
+  settings: ClassSettings,
+  hidden: FieldSet,
+  input: Extract<SyncInput, { kind: 'connected' }>,
+): void {
+  const { copies } = context.partial
+  const { session, replica } = context[settings.of].sync
+  const known = [...copies.values()].find(
+    copy => copy.of === settings.of && sameFields(copy.hidden, hidden) && (!isParked(copy) || copy.origin === session),
+  )
+  const copy = known === undefined ? newCopy(context, settings, hidden) : refreshed(context, settings, known)
+  // Kept progress has content that is deleted by now. Another user or instance with this name must not receive it.
+  const view = context.outbox.contacts.get(input.peer)?.event.view
+  const own = copy.views.get(input.peer) === view ? copy.sync : withoutProgress(copy.sync, input.peer)
+  const views = new Map([...copy.peers, ...absentNames(own)].map(name => [name, copy.views.get(name)]))
+  views.set(input.peer, view)
+  const kept = lacksHistory(copy) ? withoutStaleProgress(own, input.peer, seen => needsReset(replica, seen)) : own
+  // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
+  // apply them until the later changes arrive.
+  const lacksRows = (seen: CausalContext): boolean => !rowsHooks(context)?.canResume(context, input.peer, copy.of, seen)
+  const sync =
+    copy.omitted === copy.hidden ? kept : unsplit(withoutOldSnapshot(withoutStaleProgress(kept, input.peer, lacksRows)))
+  notifyCopy(context, { ...copy, sync, views, peers: new Set(copy.peers).add(input.peer) }, input)
+}
+
+const isParked = ({ peers }: PartialCopy): boolean => peers.size === 0
+
+/** The limit on parked copies. */
+const parkedMax = 16
+
+/** Prepares a copy for another peer. A parked one takes the current state. */
+function refreshed(context: StepContext, settings: ClassSettings, copy: PartialCopy): PartialCopy {
+  if (!isParked(copy)) return lacksHistory(copy) ? strippedAgain(context, copy) : copy
+  const { sync, hasRevivals } = newCopy(context, settings, copy.hidden)
+  return { ...copy, hasRevivals, sync: withNewerReplica(copy.type, copy.sync, sync as SyncState<AnyCrdt>) }
+}
+
+const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))
+
+/** Removes the text that was deleted since the last peer joined, so that a new peer does not receive it. */
+function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
+  // Send the current batch first. Peers that wait for it would otherwise need a snapshot.
+  notifyCopy(context, copy, { kind: 'timer', timer: 'batch' })
+  const { sync } = context.partial.copies.get(copy.number) as PartialCopy
+  return { ...copy, sync: withoutPast(copy.type, sync) }
+}
+
+function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSettings, hidden: FieldSet): PartialCopy {
+  const omitted = withMarkedMaps(hidden, of)
+  // Only an `openStruct` can omit some fields and stay readable. Of any other type, the copy has no fields.
+  const type = openStruct(
+    Object.fromEntries(whole.children.filter(([name]) => whole.isOpen && !hasField(omitted, name))),
+  )
+  const { sync, disk } = context[of]
+  const part = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => partOf(whole, { type, omitted }, version)
+  const isStripped = lacksHistory({ of, hidden })
+  const deltas = isStripped ? [] : [...loggedDeltas(sync.replica.log)]
+  const log = deltas.reduceRight((all, delta) => logDelta(all, part(delta)), emptyDeltaLog<Delta<AnyCrdt>>())
+  const version = part(sync.replica)
+  const replica = replicaOf(sync.replica.id, isStripped ? withoutHistory(type, version) : version, log)
+  const machine = machineOf(type, sendsOnly)
+  // Members read all fields, so they sync with the main machine.
+  const start = { kind: 'start', replica, members: [], epoch: context.members.epoch, saved: disk.saved } as const
+  const number = context.partial.count + 1
+  context.partial = partialWith(context.partial, { count: number })
+  const { state } = machine.step(machine.initial, { ...start, ...context.moment })
+  return {
+    number,
+    of,
+    hidden,
+    omitted,
+    isQuiet: omitted !== hidden && !hasField(hidden, allDotsMarker(of)),
+    hasRevivals: isStripped && hasRevivals(replica),
+    type,
+    machine,
+    sync: state,
+    peers: new Set(),
+    views: new Map(),
+    origin: sync.session,
+  }
+}
+
+function partOf(
+  whole: AnyCrdt,
+  { type, omitted }: Pick<PartialCopy, 'type' | 'omitted'>,
+  version: Delta<AnyCrdt>,
+): Delta<AnyCrdt> {
+  const { names, seen, ahead, chains, stamp } = version
+  const all = version.state as StructState
+  const declared = type.children.map(([name]) => all[declaredField(whole, name)?.at as number])
+  const carried = carriedIn(whole, all).filter(({ name }) => !hasField(omitted, name))
+  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, withCarried(type, declared, carried))
+}
+
+/** Passes an event to the machine of a copy. The copy ends once it has no peers, and awaits none. */
+export function notifyCopy(context: StepContext, copy: PartialCopy, input: SyncInput): void {
+  const { of, number, machine } = copy
+  const step = machine.step(copy.sync, Object.assign({}, input, context.moment) as SyncEvent<AnyCrdt>)
+  const peers =
+    input.kind === 'disconnected' ? new Set([...copy.peers].filter(name => name !== input.peer)) : copy.peers
+  const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
+  if (peers.size === 0) {
+    const others = [...copies.values()].filter(each => isParked(each) && each.number !== number)
+    if (absentNames(step.state).length === 0) copies.delete(number)
+    else if (others.length >= parkedMax) copies.delete((others[0] as PartialCopy).number)
+  }
+  context.partial = partialWith(context.partial, { copies })
+  for (const effect of step.effects)
+    if (effect.kind === 'rejected') reportRejection(context, of, effect)
+    else if (effect.kind !== 'joined') applyEffect(context, of, number, effect)
+}
+
+function hasNoEffect({ type, sync: { replica } }: PartialCopy, part: Delta<AnyCrdt>): boolean {
+  if (namesHeld(type, part.state).length > 0) return false
+  return part.names || merge(type, replica, part).state === replica.state
+}
+
+/**
+ * Adds the dots of the skipped changes right before this one (see `isQuiet`). Each would otherwise leave a permanent
+ * gap.
+ */
+function withSkippedDots(
+  context: StepContext,
+  { of, sync: { replica } }: PartialCopy,
+  part: Delta<AnyCrdt>,
+): Delta<AnyCrdt> {
+  const all = context[of].sync.replica.seen
+  const later = context.gained.reduce(
+    (dots, gain) => (gain.of === of && gain.delta ? joinContexts(dots, gain.delta.seen) : dots),
+    replica.seen,
+  )
+  const seen = mapReplicas(part.seen, (runs, id) => {
+    const skipped = subtractRuns(getOf(all, id) ?? [], getOf(later, id) ?? [])
+    const from = skipped[runReaching(skipped, runs[0] as number)] ?? Infinity
+    return from < (runs[0] as number) ? withItem(runs, 0, from) : runs
+  })
+  const ahead = subtractContexts(part.ahead, subtractContexts(all, later))
+  if (sameContexts(seen, part.seen) && ahead === part.ahead) return part
+  const chains = marksWithin(replica.chains, part.chains, seen)
+  return deltaOf({ ...part, seen, ahead, chains })
+}
+
+/**
+ * Applies a confirmed delta to the copies. Returns the peers that cannot merge it and must fetch the whole state again.
+ */
+export function growCopies(
+  context: StepContext,
+  { of, type }: ClassSettings,
+  gained: Delta<AnyCrdt>,
+): readonly string[] {
+  const stale: string[] = []
+  for (const copy of context.partial.copies.values()) {
+    if (copy.of !== of || isParked(copy)) continue
+    const { replica: before } = copy.sync
+    if (contextLeq(gained.seen, before.seen)) continue
+    const own = partOf(type, copy, gained)
+    if (copy.isQuiet && hasNoEffect(copy, own)) continue
+    const part = copy.isQuiet ? withSkippedDots(context, copy, own) : own
+    const whole = (): Delta<AnyCrdt> => partOf(type, copy, context[of].sync.replica)
+    const isStripped = lacksHistory(copy)
+    const delta = isStripped ? visibleNews(copy, part, whole) : part
+    // Confirmed state may have gained more in this step, which `whole` includes.
+    const isLatest = contextLeq(delta.seen, joinContexts(before.seen, part.seen))
+    const revives = isStripped && hasRevivals(delta)
+    const undoesDeletion = revives || (isStripped && hasRevivals(part))
+    if (undoesDeletion && needsReset(whole(), before.seen, isLatest ? part : undefined)) stale.push(...copy.peers)
+    else {
+      const next = revives ? { ...copy, hasRevivals: true } : copy
+      // The rows of partly loaded maps are sent in one update per step, so the other fields must be batched into one
+      // message too.
+      const canWait = copy.omitted !== copy.hidden && context.gained.some(later => later.of === of)
+      notifyCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta, canWait })
+    }
+  }
+  return stale
+}

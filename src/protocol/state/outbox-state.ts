@@ -1,0 +1,336 @@
+/**
+ * The state of the outbox protocol: this store's role, its peers, and for each class the ledger and the pending
+ * changes. docs/internals/outbox.md explains the protocol.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
+ * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. A *neighbor*
+ * is another follower, such as a tab. An *edge* is a server that is itself a follower. An *equal* is a store without
+ * any server, whose changes are final at once. The *ledger* lists the rejected changes (*voids*), and those whose
+ * content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same ids, no
+ * visible content. A *repair* returns lost changes to a server, and a *reset* fetches its whole state again.
+ */
+
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import { once } from '../../core/base/memo'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
+import type { Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { FieldSet } from '../base/field-set'
+import { emptyLedger, type Ledger } from '../base/ledger'
+import type { Connected } from '../base/peer-event'
+import type { DataClass } from '../wire/node-message'
+import type { Body, Follow, Hello, Hold, Reason, Role, SavedBy } from '../wire/outbox-messages'
+import type { Entry } from './entry'
+import { type Link, newLink } from './link'
+import type { Outbox, Page } from './pages'
+
+/** The position of a store in the network, as far as its options determine it. */
+export interface Topology {
+  /** True if it listens, or has `authorize` or `canApply`. */
+  readonly decides: boolean
+  readonly authorizes: boolean
+  /** The number of transports that are declared to connect it to a server. */
+  readonly dials: number
+  /** True if a transport does not declare its role. */
+  readonly mayDial: boolean
+  /** True if it has a relay engine. */
+  readonly isRelayed: boolean
+  readonly hasPeers: boolean
+  /** The maps whose rows it checks with rules, and their parents. An edge holds them whole. */
+  readonly ruledMaps?: readonly { readonly of: DataClass; readonly name: string }[]
+}
+
+/** The levels of contact that a storage can have had with a server, from the least to the most direct. */
+export const contactLevels = ['no peers', 'none', 'through a neighbor', 'directly'] as const
+export type Contacted = (typeof contactLevels)[number]
+
+export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
+  readonly role: Role
+  /** True if it checks the changes of its peers. */
+  readonly decides: boolean
+  /**
+   * True if it also has a server of its own. The storage remembers this, because a transport may not declare its role.
+   */
+  readonly isEdge: boolean
+  /** The names (`ownerOf`) of its earlier nodes. A tab without a name adopts that of the storage. */
+  readonly earlierOwners: readonly string[]
+  /** True if this store or a neighbor dials a server, or has met one. */
+  readonly expectsServer: boolean
+  readonly contacted: Contacted
+  /** True once this node has synced with a server directly. */
+  readonly hasMetServer: boolean
+  readonly contacts: OrderedMap<Contact>
+  /** True once a peer has connected with which some fields are not shared. */
+  readonly hidesFields: boolean
+  /**
+   * True once it has had a peer other than its authority. `outbox/serving.ts` is then loaded, so no step waits for that code.
+   */
+  readonly isServing: boolean
+  /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
+  readonly upstream: string | undefined
+  /** Counts the `follow` and `hold` messages of this node. */
+  readonly round: number
+  /** The last `hello` that was announced. */
+  readonly hello: Hello | undefined
+  /** The peers that wait to learn what the authority has saved. */
+  readonly awaiting: readonly string[]
+  /** The timers that are running. */
+  readonly timers: Readonly<Partial<Record<TimerName, boolean>>>
+  /** The progress when the `stall` timer was set, and how many times in a row that timer has found none. */
+  readonly stall: { readonly mark: string; readonly count: number }
+  readonly fence?: Fence | undefined
+}
+
+/** Keeps the changes that follow a call from reaching an authority (`guarantees/actions/call-order.ts`). */
+export interface Fence {
+  /** The entries that may leave. */
+  readonly dots: Readonly<Record<DataClass, CausalContext>>
+  /** True if it also applies to other peers, because no tab knows the call yet. */
+  readonly isForAll?: boolean
+  /** True while a call is in flight, so that the wait is no stall. */
+  readonly awaitsResult?: boolean
+}
+
+export type TimerName = 'submit' | 'upload' | 'saved' | 'stall' | 'role' | 'holds' | 'repairs' | 'authors' | 'tab'
+
+export interface ClassOutbox {
+  readonly ledger: Ledger
+  /** An authority's voids that are not saved yet. No peer may learn them. */
+  readonly unsavedVoids: CausalContext
+  readonly servers: ServerCoordination
+  /** Why the latest changes were rejected. */
+  readonly reasons: readonly Reason[]
+  /** An authority's latest voids, with all the fields that they had written as `data`. */
+  readonly voided?: readonly Reason[] | undefined
+  /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
+  readonly repaired: CausalContext
+  /**
+   * A follower's changes that must not be undone: they are about to be rejected, or their undo would restore rejected
+   * content.
+   */
+  readonly irreversible: CausalContext
+  readonly follower: Follower | undefined
+  readonly disk: OutboxDisk
+}
+
+/** An authority's state for coordinating with other authorities (`outbox/peers/holds.ts`). */
+export interface ServerCoordination {
+  /** The dots about which it has promised not to decide alone. */
+  readonly holds: CausalContext
+  readonly waiting: readonly HoldRound[]
+  /** The hold requests that it has not answered yet. */
+  readonly asked: readonly Hold[]
+  /** The dots that the stream of its relay engine is known to have. */
+  readonly streamed: CausalContext
+  /** The dots of the last repair that no other server has delivered in time. */
+  readonly overdue: CausalContext
+  /** The peers whose entries wait for the authors of lost rows, and the end of that wait. */
+  readonly forAuthors?: { readonly untilMs: number; readonly senders: readonly string[] } | undefined
+  /** The lost dots of the rows that a rule has kept a client from returning. */
+  readonly refusedRows?: CausalContext | undefined
+  /** The record of `outbox/repair/row-versions.ts`. */
+  readonly rowVersions?: Uint8Array | undefined
+}
+
+/** Entries that wait until all other authorities have granted a hold on their dots. */
+export interface HoldRound {
+  readonly from: string
+  readonly entries: readonly Entry[]
+  readonly dots: CausalContext
+  readonly round: number
+  readonly sinceMs: number
+  readonly asked: readonly string[]
+  readonly answered: readonly string[]
+  /** The dots that another server has decided. They must arrive first. */
+  readonly needs: CausalContext
+  readonly isReported?: boolean
+}
+
+export interface Follower {
+  /** Confirmed state joined with the outbox. The application reads and changes this replica. */
+  readonly shown: Replica<AnyCrdt>
+  readonly outbox: Outbox
+  /** True if `shown` has changes that confirmed state lacks. */
+  readonly hasPending: boolean
+  /**
+   * False if the authority may accept a pending change in another form than `shown` has, after a rebase or with lower
+   * timestamps.
+   */
+  readonly isExact: boolean
+  /** The dots that the authority has reported as saved since the last `follow`. */
+  readonly durable: CausalContext
+  /** With several members, the dots that each is known to have saved. */
+  readonly savedBy: readonly SavedBy[]
+  /** The dots for which receipts wait for `saved` reports. */
+  readonly wanted: CausalContext
+  /** The entries that an edge has accepted for the time being. */
+  readonly provisional: CausalContext
+  /** Confirmed dots that no authority has vouched for: imports, and the data of an earlier release. */
+  readonly unverified: CausalContext
+  /** The handshake and the confirmed dots of the last repair. This store may have had their only copy. */
+  readonly lastRepair?: { readonly round: number; readonly dots: CausalContext } | undefined
+  /** True while a client of several servers offers its upstream the changes that they have all lost. */
+  readonly isOffering: boolean
+  /** True if the upstream had no data at the last handshake. */
+  readonly isUpstreamEmpty?: boolean | undefined
+  /**
+   * Dots that the authority has neither accepted nor rejected. Their receipts are `unknown`, unless `reasons` covers
+   * them.
+   */
+  readonly doubtful: CausalContext
+  readonly reset: Reset | undefined
+  readonly lastReset?: LastReset | undefined
+  /** The entries of a long upload that a server wants one by one. They may not arrive on the same connection. */
+  readonly unjoined?: CausalContext | undefined
+  /** The dots of the outbox after the last own change. */
+  readonly noted: CausalContext
+  /** The rejections that the application knows. A neighbor that is behind can return their entries. */
+  readonly reported: CausalContext
+}
+
+/** While a follower fetches confirmed state again, the old one stays in use. */
+export interface Reset {
+  readonly old: Replica<AnyCrdt>
+  /** The ledger and the hidden fields of the new state. */
+  readonly ledger: Ledger
+  readonly lacks: FieldSet
+  /** Why the authority refused fields of the old state. */
+  readonly refusals: readonly Reason[]
+  /** True if the upstream has no data of this class, so that it may send no handshake. */
+  readonly isEmpty: boolean
+}
+
+/** The facts of a reset that outlast it (`outbox/repair/last-reset.ts`). */
+interface LastReset {
+  /** Once the reset has finished, only the refusals of rows. */
+  readonly refusals: readonly Reason[]
+  /** Undefined once it has finished. */
+  readonly start?: { readonly connection: Contact['event']; readonly version: Replica<AnyCrdt> }
+}
+
+export interface OutboxDisk {
+  /** True if the outbox or the ledger record has changed since the last write. */
+  readonly isDirty: boolean
+  readonly isLedgerDirty: boolean
+  readonly unsavedRowVersions?: Uint8Array | undefined
+  /** The write in progress, with the shown dots, the voids and the holds that it saves. */
+  readonly writing:
+    | ({ readonly token: number } & Readonly<Record<'seen' | 'voids' | 'holds', CausalContext>>)
+    | undefined
+  /** The holds that would survive a crash. */
+  readonly holds: CausalContext
+  /** The shown dots that would survive a crash. Undefined without a disk, where nothing gets safer. */
+  readonly saved: CausalContext | undefined
+  /** The records of the outbox: a page, or recent entries up to a position. */
+  readonly records: readonly { readonly number: number; readonly content: Page | number }[]
+  readonly next: number
+}
+
+/** A connected peer. */
+export interface Contact extends Readonly<Record<DataClass, Link>> {
+  readonly event: Connected
+  /** Undefined until it has announced its role. */
+  readonly hello: Hello | undefined
+  /** True if it has asked for this store's role, and so does not assume one. */
+  readonly hasAsked: boolean
+  /** True while its list of the entries that it holds is arriving (`outbox/tabs/held-entries.ts`). */
+  readonly isListing?: boolean
+  /**
+   * True if the two exchange their changes by anti-entropy alone: they are equals, or the peer is of an earlier
+   * release.
+   */
+  readonly isDirect: boolean
+  /** Set while this node follows it. */
+  readonly source: Source | undefined
+  /** True while it follows this node. */
+  readonly isSink: boolean
+  /** Its `follow`, while this node cannot answer yet. */
+  readonly asked: Follow | undefined
+  /** Why its last repair was refused, by class. */
+  readonly refusals: Readonly<Partial<Record<DataClass, readonly Reason[]>>>
+  readonly isSlow: boolean
+  /** The chunks of long messages that wait to be sent, and those that have arrived. */
+  readonly queue: readonly Body[]
+  readonly chunks: readonly Uint8Array[]
+  /** Set by the first long upload to it. `outbox/client/uploading.ts` is then loaded, so no step waits for that code. */
+  readonly upload?: Upload
+}
+
+export interface Upload {
+  /** The size of the next part. */
+  readonly partBytes: number
+  /** The estimated size of the entries that are not in a part yet. */
+  readonly bytesAfter: number
+  /** Until then, parts may still be in flight to an earlier release, whose connection does not report that. */
+  readonly dueMs: number
+}
+
+export interface Source {
+  readonly round: number
+  readonly isOpen: boolean
+  /** True if `follow` included the sync handshake. */
+  readonly hasHello: boolean
+  /** The term of `follow` that lets the follower keep changes which the source lacks. */
+  readonly isMutual: boolean
+  /**
+   * The ledgers of this source. They are tracked only once the follower's own ledgers combine those of several sources.
+   */
+  readonly ledgers?: { readonly [Of in DataClass]?: Ledger }
+}
+
+/** The initial state of a connected peer. */
+export const newContact: Omit<Contact, 'event' | 'hello' | 'hasAsked' | 'isSlow'> = {
+  isDirect: false,
+  source: undefined,
+  isSink: false,
+  asked: undefined,
+  refusals: {},
+  queue: [],
+  chunks: [],
+  eventual: newLink,
+  causal: newLink,
+}
+
+/** The state of a node before its start. */
+export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): OutboxState => {
+  const none = emptyContext()
+  const disk = {
+    isDirty: false,
+    isLedgerDirty: false,
+    writing: undefined,
+    saved: none,
+    holds: none,
+    records: [],
+    next: 1,
+  }
+  const empty = {
+    ledger: emptyLedger,
+    unsavedVoids: none,
+    servers: { holds: none, waiting: [], asked: [], streamed: none, overdue: none },
+    reasons: [],
+    repaired: none,
+    irreversible: none,
+    follower: undefined,
+    disk,
+  }
+  return {
+    eventual: empty,
+    causal: empty,
+    role: 'equal',
+    decides: false,
+    isEdge: false,
+    earlierOwners: [],
+    expectsServer: false,
+    contacted: 'no peers',
+    hasMetServer: false,
+    contacts: orderedMap(),
+    hidesFields: false,
+    isServing: false,
+    upstream: undefined,
+    round: 0,
+    hello: undefined,
+    awaiting: [],
+    timers: {},
+    stall: { mark: '', count: 0 },
+  }
+})

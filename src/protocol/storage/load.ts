@@ -1,0 +1,164 @@
+/**
+ * Loads eventual or causal data at the start. Each record is merged, kept unread for a newer release, or dropped as
+ * damaged.
+ */
+
+import { isWhole } from '../../codec/envelope'
+import type { Limits } from '../../codec/format'
+import { DecodeError } from '../../codec/format'
+import { invariant, show } from '../../core/base/error'
+import type { Steps } from '../../core/base/steps'
+import { findLast } from '../../core/collections/arrays'
+import { decode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDelta } from '../../replica/replica'
+import type { AnyCrdt, Schemas } from '../../types/contract'
+import type { DataClass } from '../wire/node-message'
+import type { ClassDisk, DiskRecord } from './record-log'
+import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './record-log'
+
+export interface Loaded<T extends AnyCrdt> {
+  readonly version: Delta<T>
+  readonly disk: ClassDisk<T>
+  /** Keys of records that could not be read. */
+  readonly damaged: readonly string[]
+  /** Keys of intact records that only a newer release can read, and of causal records that may depend on them. */
+  readonly kept: readonly string[]
+  /** Keys of records to delete. */
+  readonly useless: readonly string[]
+  /** Keys of markers to write (see `markKey`). */
+  readonly marks: readonly string[]
+  /** The encoded `version`, if it was prepared to replace the records. */
+  readonly snapshot?: Uint8Array
+}
+
+/** A start that finds more records than this replaces them with a snapshot. */
+export const recordsMax = 64
+
+/** The stored records of one class of data, and how to read them. */
+export type Stored<T extends AnyCrdt> = [
+  type: T,
+  of: DataClass,
+  records: ReadonlyMap<string, Uint8Array>,
+  torn: readonly string[],
+  schemas?: Schemas | undefined,
+  isOrdered?: boolean,
+]
+
+/** The long parts of loading, as work that can pause. */
+interface Stepwise<T extends AnyCrdt> {
+  /** Returns undefined for a record that it cannot read. */
+  readonly decode: (bytes: Uint8Array) => Steps<Delta<T> | undefined>
+  readonly merge: (version: Delta<T>, delta: Delta<T>) => Steps<Delta<T>>
+}
+
+/**
+ * Reads and merges all records, except those in a newer format, which are *kept* unread.
+ *
+ * Each key is written once and later deleted. So a torn write leaves no bytes. If a key reported as torn has bytes, its
+ * deletion was interrupted and it is intact.
+ *
+ * A causal record after a damaged or kept one may lack its causes, so it is not merged. But later writes of this
+ * release cannot depend on records that it could not read. So kept records get a marker, and are read last.
+ *
+ * @throws InvariantError `schema` when a record is of another type.
+ */
+export function load<T extends AnyCrdt>(...stored: Stored<T>): Loaded<T> {
+  return loading(stored).next().value as Loaded<T>
+}
+
+/** Does the work of `load`. It yields only inside `stepwise`. */
+export function* loading<T extends AnyCrdt>(
+  [type, of, records, torn, schemas, isOrdered = of === 'causal']: Stored<T>,
+  stepwise?: Stepwise<T>,
+): Steps<Loaded<T>> {
+  const keys = [...records.keys(), ...torn]
+  const wholes = numbersOf(recordKey(of, '', true), keys)
+  const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
+  const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
+  // Start at the latest snapshot that is not damaged. A valid checksum is enough here, to avoid decoding it twice.
+  const start = findLast(wholes, number => {
+    const bytes = records.get(keyOf(number))
+    return bytes !== undefined && (isWhole(bytes) || read(type, keyOf(number), bytes) !== 'damaged')
+  })
+  const marked = numbersOf(markKey(of, ''), keys)
+  const isMarked = (number: number): boolean => marked.includes(number)
+  const found: DiskRecord<T>[] = []
+  const damaged: string[] = []
+  const useless: string[] = []
+  const kept: number[] = []
+  let version = emptyDelta(type)
+  for (const number of [...all.filter(each => !isMarked(each)), ...all.filter(isMarked)]) {
+    const key = keyOf(number)
+    const bytes = records.get(key)
+    if (number < (start ?? 0)) useless.push(key)
+    else if (isOrdered && kept.length > 0) kept.push(number)
+    else if (bytes === undefined) damaged.push(key)
+    else if (isOrdered && damaged.length > 0) useless.push(key)
+    else {
+      const delta = (stepwise && (yield* stepwise.decode(bytes))) ?? read(type, key, bytes, schemas)
+      if (delta === 'damaged') damaged.push(key)
+      else if (delta === 'kept') kept.push(number)
+      else {
+        version = stepwise ? yield* stepwise.merge(version, delta) : merge(type, version, delta)
+        found.push(recordOf(number, weightOf(type, delta, bytes), delta, wholes.includes(number)))
+      }
+    }
+  }
+  found.sort((a, b) => a.number - b.number)
+  const last = all.at(-1)
+  const marksOf = (numbers: readonly number[]) => numbers.map(number => markKey(of, number))
+  return {
+    version,
+    disk: last === undefined ? emptyDisk() : diskOf(found, last + 1, version.seen),
+    damaged,
+    kept: kept.map(keyOf),
+    useless: [...damaged, ...useless, ...marksOf(marked.filter(number => !kept.includes(number)))],
+    marks: isOrdered ? marksOf(kept.filter(number => !isMarked(number))) : [],
+  }
+}
+
+/** Returns the key of an empty record that marks a kept one: later records were written without reading it. */
+function markKey(of: DataClass, number: number | ''): string {
+  return `${of}/kept/${number}`
+}
+
+/** Returns the numbers of the records with a key prefix, ascending. */
+export function numbersOf(prefix: string, keys: readonly string[]): readonly number[] {
+  const numbers = keys.filter(key => key.startsWith(prefix)).map(key => Number(key.slice(prefix.length)))
+  if (numbers.length === 0) return numbers
+  return [...new Set(numbers)].filter(number => Number.isSafeInteger(number) && number > 0).sort((a, b) => a - b)
+}
+
+/** Stored data is read whatever its size. Limits apply only to data from peers. */
+export const noLimits: Limits = { sizeMax: Infinity, depthMax: Infinity }
+
+function read<T extends AnyCrdt>(
+  type: T,
+  key: string,
+  bytes: Uint8Array,
+  schemas?: Schemas,
+): Delta<T> | 'damaged' | 'kept' {
+  try {
+    return decode(type, bytes, { ...noLimits, schemas })
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    const { code, message } = error
+    invariant(code !== 'type', 'schema', () => {
+      return (
+        `The record ${key} on disk is of another type. ${message} Declare the change with evolve(previousSchema, …) ` +
+        'of meldkit/schema, or give the changed field a new name. Nothing was written.'
+      )
+    })
+    // Fail instead of skipping the record, because its other fields would then show as empty.
+    invariant(code !== 'upgrade' || schemas === undefined, 'schema', () => {
+      return (
+        `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. ` +
+        'Keep it in the schema, or remove it with evolve(previousSchema, …) and removed() of meldkit/schema. ' +
+        'Nothing was written.'
+      )
+    })
+    // A valid checksum means that it was written like this. If a bug prevents reading it, a later release may succeed.
+    return code === 'version' || isWhole(bytes) ? 'kept' : 'damaged'
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Release 0ea9a66 *retired* writers whose only remaining data was counter values, and replaced them with one *summary
+ * writer*. That writer's id identifies the *edition* of the data.
+ *
+ * Versions of two editions are never merged. Without the retired writers, a removed element looks like one that has not
+ * arrived.
+ */
+
+import type { CausalContext } from '../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import { firstReplica, getOf } from '../../clocks/replica-map'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { hasDots } from '../base/ledger'
+
+const summaryName = '~retired'
+
+export const isSummary = (id: ReplicaId): boolean => replicaIdParts(id).name === summaryName
+
+/** Returns the summary writer of a version, or an empty text if no writer was retired. O(log w). */
+export function editionOf(seen: CausalContext): ReplicaId | '' {
+  const next = firstReplica(seen, summaryName as ReplicaId)
+  return next !== undefined && isSummary(next) ? next : ''
+}
+
+/**
+ * Returns true if a version can be merged into a replica: it has the same edition, or only writers that cannot be
+ * retired there.
+ */
+export function fitsEdition(replica: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): boolean {
+  const [here, there] = [editionOf(replica.seen), editionOf(seen)]
+  if (here === there || !hasDots(replica.seen)) return true
+  // The summary writer has the timestamp of the last change that it replaces.
+  const since = getOf(replica.chains, here as ReplicaId)?.at(-1)?.stamp ?? 0
+  return there === '' && chains.values.every(marks => (marks.at(-1)?.stamp ?? 0) > since)
+}

@@ -1,0 +1,222 @@
+/**
+ * The log of records that stores eventual or causal data. Each write adds one record with all deltas since the last
+ * write. Small adjacent records are merged, as in an LSM tree.
+ *
+ * So loading is O(state), and no single write is. `replicated/class-data.ts` decides when to write, and `load.ts` reads the log.
+ */
+
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import { once } from '../../core/base/memo'
+import { encode, encodeQuickly } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { bytesOf, isLong } from '../sync/core/item-size'
+import type { SyncView } from '../sync/core/sync'
+import type { DataClass } from '../wire/node-message'
+
+export interface ClassState<T extends AnyCrdt> {
+  /** The state of its sync machine; `sync.replica` is the newest version. */
+  readonly sync: SyncView<T>
+  readonly disk: ClassDisk<T>
+  /** The number of dots (change ids) that all members had saved at this instance's last compaction. */
+  readonly compactedDots: number
+  readonly deferred: readonly DeferredMerge[]
+}
+
+/** A version that cannot be merged yet, and the fields that it lacks. See `old-storage/old-storage.ts`. */
+export interface DeferredMerge {
+  readonly number: number
+  readonly version: Delta<AnyCrdt>
+  readonly lacks: readonly string[]
+}
+
+/** The stored records, the running write and the queued deltas. */
+export interface ClassDisk<T extends AnyCrdt> {
+  /** The deltas since the last write, newest first. */
+  readonly gathered: Gathered<T> | undefined
+  readonly writing: Writing<T> | undefined
+  /** The stored records, ascending by number. */
+  readonly records: readonly DiskRecord<T>[]
+  /** The number of the next record. */
+  readonly next: number
+  /** The changes that would survive a crash. */
+  readonly saved: CausalContext
+  /** True if the next record supersedes all earlier ones. */
+  readonly isReplaced: boolean
+}
+
+/** A linked list of deltas that wait for the next write. */
+interface Gathered<T extends AnyCrdt> {
+  readonly delta: Delta<T>
+  readonly bytes: Uint8Array | undefined
+  readonly older: Gathered<T> | undefined
+}
+
+/** A record on disk: the join of some changes. */
+export interface DiskRecord<T extends AnyCrdt> {
+  readonly number: number
+  readonly size: number
+  /** Its content, kept only while it is small enough to be merged with adjacent records. */
+  readonly delta: Delta<T> | undefined
+  /** True if it supersedes all earlier records. */
+  readonly isWhole: boolean
+}
+
+/** A running write. */
+interface Writing<T extends AnyCrdt> {
+  readonly token: number
+  readonly record: DiskRecord<T>
+  /** The records merged into the new one. They are deleted once it is on disk. */
+  readonly replaced: readonly DiskRecord<T>[]
+  /** The changes that are on disk after this write. */
+  readonly seen: CausalContext
+  /** The state that is on disk after this write. A room server copies its rows to other systems. */
+  readonly state: unknown
+}
+
+/** The size limit of a merged record, which keeps a merge within a few milliseconds. */
+const mergedMax = 65_536
+/** A smaller record is soon merged again, so it is not worth compressing. */
+const shortLivedMax = 512
+/** A `size` that marks a record whose content is already part of the next write. */
+const supersededSize = -1
+
+/** The only constructor on the path of a change, so that all states share a hidden class. A spread is much slower. */
+export function diskOf<T extends AnyCrdt>(
+  records: readonly DiskRecord<T>[],
+  next: number,
+  saved: CausalContext,
+  isReplaced = false,
+  gathered?: Gathered<T>,
+  writing?: Writing<T>,
+): ClassDisk<T> {
+  return { gathered, writing, records, next, saved, isReplaced }
+}
+
+export const emptyDisk: () => ClassDisk<never> = /* @__PURE__ */ once(() => diskOf([], 1, emptyContext()))
+
+/** A record that supersedes all earlier ones has a special key, so that loading does not merge it with them. */
+export function recordKey(of: DataClass, number: number | '', isWhole = false): string {
+  return isWhole ? `${of}/whole/${number}` : `${of}/${number}`
+}
+
+/** Queues a delta for the next write. Without a disk, only the last one is kept, as a sign that a write is due. */
+export function gather<T extends AnyCrdt>(
+  { gathered, writing, records, next, saved, isReplaced }: ClassDisk<T>,
+  delta: Delta<T>,
+  bytes: Uint8Array | undefined,
+  isVolatile: boolean,
+): ClassDisk<T> {
+  const older = isVolatile ? undefined : gathered
+  return diskOf(records, next, saved, isReplaced, { delta, bytes, older }, writing)
+}
+
+/**
+ * Returns the next record, or undefined if nothing is queued or a write is running. Without a disk, its bytes are
+ * empty.
+ */
+export function nextRecord<T extends AnyCrdt>(
+  type: T,
+  { gathered, writing, records, next, isReplaced }: ClassDisk<T>,
+  isVolatile: boolean,
+):
+  | { readonly record: DiskRecord<T>; readonly bytes: Uint8Array; readonly replaced: readonly DiskRecord<T>[] }
+  | undefined {
+  if (gathered === undefined || writing !== undefined) return undefined
+  if (isVolatile)
+    return { record: recordOf(next, 0, undefined, isReplaced), bytes: new Uint8Array(), replaced: records }
+  let delta = joinOf(type, gathered)
+  let bytes = (gathered.older === undefined ? gathered.bytes : undefined) ?? encodeRecord(type, delta)
+  const own = weightOf(type, delta, bytes)
+  let size = own
+  let from = records.length
+  // A much larger record is not merged, so each byte is written O(log n) times.
+  for (; from > 0; from--) {
+    const neighbour = records[from - 1] as DiskRecord<T>
+    if (neighbour.size === supersededSize) continue
+    if (neighbour.delta === undefined || neighbour.size > 2 * size || neighbour.size + size > mergedMax) break
+    delta = merge(type, neighbour.delta, delta)
+    size += neighbour.size
+  }
+  if (size > own) bytes = size < shortLivedMax ? encodeQuickly(type, delta) : encode(type, delta)
+  return {
+    record: recordOf(next, weightOf(type, delta, bytes), delta, isReplaced),
+    bytes,
+    replaced: records.slice(from),
+  }
+}
+
+/**
+ * Returns the size that decides about merging. Repetitive text compresses to almost nothing, but must not be compressed
+ * again with each keystroke.
+ */
+export function weightOf<T extends AnyCrdt>(type: T, { state }: Delta<T>, { length }: Uint8Array): number {
+  return length > mergedMax / 2 ? length : Math.max(length, bytesOf(type, state) >> 2)
+}
+
+/** A large delta uses fast encoding, because full compression would block the node. */
+function encodeRecord<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array {
+  return isLong(type, delta.state) ? encodeQuickly(type, delta) : encode(type, delta)
+}
+
+/** Merges the oldest first, so that each removal finds its target. */
+function joinOf<T extends AnyCrdt>(type: T, gathered: Gathered<T>): Delta<T> {
+  if (gathered.older === undefined) return gathered.delta
+  const deltas: Delta<T>[] = []
+  for (let each: Gathered<T> | undefined = gathered; each !== undefined; each = each.older) deltas.push(each.delta)
+  return deltas.reduceRight((joined, delta) => merge(type, joined, delta))
+}
+
+/** Only a small record keeps its content in memory. */
+export function recordOf<T extends AnyCrdt>(
+  number: number,
+  size: number,
+  delta: Delta<T> | undefined,
+  isWhole: boolean,
+): DiskRecord<T> {
+  return { number, size, delta: size > mergedMax / 2 ? undefined : delta, isWhole }
+}
+
+/** Returns the state after a write has started. */
+export function writingOf<T extends AnyCrdt>(
+  { records, next, saved }: ClassDisk<T>,
+  writing: Writing<T>,
+): ClassDisk<T> {
+  return diskOf(records, next + 1, saved, false, undefined, writing)
+}
+
+/** Returns the state in which these changes count as saved. */
+export function savedAt<T extends AnyCrdt>(disk: ClassDisk<T>, saved: CausalContext): ClassDisk<T> {
+  return diskOf(disk.records, disk.next, saved, disk.isReplaced, disk.gathered, disk.writing)
+}
+
+/** Returns the state after a write has completed. */
+export function written<T extends AnyCrdt>(
+  { gathered, records, next, isReplaced }: ClassDisk<T>,
+  { record, replaced, seen }: Writing<T>,
+): ClassDisk<T> {
+  const kept = records.filter(each => !replaced.includes(each))
+  return diskOf([...kept, record], next, seen, isReplaced, gathered)
+}
+
+/** Queues a snapshot that will replace all records. */
+export function rewritten<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>, bytes?: Uint8Array): ClassDisk<T> {
+  const gathered = { delta: deltaOf(version), bytes, older: undefined }
+  return { ...disk, gathered, records: disk.records.map(withoutContent) }
+}
+
+/** Discards the stored data, and queues a different version to replace it. */
+export function replaced<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>): ClassDisk<T> {
+  const { writing } = disk
+  return {
+    ...rewritten(disk, version),
+    writing: writing && { ...writing, record: withoutContent(writing.record), seen: emptyContext() },
+    saved: emptyContext(),
+    isReplaced: true,
+  }
+}
+
+function withoutContent<T extends AnyCrdt>({ number, isWhole }: DiskRecord<T>): DiskRecord<T> {
+  return recordOf(number, supersededSize, undefined, isWhole)
+}

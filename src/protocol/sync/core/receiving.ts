@@ -1,0 +1,126 @@
+/**
+ * Handles rejections and intervals (runs of consecutive deltas) that arrive out of order, and bundles the change
+ * filter. A client that receives only from its server never loads this code.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. *Dots* are the ids
+ * of changes: a writer and a counter.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+} from '../../../clocks/causal-context'
+import { authoredDots } from '../../../clocks/initial-writer'
+import { findLastIndex } from '../../../core/collections/arrays'
+import type { AnyCrdt } from '../../../types/contract'
+import { accepts } from './change-filter'
+import { entriesFrom, type Outbox, type OutboxEntry, outboxEnd } from './delta-buffer'
+import type { Receiver, ReceivingExtension, Sender, Step } from './extensions'
+import { sendAck } from './handshake'
+import { nonEmptyLeaves } from './leaf-fields'
+import { applyBytes } from './receive-changes'
+import { activePeer, currentPeer, note } from './step'
+import { advanceInbox, heldBytes, hold, rewind } from './stream'
+import type { MessageOf } from './sync-message'
+
+/**
+ * Joins the held intervals that are now in order. One without bytes was joined when it arrived. The peer resends one
+ * that fails.
+ */
+export function releaseAll(step: Step, peer: Sender): void {
+  for (;;) {
+    const { life, position, early } = peer.inbox
+    const [first] = early
+    if (first === undefined || first.from > position) return
+    peer.inbox = { life, position, early: early.slice(1) }
+    if (first.bytes === undefined || applyBytes(step, peer, life, first.bytes)) advanceInbox(peer, first.upTo)
+  }
+}
+
+/**
+ * Holds an early interval, or joins it without advancing the inbox. With a change filter it is always held, because
+ * rejecting an earlier interval would leave a gap.
+ */
+function receiveEarly(step: Step, peer: Sender, { from, upTo, bytes, session }: MessageOf<'changes'>): void {
+  const { options, state } = step
+  const { inbox } = peer
+  note(step, 'gap in delta interval')
+  // A compact change cannot be decoded without the changes before it.
+  if (bytes.length === 0) return
+  const isHeld = options.delivery === 'causal' || options.judge !== undefined || state.barred.length > 0
+  if (!isHeld && !applyBytes(step, peer, session, bytes)) return
+  let free = options.heldBytesMax
+  for (const other of state.peers.values()) if (other !== peer && other.inbox) free -= heldBytes(other.inbox)
+  peer.inbox = hold(inbox, { from, upTo, bytes: isHeld ? bytes : undefined }, free)
+  if (peer.inbox === inbox && isHeld) note(step, 'early interval dropped')
+  sendAck(step, peer)
+}
+
+/** Resends rejected deltas one at a time. When a single one is rejected, reports it and stops the stream. */
+function receiveRejection(step: Step, name: string, message: MessageOf<'rejected'>): void {
+  const { state } = step
+  const { again, data, reason, word, wallMs } = message
+  const known = currentPeer(step, name, message)
+  const seen = authoredDots(message.seen)
+  if (!known) note(step, 'old session dropped')
+  // Ignore duplicates: the peer repeats its rejection for each retry.
+  if (!known || known.out.isStopped || contextLeq(seen, known.seen)) return
+  const { out } = known
+  const [flight] = out.flights
+  const isSingle = out.base < out.singlyUpTo
+  // Ignore a rejection of an earlier message. The one in flight gets its own answer.
+  if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
+  const [entries, upTo] = entriesWith(state.outbox, out.base, seen)
+  const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
+  const hasOlder = !contextLeq(seen, covered)
+  // Changes from before the outbox can be sent separately only while `begin`, the state at its start, is kept.
+  const canSplit = hasOlder ? entries.length > 0 && state.begin !== undefined : entries.length > 1
+  const isSplit = canSplit && !isSingle
+  const peer = activePeer(step, name) as Receiver
+  peer.transfer = undefined
+  peer.download = undefined
+  rewind(peer.out)
+  Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
+
+  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
+  const isFromServer = ({ from = name }: { readonly from: string | undefined }): boolean => {
+    const source = state.peers.get(from)
+    return from !== name && source?.role === 'server' && !source.isLost
+  }
+  // Another server's snapshot cannot be sent separately from later changes. Replacing the state with that of each
+  // server in turn would never end.
+  const { copied } = state
+  const isOfOtherServer = hasOlder
+    ? copied && isFromServer(copied) && !contextsDisjoint(copied.seen, seen)
+    : entries.every(isFromServer)
+
+  if (isSplit) step.sending?.sendTo(step, name)
+  // The two servers settle this directly. If this node discarded the change, its source would send it again.
+  else if (isOfOtherServer) note(step, 'change of another server rejected')
+  else {
+    const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
+    const isLocal = entries.every(({ from }) => from === undefined)
+    const origin = isMixed ? 'mixed' : isLocal ? 'made' : 'passed'
+    // If the rejection includes changes from before the outbox, its entries do not show which fields are at fault.
+    const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
+    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
+  }
+}
+
+/** Returns the entries from position `base` on that contain some of the dots, and the position after the last one. */
+function entriesWith(outbox: Outbox<AnyCrdt>, base: number, dots: CausalContext): [OutboxEntry<AnyCrdt>[], number] {
+  const entries = [...entriesFrom(outbox, base)]
+  const matches = ({ delta }: OutboxEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
+  return [entries.filter(matches), outboxEnd(outbox) - entries.length + findLastIndex(entries, matches) + 1]
+}
+
+function changedFields(type: AnyCrdt, entries: readonly OutboxEntry<AnyCrdt>[]): string[] {
+  return [
+    ...new Set(entries.flatMap(({ delta }) => nonEmptyLeaves(type, delta.state)).map(({ names }) => names[0] ?? '')),
+  ]
+}
+
+export const receiving: ReceivingExtension = { accepts, receiveRejection, receiveEarly, releaseAll }

@@ -1,0 +1,285 @@
+/**
+ * Splits a large state into fragments and assembles them. Each fragment is encoded or decoded in a few milliseconds.
+ *
+ * The head carries the causal context, and each fragment some entries. Fragments may arrive twice and in any order.
+ */
+
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
+import { type ByteWriter, quickWriter } from '../../../codec/byte-writer'
+import { seal, unseal } from '../../../codec/envelope'
+import { DecodeError, type Limits, type MemoryLimits, sizeMaxDefault } from '../../../codec/format'
+import { heapSize } from '../../../core/base/heap-size'
+import { memoByIdentity } from '../../../core/base/memo'
+import type { AnyChamp } from '../../../core/collections/champ'
+import { champSlice } from '../../../core/collections/champ-join'
+import { decode, encode } from '../../../replica/encode'
+import { type Delta, deltaOf } from '../../../replica/replica'
+import type { AnyCrdt, State } from '../../../types/contract'
+import { namedForm } from '../../../types/named-fields'
+import { fingerprintOf, shapeOf } from '../../../types/shape'
+import { bytesOf, noBytes } from '../core/item-size'
+import { leafFieldsOf, withLeafField } from '../core/leaf-fields'
+import type { Estimate, MessageOf } from '../core/sync-message'
+import { shareMeter } from './estimate'
+
+// The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
+//
+// The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
+// rest follow when the peer reports progress. Parts are used on reliable connections only.
+
+export type Fragment = MessageOf<'fragment'> & Estimate
+export type Part = MessageOf<'part'> & Estimate
+
+/** The progress of a fragment that is sent in parts. */
+export interface PartProgress {
+  readonly fragment: Fragment
+
+  readonly sent: number
+}
+
+export function partOf(fragment: Fragment, from: number, partBytes: number): Part {
+  const { bytes } = fragment
+  // With many writers the head is as long as a part, so only the first part has it.
+  const head = from === 0 ? fragment.head : undefined
+  return {
+    ...fragment,
+    kind: 'part',
+    head,
+    from,
+    size: bytes.length,
+    bytes: bytes.subarray(from, from + partBytes),
+    whole: bytes,
+    bytesAfter: (fragment.bytesAfter ?? 0) + Math.max(0, bytes.length - from - partBytes),
+  }
+}
+
+/** The received part of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
+export interface PartialFragment {
+  readonly number: number
+  readonly size: number
+  readonly had: number
+  readonly bytes: Uint8Array
+}
+
+/**
+ * Appends a part, or ignores it if it is out of order. Allocates at most twice the bytes received.
+ *
+ * @throws DecodeError when the whole would be too large.
+ */
+export function withPart(known: PartialFragment | undefined, part: Part, limits: MemoryLimits): PartialFragment {
+  const { number, size, from, bytes } = part
+  const sizeMax = limits.sizeMax ?? sizeMaxDefault
+  if (size > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, size)
+  limits.memory?.take(size)
+  const before = known?.number === number && known.size === size ? known : { number, size, had: 0, bytes: noBytes }
+  const had = from + bytes.length
+  if (from !== before.had || bytes.length === 0 || had > size) return before
+  let room = before.bytes
+  if (had > room.length) {
+    room = new Uint8Array(Math.min(size, Math.max(had, 2 * room.length)))
+    room.set(before.bytes)
+  }
+  room.set(bytes, from)
+  return { number, size, had, bytes: room }
+}
+
+/** The size limit of a fragment, unless a single entry is larger. */
+const bytesMax = 64 * 1024
+/** About 3 ms of work. Smaller fragments compress worse, and take a third more bytes than the unsplit state. */
+const entriesMax = 2500
+const entriesFirst = 200
+/** A text or list with at most this many entries is not split, because it compresses better whole. */
+const wholeMax = 500
+/** A sequence that splits poorly (`isTangled`) stays whole up to this size. A message holds 16 MiB. */
+const tangledBytesMax = 14 * 1024 * 1024
+/** The maximum number of fragments in one transfer. */
+const fragmentsMax = 0x10000
+
+/** An immutable cursor over the remaining fragments of a version. */
+export interface Fragments<T extends AnyCrdt> {
+  readonly type: T
+  readonly version: Delta<T>
+  /** The index of the next leaf field, and of the next entry in it. */
+  readonly leaf: number
+  readonly entry: number
+  /** The type's own cursor inside a long text or list. Undefined at its start. */
+  readonly within: unknown
+  /** The number of entries for the next fragment. */
+  readonly entries: number
+  /** The bytes of the earlier fragments, and their estimated share of the version. */
+  readonly bytes: number
+  readonly share: number
+}
+
+export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
+  return { type, version, leaf: 0, entry: 0, within: undefined, entries: entriesFirst, bytes: 0, share: 0 }
+}
+
+const meterIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity(({ state }: Delta<AnyCrdt>) => shareMeter(type, state)),
+)
+
+/** Estimates the bytes of the remaining fragments. Deleted text has no share, so that may be 0 for a while. */
+export function bytesLeft({ bytes, share }: Fragments<AnyCrdt>): number {
+  return share === 0 ? bytes : Math.max(1, Math.round(bytes / share - bytes))
+}
+
+/** Encodes a version's causal context, without its state. */
+export function encodeHead<T extends AnyCrdt>(type: T, version: Delta<T>): Uint8Array {
+  return encode(type, deltaOf<T>({ ...version, state: type.bottom as State<T> }))
+}
+
+/** Returns the next fragment, and the cursor after it unless it was the last. O(fragment). */
+export function nextFragment<T extends AnyCrdt>(
+  fragments: Fragments<T>,
+): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
+  const { type, entries } = fragments
+  const [part, rest] = cut(fragments)
+  const resized = (cursor: Fragments<T>, count: number) => ({ ...cursor, entries: Math.max(1, Math.floor(count)) })
+  // Shrink a far too large part without encoding it. A character takes two bytes of memory, and an entry more.
+  const size = entries === 1 ? 0 : heapSize(part)
+  if (size > 16 * bytesMax) return nextFragment(resized(fragments, (4 * entries * bytesMax) / size))
+  const bytes = encodeState(type, part)
+  // Aim at half the limit, so that most fragments are encoded only once.
+  const fitting = (entries * bytesMax) / (2 * bytes.length)
+  if (bytes.length > bytesMax && entries > 1) return nextFragment(resized(fragments, fitting))
+  if (rest === undefined) return [bytes, undefined]
+  const share = rest.share + meterIn(type)(rest.version)(part)
+  return [
+    bytes,
+    resized({ ...rest, bytes: rest.bytes + bytes.length, share }, Math.min(entriesMax, 2 * entries, fitting)),
+  ]
+}
+
+/**
+ * Returns a state with only the next entries, and the position after them. An unsplittable field counts as one entry.
+ */
+function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, rest: Fragments<T> | undefined] {
+  const { type, version } = cursor
+  const leaves = leafFieldsOf(type, version.state)
+  let part: unknown = type.bottom
+  let { leaf, entry, within, entries: left } = cursor
+  while (leaf < leaves.length && left > 0) {
+    const here = leaves[leaf] as (typeof leaves)[number]
+    const { type: of, get } = here
+    const whole = get(version.state)
+    const cutting = of.cutting
+    if (of.isKeyed) {
+      const upTo = Math.min(entry + left, (whole as AnyChamp).size)
+      if (upTo > entry) part = withLeafField(part, here, champSlice(whole as AnyChamp, entry, upTo))
+      left -= upTo - entry
+      entry = upTo
+      if (entry < (whole as AnyChamp).size) break
+    } else if (
+      cutting !== undefined &&
+      cutting.size(whole) > wholeMax &&
+      !(cutting.isTangled(whole) && bytesOf(of, whole) <= tangledBytesMax)
+    ) {
+      const [some, next] = cutting.next(whole, within, left)
+      part = withLeafField(part, here, some)
+      within = next
+      left = 0
+      if (within !== undefined) break
+    } else {
+      part = withLeafField(part, here, whole)
+      if (whole !== of.bottom) left--
+    }
+    leaf++
+    entry = 0
+  }
+  return [part, leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined]
+}
+
+/** Wraps the written bytes in an envelope with the type's fingerprint and a checksum. */
+export function sealFor(type: AnyCrdt, writer: ByteWriter): Uint8Array {
+  return seal(writer.done(), fingerprintOf(type), writer.version())
+}
+
+export function unsealFor<Body>(
+  type: AnyCrdt,
+  bytes: Uint8Array,
+  limits: Limits,
+  read: Parameters<typeof unseal<Body>>[4],
+): Body {
+  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, read)
+}
+
+/** Encodes a state without its causal context, which the head carries. */
+export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
+  const writer = quickWriter()
+  type.write(writer, state)
+  if (writer.needsForm) return encodeState(namedForm(type), state)
+  return sealFor(type, writer)
+}
+
+/**
+ * Decodes the result of `encodeState`. Also returns the dots (change ids) that it removes but that `seen` lacks. Throws
+ * like `decode`.
+ */
+export function decodeState<T extends AnyCrdt>(
+  type: T,
+  bytes: Uint8Array,
+  seen: CausalContext,
+  limits: Limits = {},
+): readonly [state: State<T>, ahead: CausalContext] {
+  return unsealFor(type, bytes, limits, reader => {
+    reader.expect(seen, false)
+    return [type.read(reader) as State<T>, reader.ahead()]
+  })
+}
+
+/** The fragments received so far. Immutable. */
+export interface Assembly<T extends AnyCrdt> {
+  readonly type: T
+  /** The full causal context, with the state received so far. */
+  readonly version: Delta<T>
+  /** The numbers of the received fragments. */
+  readonly have: ReadonlySet<number>
+  /** The total number of fragments, known once the last one has arrived. */
+  readonly count: number | undefined
+}
+
+/** Starts an assembly from its head. Throws like `decode`. */
+export function assemblyOf<T extends AnyCrdt>(type: T, head: Uint8Array, limits: Limits = {}): Assembly<T> {
+  return { type, version: decode(type, head, limits), have: new Set(), count: undefined }
+}
+
+/**
+ * Adds a fragment, numbered from 0. Returns the same assembly for a duplicate. O(fragment).
+ *
+ * @throws DecodeError as `decode`, and nothing was applied.
+ */
+export function withFragment<T extends AnyCrdt>(
+  assembly: Assembly<T>,
+  number: number,
+  isLast: boolean,
+  bytes: Uint8Array,
+  limits: Limits = {},
+): Assembly<T> {
+  if (assembly.have.has(number)) return assembly
+  if (!(number < fragmentsMax)) throw new DecodeError('limit', 0, `at most ${fragmentsMax} fragments`, number)
+  const { type, version } = assembly
+  const { seen } = version
+  const [part, ahead] = decodeState(type, bytes, seen, limits)
+  // Fragments hold different keys. With empty contexts, the join is a union that removes nothing.
+  const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
+  const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)
+  return {
+    type,
+    version: deltaOf<T>({ ...version, ahead: removed, state }),
+    have: new Set(assembly.have).add(number),
+    count: isLast ? number + 1 : assembly.count,
+  }
+}
+
+/** Returns the number of fragments before the first missing one. */
+export function fragmentsHad({ have }: Assembly<AnyCrdt>): number {
+  let count = 0
+  while (have.has(count)) count++
+  return count
+}
+
+/** Returns the version once all fragments have arrived. */
+export function assembled<T extends AnyCrdt>(assembly: Assembly<T>): Delta<T> | undefined {
+  return fragmentsHad(assembly) === assembly.count ? assembly.version : undefined
+}

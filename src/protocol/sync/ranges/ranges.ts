@@ -1,0 +1,180 @@
+/**
+ * The extension for range comparison: it finds the difference to a peer when no log reaches back far enough.
+ *
+ * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts
+ * first continues. The fingerprints of a large state are first computed over many timer steps.
+ */
+
+import { joinContexts, sharedContext, subtractContexts } from '../../../clocks/causal-context'
+import { InvariantError } from '../../../core/base/error'
+import { diff } from '../../../replica/diff'
+import { type Delta, deltaOf } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import type { PeerDraft, RangesExtension, Receiver, Step } from '../core/extensions'
+import { restartHandshake, sendHandshake } from '../core/handshake'
+import { nonEmptyLeaves, withLeafField } from '../core/leaf-fields'
+import { applyDelta, catchInvalid } from '../core/receive-changes'
+import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../core/step'
+import { addFlight, flightOf, restartWait, rewind } from '../core/stream'
+import { sendsOnly } from '../core/sync'
+import type { MessageOf } from '../core/sync-message'
+import { encodeHead } from '../fragments/fragment'
+import { transferLimits } from '../fragments/fragments'
+import { beginFragments } from '../fragments/send-fragments'
+import { warmFingerprints } from './fingerprint'
+import { answerRanges, askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-comparison'
+
+export const ranges: RangesExtension = {
+  compare,
+  warm,
+  receive(step, name, message) {
+    if (message.kind === 'answer') receiveAnswer(step, name, message)
+    else if (message.to !== step.state.session) restartHandshake(step, name)
+    else receiveQuery(step, activePeer(step, name), message)
+  },
+}
+
+/** How many entries have their fingerprints computed in one step. */
+const warmEntries = 500
+
+function compare(step: Step, peer: Receiver): void {
+  const { options, nowMs } = step
+  const { out, query } = peer
+
+  // Mark the send window as full, so that the peer is sent nothing else until it answers or a retry is due.
+  out.flights = []
+  addFlight(out, flightOf(out.base, options.windowBytes), nowMs)
+  if (peer.transfer?.kind !== 'ranges') {
+    // The peer is comparing already, and one comparison serves both directions.
+    if (query?.life === out.life && query.untilMs > nowMs) return
+    const asker = rangeAsker<AnyCrdt>(options.type, likelyVersion(step, peer), peer.readsNames)
+    peer.transfer = { kind: 'ranges', begun: nowMs, asker }
+    note(step, 'ranges compared')
+  }
+  sendQuery(step, peer)
+}
+
+/**
+ * Returns the version that a comparison starts from: the replica, with its texts and lists as the peer has seen them. A
+ * sequence has only one fingerprint, so the peer would otherwise send all of it. The comparison corrects a wrong guess.
+ */
+function likelyVersion({ options, state: { replica } }: Step, peer: Receiver): Delta<AnyCrdt> {
+  const common = subtractContexts(replica.seen, subtractContexts(replica.seen, peer.seen))
+  let { state } = replica
+  for (const leaf of nonEmptyLeaves(options.type, state)) {
+    const { type, get } = leaf
+    try {
+      if (type.cutting && type.at) state = withLeafField(state, leaf, type.at(get(state), common, true))
+    } catch (error) {
+      if (!(error instanceof InvariantError && error.code === 'history')) throw error
+    }
+  }
+  return deltaOf({ ...deltaOf(replica), state })
+}
+
+/** Sends the next query, once the fingerprints are computed. */
+function sendQuery(step: Step, { name, transfer, out }: Receiver): void {
+  if (transfer?.kind !== 'ranges') return
+  const { begun, asker } = transfer
+  if (isWarm(step, asker.own, asker.isNamed))
+    send(step, name, {
+      kind: 'ask',
+      session: step.state.session,
+      to: out.life,
+      begun,
+      round: asker.round,
+      bytes: askRanges(asker),
+    })
+}
+
+/** Answers the pending query, once the fingerprints are computed. */
+function sendAnswer(step: Step, peer: PeerDraft): void {
+  const { type, limits } = step.options
+  const { query } = peer
+  if (query?.ask === undefined || !isWarm(step, query.version, peer.readsNames)) return
+  const { version, ask } = query
+  const { begun, round } = ask
+  peer.query = { ...query, ask: undefined }
+  const bytes = catchInvalid(step, peer, () => answerRanges(type, version, ask.bytes, limits))
+  if (bytes === undefined) return
+  const head = round === 0 ? encodeHead(type, version) : undefined
+  send(step, peer.name, { kind: 'answer', session: step.state.session, to: query.life, begun, round, head, bytes })
+}
+
+/** Computes some fingerprints of a version, and returns true if it has all. Otherwise it sets the `warm` timer. */
+function isWarm(step: Step, version: Delta<AnyCrdt>, isNamed: boolean): boolean {
+  if (warmFingerprints(step.options.type, version.state, warmEntries, isNamed)) return true
+  if (!step.state.isWarming) setTimer(step, 'warm', 1)
+  step.state.isWarming = true
+  return false
+}
+
+/** Computes more fingerprints, and sends the queries and answers that waited for them. */
+function warm(step: Step): void {
+  const { state } = step
+  state.isWarming = false
+  for (const [name, peer] of state.peers) {
+    if (peer.transfer?.kind === 'ranges' && peer.transfer.asker.round === 0) sendQuery(step, peer as Receiver)
+    if (peer.query?.ask !== undefined) sendAnswer(step, editPeer(step, name))
+    // Work on only one state per step.
+    if (state.isWarming) return
+  }
+}
+
+/** A peer's next query is expected within this many times `retryMs`. */
+const patience = 4
+
+function receiveQuery(step: Step, peer: PeerDraft, ask: MessageOf<'ask'>): void {
+  const { state } = step
+  const { session: life, begun } = ask
+  const { transfer, query } = peer
+  if (transfer?.kind === 'ranges' && peer.out?.life === life) {
+    if (state.self < peer.name) {
+      note(step, 'both ask')
+      return
+    }
+    peer.transfer = undefined
+  }
+  const version = query?.life === life && query.begun === begun ? query.version : deltaOf(state.replica)
+  peer.query = { life, begun, version, ask, untilMs: step.nowMs + patience * step.options.retryMs }
+  sendAnswer(step, peer)
+}
+
+function receiveAnswer(
+  step: Step,
+  name: string,
+  { session, to, begun, round, head, bytes }: MessageOf<'answer'>,
+): void {
+  const transfer = currentPeer(step, name, { session: to, by: session })?.transfer
+  if (transfer?.kind !== 'ranges' || transfer.begun !== begun || transfer.asker.round !== round) return
+  const peer = activePeer(step, name) as Receiver
+  const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step)))
+  if (asker !== undefined && isAsking(asker)) {
+    peer.transfer = { ...transfer, asker }
+    restartWait(peer.out, step.nowMs)
+    sendQuery(step, peer)
+    return
+  }
+  // The comparison is over, so the window is free.
+  peer.transfer = undefined
+  rewind(peer.out)
+  const theirs = asker && reconciled(asker)
+  if (theirs !== undefined) exchangeDifference(step, peer, theirs)
+  else if (!isRefused(step)) beginFragments(step, peer)
+}
+
+const isRefused = ({ effects }: Step): boolean => effects.at(-1)?.kind === 'refused'
+
+/** Joins what the peer has and we lack, and sends what it lacks. */
+function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>): void {
+  const { replica } = step.state
+  const { name, out } = peer
+  peer.seen = sharedContext(joinContexts(peer.seen, theirs.seen), replica.seen)
+  if (step.options.canApply !== sendsOnly)
+    catchInvalid(step, peer, () => applyDelta(step, peer, out.life, diff(step.options.type, theirs, replica)))
+  if (isRefused(step)) return
+  peer.transfer = { kind: 'found', theirs }
+  step.sending?.sendTo(step, name)
+  // Report the new version, so that the peer need not start its own comparison.
+  sendHandshake(step, name)
+}

@@ -1,0 +1,187 @@
+/**
+ * Brings a peer up to date when the outbox (the buffer of recent deltas) does not reach back far enough.
+ *
+ * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox.
+ * It is released when its last recipient acknowledges it.
+ */
+
+import { contextLeq, contextsDisjoint, countDots, subtractContexts } from '../../../clocks/causal-context'
+import { countReplicas } from '../../../clocks/replica-map'
+import { diff, loggedChanges } from '../../../replica/diff'
+import { encode } from '../../../replica/encode'
+import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { outboxEnd, outboxFirst } from '../core/delta-buffer'
+import type { ExtensionName, Receiver, Step } from '../core/extensions'
+import { bytesOf, isLarge, isLong, noBytes } from '../core/item-size'
+import { note, scheduleBatch, send } from '../core/step'
+import { addFlight, flightOf, type OutStream } from '../core/stream'
+import { sendsOnly } from '../core/sync'
+import type { Lacking, Peer, Snapshot } from '../core/sync-state'
+import { bytesAfterStage, downloadBytesMin, pin } from './download'
+
+/** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
+export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {
+  if (out.next < outboxFirst(step.state.outbox)) return true
+  if (mustUseOutbox(out)) return false
+  if (peer.transfer?.kind === 'fragments') return true
+  return needsSnapshot(step, peer, out) || lacksLargeState(step, peer)
+}
+
+/** True while messages are in flight, or rejected deltas are retried one by one. Together they would fail again. */
+const mustUseOutbox = (out: OutStream): boolean => out.flights.length > 0 || out.next < out.singlyUpTo
+
+function hasLargeState({ options, state }: Step): boolean {
+  return isLarge(options.type, state.replica.state, options.largeEntries)
+}
+
+function lacksLargeState(step: Step, peer: Peer): boolean {
+  return hasLargeState(step) && hasNothing(step, peer)
+}
+
+function hasNothing({ state }: Step, { seen }: Peer): boolean {
+  return contextsDisjoint(seen, state.replica.seen)
+}
+
+/** A shorter state goes to a client whole, which spares it some round trips and the code for comparing. */
+const clientStateBytes = 128 * 1024
+
+/** Returns true if a peer lacks so little of a long state that a comparison saves most of its bytes. */
+function hasNearlyAll({ options, state: { replica } }: Step, { seen, role }: Peer): boolean {
+  if (!options.isReliable || 4 * countDots(subtractContexts(replica.seen, seen)) > countDots(replica.seen)) return false
+  // A partial copy may lack the history of its texts. The peer would then have to upload them.
+  if (options.canApply === sendsOnly) return false
+  return bytesOf(options.type, replica.state) > (role === 'client' ? clientStateBytes : downloadBytesMin)
+}
+
+/** Up to this many changes are sent instead of a snapshot. */
+const fewChanges = 8
+
+/**
+ * Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the
+ * client).
+ */
+function needsSnapshot(step: Step, peer: Peer, out: OutStream): boolean {
+  const { outbox } = step.state
+  if (!step.options.isReliable || peer.role !== 'client' || mustUseOutbox(out)) return false
+  const { next } = out
+  const isMuch = next < outboxFirst(outbox) || outboxEnd(outbox) - next > fewChanges
+  return (isMuch || hasLargeState(step)) && hasNothing(step, peer)
+}
+
+/** Continues a running transfer, or else chooses a method. */
+export function catchUp(step: Step, peer: Receiver): void {
+  const { options, state, extensions } = step
+  const { out, transfer, download } = peer
+  if (transfer?.kind === 'fragments') {
+    if (isReady(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
+  } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
+  else if (transfer !== undefined) sendLacking(step, peer, 'found', diff(options.type, state.replica, transfer.theirs))
+  else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
+  else if (sendBegin(step, peer)) return
+  // Check this before the delta log, which could return the whole large state as one delta.
+  else if (lacksLargeState(step, peer)) startFragments(step, peer)
+  else {
+    const { kind, delta } = loggedChanges(options.type, state.replica, peer.seen)
+    // The version of a download spares the comparison.
+    if (kind === 'state' && download && contextLeq(download.version.seen, peer.seen))
+      sendLacking(step, peer, 'found', diff(options.type, state.replica, download.version))
+    else sendLacking(step, peer, kind, delta)
+  }
+}
+
+/**
+ * After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if
+ * it sends nothing.
+ */
+function sendBegin(step: Step, peer: Receiver): boolean {
+  const { type, largeEntries, windowBytes } = step.options
+  const { begin, replica, outbox } = step.state
+  if (!begin || peer.out.base >= peer.out.singlyUpTo || isLarge(type, begin.state, largeEntries)) return false
+  const { kind, delta } = loggedChanges(type, replicaOf(replica.id, begin, emptyDeltaLog()), peer.seen)
+  const bytes = encode(type, delta)
+  if (bytes.length > windowBytes) return false
+  sendWhole(step, peer, kind === 'state', { upTo: outboxFirst(outbox), delta }, bytes)
+  return true
+}
+
+/**
+ * Sends a delta in one message or in fragments. A large one first starts a range comparison to find a smaller
+ * difference, unless it is the result of one (`found`).
+ */
+function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
+  const { type, messageBytes, windowBytes } = step.options
+  const lacking = { upTo: outboxEnd(step.state.outbox), delta, version: deltaOf(step.state.replica) }
+  const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer))
+  const isTooLong = !isMuch && isLong(type, delta.state)
+  const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
+  if (isTooLong || bytes.length > messageBytes) startFragments(step, peer, lacking)
+  else if (!isMuch && (kind === 'found' || bytes.length <= windowBytes))
+    sendWhole(step, peer, kind === 'state', lacking, bytes)
+  else if (hasNothing(step, peer)) startFragments(step, peer)
+  else if (isReady(step, 'ranges')) step.extensions.ranges().compare(step, peer)
+}
+
+/** Sends a delta that covers everything before `upTo`, regardless of messages in flight. */
+function sendWhole(
+  step: Step,
+  peer: Receiver,
+  isState: boolean,
+  lacking: Lacking,
+  bytes: Uint8Array,
+  isPatient?: boolean,
+): void {
+  const { name, out } = peer
+  const { upTo } = lacking
+  const { seen } = lacking.delta
+  if (countReplicas(seen) === 0) out.next = upTo
+  else {
+    if (peer.download || bytes.length >= downloadBytesMin) pin(step, peer, lacking, bytes)
+    addFlight(out, flightOf(upTo, bytes.length, seen), step.nowMs)
+    note(step, isState ? 'full-state fallback' : 'changes since')
+    const message = { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes } as const
+    send(
+      step,
+      name,
+      peer.download ? { ...message, bytesAfter: bytesAfterStage(step, peer, upTo) } : { ...message, isPatient },
+    )
+  }
+}
+
+function sendSnapshot(step: Step, peer: Receiver): void {
+  const snapshot = snapshotFor(step, peer)
+  const { bytes, upTo, delta } = snapshot
+  const lacking = { upTo, delta, version: delta }
+  step.state.snapshot = snapshot
+  if (bytes === undefined) startFragments(step, peer, lacking)
+  else sendWhole(step, peer, true, lacking, bytes, bytes.length < step.options.windowBytes)
+}
+
+/** A snapshot is reused until this many changes have followed it. */
+const newerMax = 64
+
+/** Returns a recent snapshot, or encodes a new one. */
+function snapshotFor({ options, state }: Step, { name, out }: Receiver): Snapshot<AnyCrdt> {
+  const { snapshot, outbox } = state
+  const upTo = outboxEnd(outbox)
+  const least = Math.max(out.next, outboxFirst(outbox), upTo - newerMax)
+  if (snapshot !== undefined && snapshot.upTo >= least) return { ...snapshot, last: name }
+  const delta = deltaOf(state.replica)
+  const bytes = isLong(options.type, delta.state) ? undefined : encode(options.type, delta)
+  return { upTo, delta, bytes: bytes && bytes.length <= options.messageBytes ? bytes : undefined, last: name }
+}
+
+/** Starts a transfer in fragments, by default of the whole state. */
+export function startFragments(step: Step, peer: Receiver, lacking?: Lacking): void {
+  if (isReady(step, 'fragments')) step.extensions.fragments().begin(step, peer, lacking)
+}
+
+/**
+ * Returns true if this step may call the getter of an extension. Otherwise it leaves the sending to the `batch` timer,
+ * which may.
+ */
+function isReady(step: Step, name: ExtensionName): boolean {
+  if (step.event.timer === 'batch' || step.extensions.isLoaded(name)) return true
+  scheduleBatch(step)
+  return false
+}

@@ -1,0 +1,62 @@
+/** Encodes the member list for messages and the disk, and loads it at the start. */
+
+import type { Members } from '../base/members'
+import { membersOf, membersRecord, noMembers } from '../base/members'
+import { note, votingWith } from '../kernel/effects'
+import type { NodeStart } from '../kernel/node-event'
+import type { StepContext } from '../kernel/part'
+import type { BlobReader, BlobWriter } from './blobs'
+import { checked, opened, readFlag, tryDecode } from './blobs'
+import { flag, texts } from './formats'
+
+const namesMax = 1024
+const membersMark = 0x53a2
+
+export function writeMembers(to: BlobWriter, { epoch, members, next, removed }: Members): void {
+  to.head.uint(epoch)
+  flag.write(to, next !== undefined)
+  for (const names of [members, next ?? [], removed]) texts.write(to, names)
+}
+
+export function readMembers(from: BlobReader): Members {
+  const { head } = from
+  const epoch = head.uint()
+  const isJoint = readFlag(from)
+  const names = () => {
+    const list = texts.read(from)
+    if (list.length > namesMax || new Set(list).size < list.length) head.refuse('names, each once', list.length)
+    return list
+  }
+  const members = names()
+  const next = names()
+  if (!isJoint && next.length > 0) head.refuse('no next members', next.length)
+  return membersOf(epoch, members, isJoint ? next : undefined, names())
+}
+
+export function encodeMembers(members: Members): Uint8Array {
+  return checked(membersMark, to => writeMembers(to, members))
+}
+
+/** Throws `DecodeError`. */
+export function decodeMembers(bytes: Uint8Array): Members {
+  return opened(bytes, membersMark, readMembers)
+}
+
+/** Decodes a record. Returns undefined and reports the record if it is damaged. */
+export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
+  return tryDecode(decode, () => {
+    context.damaged = [...context.damaged, record]
+    note(context, 'strong record damaged')
+  })
+}
+
+/** Reads the members at a start. A damaged record leaves the node without members, until a peer names them. */
+export function loadMembers(context: StepContext, { records, damaged, members: given }: NodeStart): void {
+  const bytes = records.get(membersRecord)
+  if (damaged.includes(membersRecord)) context.damaged = [membersRecord]
+  if (bytes !== undefined)
+    context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? noMembers
+  else if (given.length > 0) context.members = membersOf(1, given)
+  context.isRemoved = context.members.removed.includes(context.self)
+  if (given.length > 0) context.voting = votingWith(context.voting, { given })
+}

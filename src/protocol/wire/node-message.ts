@@ -1,0 +1,58 @@
+/**
+ * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and
+ * `wire/` encodes them.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins. An *epoch* is a numbered version of
+ * the list of voting members.
+ */
+import type { OperationId } from '../../core/base/outcome'
+import type { Members } from '../base/members'
+import type { SyncMessage } from '../sync/core/sync-message'
+
+/** A group of fields that sync together: `eventual` in arrival order, `causal` in causal order. */
+export type DataClass = 'eventual' | 'causal'
+
+/** Identifies a request to a member, so that its answer can be matched. */
+export interface AskName {
+  readonly operation: OperationId
+  /** Differs between the attempts of an operation, and between the instances of a node. */
+  readonly attempt: number
+  readonly call: number
+}
+
+/** A message from node to node. */
+export type NodeMessage = ClassMessage | FieldMessage | { readonly to: string }
+
+/** An anti-entropy message for eventual or causal data. */
+export interface ClassMessage {
+  readonly to: DataClass
+  readonly sync: SyncMessage
+}
+
+/** A message about one field or group of fields. It is never sent to a peer that may not read them. */
+export interface FieldMessage {
+  readonly to: string
+  readonly key: string
+}
+
+/** Rejects a request because its sender lacks the write or read permission. */
+export interface DeniedMessage<To = 'strong' | 'quorum'> {
+  readonly to: To
+  readonly kind: 'denied'
+  readonly name: AskName
+  readonly reason: string
+}
+
+export type MembersMessage =
+  /** The members that the sender knows. Sent to a peer with an older epoch, and to all peers on a change. */
+  | { readonly to: 'members'; readonly members: Members }
+  /** The sender's latest epoch. A peer that knows a later one answers with its members. */
+  | { readonly to: 'members'; readonly epoch: number }
+
+export const classes: readonly DataClass[] = ['eventual', 'causal']
+
+/** The store adds this to a request that names its remaining time. It never travels. */
+export interface QueuedAtStorage {
+  /** How long an operation would wait for the writes of other rooms. */
+  queueMs?: number | undefined
+}

@@ -1,0 +1,50 @@
+/** Decides how each kind of message travels. */
+
+import type { Lane, PartOfTransfer } from '../../../protocol/base/traffic'
+import type { ClassMessage, NodeMessage } from '../../../protocol/wire/node-message'
+import type { OutboxMessage } from '../../../protocol/wire/outbox-messages'
+
+/** Returns undefined for a message that passes all lanes, so that no later message arrives before it. */
+export function laneOf({ to, notice }: NodeMessage & { readonly notice?: unknown }, isLong: boolean): Lane | undefined {
+  switch (to) {
+    case 'schema':
+    case 'members':
+    case 'recovery':
+    case 'strong rows':
+      return undefined
+    case 'strong':
+    case 'quorum':
+    case 'live':
+    case 'age':
+      return isLong ? 'votes' : undefined
+    case 'actions':
+    case 'calls':
+      // A tab must learn of a call before the changes that follow it.
+      return notice ? 'data' : 'calls'
+    case 'weak':
+      return 'weak'
+    default:
+      return 'data'
+  }
+}
+
+type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'sync'> & Pick<OutboxMessage, 'body'>>
+
+/** Returns true if a message may be sent again after a break, although all of it has arrived. */
+export function mayRepeat({ to, sync, body }: AnyMessage): boolean {
+  // A client that fetches the confirmed state again drops the changes of an unfinished download.
+  if (sync?.kind === 'changes') return (sync as PartOfTransfer).bytesAfter !== undefined
+  // A server decides about a join at once. For single entries it may first have to ask other servers.
+  return to !== 'weak' && !(body?.kind === 'submit' && body.isJoined)
+}
+
+/** Returns the transfer that a message is part of, and the bytes of its later messages. */
+export function estimateIn({
+  to,
+  sync,
+  bytesAfter,
+}: AnyMessage): readonly [transfer: string, bytes: number] | undefined {
+  if (bytesAfter !== undefined) return [sync === undefined ? to : 'outbox', bytesAfter]
+  const ofSync = (sync as PartOfTransfer | undefined)?.bytesAfter
+  return ofSync === undefined ? undefined : [to, ofSync]
+}

@@ -1,0 +1,273 @@
+/**
+ * The handles that `rows` returns. This is loaded on first use, together with the node's code for rows.
+ */
+
+import { type Duration, duration } from '../core/base/duration'
+import { InvariantError, invariant, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
+import { memoByIdentity } from '../core/base/memo'
+import { didYouMean } from '../core/base/nearest-name'
+import { markersFor, rowsMarker } from '../protocol/base/row-markers'
+import { baseOf } from '../protocol/kernel/outbox-context'
+import type { Part } from '../protocol/kernel/part'
+import { awaitsData } from '../protocol/outbox/client/queries'
+import type { RowMap } from '../protocol/partial-sync/fields'
+import { contentOf, whyNoRows } from '../protocol/partial-sync/fields'
+import { type RowsRequest, rowsPart } from '../protocol/partial-sync/part'
+import { noFilters, refusalOf, type WithRows } from '../protocol/partial-sync/state'
+import { keepMsDefault } from '../protocol/partial-sync/subscriptions'
+import type { ReplicatedCode } from '../protocol/replicated/peers'
+import { settingsOf } from '../protocol/replicated/settings'
+import { type Filter, filterOf, isCovered, longestOf, queryOf } from '../protocol/selection/filter'
+import { shapeOf } from '../protocol/selection/properties'
+import type { WindowQuery } from '../protocol/selection/query-types'
+import { type AnyRows, type HeldRows, shownRowsOf } from '../protocol/selection/shown-rows'
+import type { NodeOptions } from '../protocol/state/node-state'
+import { behindView } from '../types/champ-view'
+import { type AnyCrdt, fieldView } from '../types/contract'
+import type { StoreContext } from './context'
+import { type Field, type LocalField, type Plan, shownFields } from './plan'
+import { soon } from './platform'
+import type { Subscribe } from './watchers'
+
+/** The rows that a filter selects. */
+export interface Rows<Value> {
+  /** The rows that this store has, by key. */
+  readonly value: Value
+  /** True once the server has sent all rows of the filter. It stays true offline. */
+  readonly isComplete: boolean
+  /** Why the rows cannot be loaded, such as too many filters. Absent while they are loading. */
+  readonly reason?: string
+}
+
+/**
+ * The first rows of a filter with `sortBy` or `limit`.
+ *
+ * @see docs/rows.md#sort-and-paginate-rows
+ */
+export interface RowWindow<Value> extends Rows<Value> {
+  /** The keys of `value`, in order. */
+  readonly keys: readonly string[]
+  /** The number of matching rows that the user may read, whatever the limit. Undefined until `isComplete`. */
+  readonly total: number | undefined
+}
+
+/**
+ * The rows that a filter selects. In a field that loads on demand, a subscription loads them.
+ *
+ * @see docs/rows.md#load-some-rows
+ */
+export interface RowsHandle<Shown> {
+  /** The current rows. It keeps the same reference until they change or become complete. */
+  readonly value: Shown
+  /** Calls `listener` after each change of the rows, and when they become complete. Returns an unsubscribe function. */
+  readonly subscribe: Subscribe<Shown>
+}
+
+/** Lets `Hydration` find the same rows in another store. */
+export interface WithFilter {
+  readonly filter: WindowQuery
+}
+
+/** A store keeps this many handles without subscribers, so that equal filters share one. */
+const idleMax = 1000
+
+interface Kept {
+  readonly handle: RowsHandle<unknown>
+  count: number
+}
+
+const handlesOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Kept>())
+
+/** Returns the handle of a filter. `make` is called only for a new one. Throws for an invalid filter. */
+export function sharedRows<Shown>(
+  context: StoreContext,
+  field: Field,
+  given: unknown,
+  make: (filter: Filter) => RowsHandle<Shown>,
+): RowsHandle<Shown> {
+  const { name, label } = field
+  const filter = filterOf(name, given, `${label}.rows`)
+  invariant(!filter.sortBy || shapeOf(shownTypeOf(context.plan, field))?.tag !== 'mvMap', 'argument', () => {
+    return `${label}.rows: sortBy cannot order an mvMap, whose rows have several values. Sort its rows with a view.`
+  })
+  const handles = handlesOf(context)
+  const known = handles.get(filter.id)
+  if (known !== undefined) return known.handle as RowsHandle<Shown>
+  for (const [id, { count }] of handles) {
+    if (handles.size < idleMax) break
+    if (count === 0) handles.delete(id)
+  }
+  const made = make(filter)
+  const kept: Kept = {
+    count: 0,
+    handle: inspectable<RowsHandle<Shown> & WithFilter>({
+      get filter() {
+        return queryOf(filter.id)
+      },
+      get value() {
+        return made.value
+      },
+      subscribe(listener, options) {
+        let unsubscribe: (() => void) | undefined = made.subscribe(listener, options)
+        kept.count++
+        return () => {
+          if (unsubscribe !== undefined) kept.count--
+          unsubscribe?.()
+          unsubscribe = undefined
+        }
+      },
+    }),
+  }
+  handles.set(filter.id, kept)
+  return kept.handle as RowsHandle<Shown>
+}
+
+/** Returns `last` if it has the same properties as `next`, so that unchanged rows keep their reference. */
+export function reused<Shown extends object>(last: Shown | undefined, next: Shown): Shown {
+  const names = Object.keys({ ...last, ...next }) as (keyof Shown)[]
+  return last && names.every(name => last[name] === next[name]) ? last : Object.freeze(next)
+}
+
+/** Returns the handle of some rows of an eventual or causal map. */
+export function localRows(
+  context: StoreContext,
+  field: LocalField,
+  given: unknown,
+  read: () => unknown,
+): RowsHandle<Rows<AnyRows>> {
+  return sharedRows(context, field, given, filter => {
+    const select = shownRowsOf(filter)
+    const { of, at, label } = field
+    const confirmed = (): AnyRows => fieldView(context.plan[of], baseOf(context.state(), of).state, at) as AnyRows
+    let last: Rows<AnyRows> | undefined
+    let inputs: readonly unknown[] = []
+    const current = (): Rows<AnyRows> => {
+      const shown = read() as AnyRows
+      const { isComplete, cut, reason } = loadingOf(context, field, filter)
+      const next = [shown, isComplete, cut, cut && confirmed(), reason]
+      if (last !== undefined && next.every((input, index) => input === inputs[index])) return last
+      inputs = next
+      if (reason !== undefined && last?.reason === undefined)
+        soon(() => context.onError(new InvariantError('argument', `${label}.rows: ${reason}`)))
+      last = reused(last, { ...select({ shown, confirmed, cut, isComplete }), ...(reason && { reason }) })
+      return last
+    }
+    const watched = context.watchers.watch(current)
+    const count = (count: 1 | -1): void => {
+      if (context.options.onDemand?.includes(label)) countSubscriber(context, filter, count)
+    }
+    return {
+      get value() {
+        return current()
+      },
+      subscribe(listener, options) {
+        count(1)
+        const unsubscribe = watched.subscribe(listener, options)
+        return () => {
+          unsubscribe()
+          count(-1)
+        }
+      },
+    }
+  })
+}
+
+const unsentCounts = /* @__PURE__ */ memoByIdentity((_: StoreContext): RowsRequest['counts'][number][] => [])
+
+/** The subscriptions of one render become one message. The node also takes no request while a recipe runs. */
+function countSubscriber(context: StoreContext, filter: Filter, count: 1 | -1): void {
+  const unsent = unsentCounts(context)
+  if (unsent.push([filter, count]) > 1) return
+  soon(() => {
+    const counts = unsent.splice(0)
+    if (!context.isClosed) context.take<RowsRequest>({ kind: 'rows', counts })
+  })
+}
+
+type Loading = Pick<HeldRows, 'isComplete' | 'cut'> & { readonly reason?: string | undefined }
+
+function loadingOf(context: StoreContext, { name, of }: LocalField, filter: Filter): Loading {
+  const state = context.state<Partial<WithRows>>()
+  // A map that does not load on demand is complete once any data has arrived from the server.
+  if (!state.partial.lacks.includes(rowsMarker(of, name)))
+    return { isComplete: !awaitsData(state, of) || context.firstSync().isDone }
+  const { rows } = state
+  const loaded = rows?.[of].loaded ?? noFilters
+  if (isCovered(filter, loaded)) return { isComplete: true, cut: loaded.get(filter.id)?.cut }
+  // A longer window has all rows of this one. A shorter one marks how far the rows have no gaps.
+  const longest = longestOf(filter, loaded)
+  const isComplete = Number(longest?.limit) > Number(filter.limit)
+  const isRefusable = !isComplete && rows?.own.get(filter.id)?.subscribers
+  return { isComplete, cut: longest?.cut, reason: isRefusable ? refusalOf(rows, filter) : undefined }
+}
+
+/** Returns the fields that the option `onDemand` names. Throws `InvariantError` if it is invalid. */
+function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
+  invariant(Array.isArray(onDemand), 'argument', () => {
+    return `Store: onDemand must be an array of field names, such as ["cards"], got ${show(onDemand)}.`
+  })
+  const labels = shownFields(plan.fields).map(field => field.label)
+  return onDemand.map(label => {
+    const field = shownFields(plan.fields).find(each => each.label === label)
+    const problem = field ? whyNoRows(shownTypeOf(plan, field), field.datum.guarantee) : 'the schema has no such field'
+    invariant(
+      problem === undefined,
+      'argument',
+      () => `Store: onDemand cannot list ${show(label)}, because ${problem}.${didYouMean(label, labels)}`,
+    )
+    return field as Field
+  })
+}
+
+/**
+ * Returns a field's type as the application sees it. A migrated eventual or causal field is still stored with its
+ * original type.
+ */
+function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
+  const of = local.find(each => each === field)?.of
+  const record = of && (shown[of].lens?.shape ?? shown[of])
+  return record?.children.find(([label]) => label === field.label)?.[1] ?? field.type
+}
+
+/** The options of a store that its node needs for rows. */
+export interface RowOptions {
+  /** As JSON, so that equal lists are equal. */
+  readonly onDemand: string | undefined
+  readonly keepRows: Duration | undefined
+}
+
+/** Makes the part of a node that sends and receives single rows. */
+export function rowsPartOf(
+  plan: Plan,
+  { onDemand, keepRows = keepMsDefault }: RowOptions,
+  options: NodeOptions,
+  code: ReplicatedCode,
+): Part {
+  const maps = mapsOf(plan)
+  const names = onDemandFields(plan, onDemand && JSON.parse(onDemand))
+    .map(({ name }) => name)
+    .filter(name => !options.topology.ruledMaps?.some(map => map.name === name))
+  return rowsPart({
+    ...settingsOf(options, code),
+    ...code,
+    maps,
+    onDemand: maps.flatMap(({ name }) => (names.includes(name) ? name : [])),
+    allOnDemand: names,
+    keepMs: duration(keepRows),
+    markersOf: some => markersFor(some, plan.local),
+  })
+}
+
+/** A map that a migration has removed counts too, because older clients still use it. */
+const mapsOf = /* @__PURE__ */ memoByIdentity((plan: Plan): readonly RowMap[] =>
+  plan.local.flatMap(field => {
+    const { name, of, at, type, datum } = field
+    if (whyNoRows(shownTypeOf(plan, field), datum.guarantee) !== undefined) return []
+    const show = behindView(fieldView(plan[of], plan[of].bottom, at) as object)?.show as RowMap['show'] | undefined
+    if (show === undefined) return []
+    const { cell } = type as AnyCrdt & Pick<RowMap, 'cell'>
+    const rowIn: RowMap['rowIn'] = (stored, key) => contentOf(show, key, stored)
+    return { name, of, at, type, shownType: shownTypeOf(plan, field), cell, show, rowIn }
+  }),
+)

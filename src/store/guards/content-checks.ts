@@ -1,0 +1,133 @@
+/** A server's checks of what a change stores. Each returns the reason to reject the change, or undefined. */
+
+import { show } from '../../core/base/error'
+import { once } from '../../core/base/memo'
+import { checkSinglyReason, type FilteredChange, splitRowReason } from '../../protocol/base/change-filter'
+import { type RuledChange, type Rules, ruledChange, unreadableRowReason } from '../../runtime/access/rule-check'
+import { type Field, fieldByLabel, type Plan } from '../../runtime/plan'
+import type { Clock } from '../../runtime/platform'
+import { answerOfRead, isRemnant, splitsRow } from './incomplete-rows'
+import { hasValidator, invalidValueIn } from './invalid-values'
+import { type RowGuard, relatedRowProblem } from './related-rows'
+import { withRoomValue } from './room-value'
+import { type RoomVersions, versionsAround } from './room-versions'
+import { migrated, storedIn } from './shown-change'
+import { changedRows, isChanged, type StoredRow } from './stored-rows'
+
+/** Rejects a change that involves an invalid value in a checked field. The reason never quotes the value. */
+export function validatorProblem(
+  change: FilteredChange,
+  { fields }: Plan,
+  isChecked: (label: string) => boolean,
+): string | undefined {
+  for (const field of fields) {
+    if (!change.data.includes(field.name) || !hasValidator(field.type) || !isChecked(field.label)) continue
+    const [stored] = storedIn(change, field)
+    const invalid = stored && invalidValueIn(stored)
+    if (stored === undefined || invalid === undefined || !isChanged(stored)) continue
+    const path = show([field.label, ...invalid.path].join('.'))
+    return invalid.isNew
+      ? `The value of ${path} is invalid: the server's validator rejects it. The server may have another schema.`
+      : `The stored value of ${path} is invalid: the server's validator hides it. Only the server can change it.`
+  }
+  return undefined
+}
+
+export interface Guard extends RowGuard {
+  readonly user: unknown
+  readonly clock: Clock
+}
+
+/** Returns the reason of the first rule that a change breaks. */
+export function ruleProblem(change: FilteredChange, guard: Guard): string | undefined {
+  const { isJoined = false, earlier, reads = new Set<string>() } = change.checking ?? {}
+  let needsOrder = false
+  const onRead = (name: string): void => {
+    reads.add(name)
+    // A migration may compute a field from any other.
+    const isComputed = (field: Field): boolean => field.name === name && field.type.viewIn !== undefined
+    needsOrder ||= isJoined && (change.data.includes(name) || guard.plan.local.some(isComputed))
+  }
+  const problemWith = (start: FilteredChange, onPassed?: () => void): string | undefined => {
+    const versions = once(() => versionsAround(change, guard, onRead, start))
+    return problemIn(change, guard, versions, onPassed)
+  }
+  let reason: string | undefined
+  try {
+    reason = problemWith(change, () => reads.clear())
+    if (reason !== undefined && earlier && reads.size > 0 && isAllowed(() => problemWith(earlier()))) reason = undefined
+  } catch (error) {
+    // The rule may have missed a row that one of the joined changes creates.
+    if (!needsOrder) throw error
+  }
+  if (needsOrder) return checkSinglyReason
+  return reason ?? (change.growth && guard.rules.checkGrowth?.(change.growth()))
+}
+
+/** A rule may throw because an earlier version lacks a row. Its first answer then stands. */
+function isAllowed(problemOf: () => string | undefined): boolean {
+  try {
+    return problemOf() === undefined
+  } catch {
+    return false
+  }
+}
+
+/** @param onPassed is called after each check that allows the change. */
+function problemIn(
+  change: FilteredChange,
+  guard: Guard,
+  versions: () => RoomVersions,
+  onPassed?: () => void,
+): string | undefined {
+  const { plan, rules, user, clock } = guard
+  const { of, data, value, before = () => undefined } = migrated(change, plan)
+  const changed = data.map(label => {
+    const field = fieldByLabel(plan, label)
+    return { label, field, rows: once(() => (field ? storedIn(change, field).slice(0, 1).flatMap(changedRows) : [])) }
+  })
+  // All maps come first, because the reason of a write rule could quote a row whose parent is hidden.
+  for (const { field, rows } of changed) {
+    const reason = field && relatedRowProblem(guard, field, versions, rows)
+    if (reason !== undefined) return reason
+    onPassed?.()
+  }
+  for (const { label, field, rows } of changed) {
+    // Removing one's weak value is always allowed.
+    if (of === 'weak' && value[label] === undefined) continue
+    const check = (room: () => object): string | undefined => {
+      const argument = ruledChange(
+        () => user,
+        () => before(label),
+        () => value[label],
+        () => clock.wallMs(),
+        { storedKeys: () => rows().map(({ key }) => key), value: room },
+      )
+      return (
+        rules.check(label, argument) ??
+        (field && of !== 'strong' ? remnantProblem(rules, field, argument, rows) : undefined)
+      )
+    }
+    const reason = field ? withRoomValue(plan, field, name => versions().before.field(name), check) : check(() => ({}))
+    if (reason !== undefined) return reason
+    onPassed?.()
+  }
+  return undefined
+}
+
+/** Rejects a change that would leave a part of a private row, or would reveal such a part by creating its key. */
+function remnantProblem(
+  { readers }: Rules,
+  { label, type }: Field,
+  change: RuledChange<unknown, unknown>,
+  rows: () => readonly StoredRow[],
+): string | undefined {
+  if (!readers?.has(label)) return undefined
+  const read = readers.get(label)?.read
+  const isUnreadable = ({ key, before: cell }: StoredRow): boolean => {
+    const row = isRemnant(type, cell) ? (change.before as ReadonlyMap<string, unknown>).get(key) : undefined
+    return row !== undefined && answerOfRead(read as never, { user: change.user, key, row }, type, cell) !== true
+  }
+  if (read && rows().some(isUnreadable)) return unreadableRowReason
+  return rows().some(row => splitsRow(type, row)) ? splitRowReason : undefined
+}

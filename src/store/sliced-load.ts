@@ -1,0 +1,52 @@
+/** Loads large stored data in slices, so that the other stores of the process keep running while one opens. */
+
+import type { Steps } from '../core/base/steps'
+import type { Slicer } from '../protocol/kernel/slicer'
+import { decodeInSteps } from '../protocol/storage/stepwise/decode'
+import { loadInSteps, measureInSteps } from '../protocol/storage/stepwise/load'
+import { NotLoadedError } from '../runtime/lazy'
+import type { Clock } from '../runtime/platform'
+import { inSlices, sliceCost } from '../runtime/slices'
+
+type Records = ReadonlyMap<string, Uint8Array>
+
+/**
+ * Returns the slicer for one start of a node. Large data is treated like code that is not loaded yet: the start ends
+ * without an effect, and `withCode` repeats it when the data is there.
+ */
+export function slicerOf(clock: Clock): Slicer {
+  const ready = new Map<string, { readonly records: Records; readonly result: unknown }>()
+
+  function prepare<Result>(prefix: string, records: Records, steps: Steps<Result>): Result | undefined {
+    const known = ready.get(prefix)
+    if (known !== undefined) return areSame(known.records, records) ? (known.result as Result) : undefined
+    if (bytesUnder(prefix, records) <= sliceCost) return undefined
+    throw new NotLoadedError(`the records ${prefix}`, async () => {
+      try {
+        ready.set(prefix, { records, result: await inSlices(clock, steps) })
+      } catch (error) {
+        if (!(error instanceof NotLoadedError)) throw error
+        await error.load()
+      }
+    })
+  }
+
+  return {
+    prepare,
+    load(stored) {
+      const [, of, records] = stored
+      return prepare(`${of}/`, records, loadInSteps(stored))
+    },
+    decode: decodeInSteps,
+    measure: measureInSteps,
+  }
+}
+
+function bytesUnder(prefix: string, records: Records): number {
+  let bytes = 0
+  for (const [key, { length }] of records) if (key.startsWith(prefix)) bytes += length
+  return bytes
+}
+
+const areSame = (a: Records, b: Records): boolean =>
+  a.size === b.size && [...a].every(([key, bytes]) => b.get(key) === bytes)
