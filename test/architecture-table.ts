@@ -16,6 +16,69 @@ export interface Folder {
    * the memory. Private fields and subclasses need one too.
    */
   readonly classes?: readonly string[]
+  /** The folder's interface: the only files that other folders of src/ may import. By default, they may import all. */
+  readonly offers?: readonly string[]
+}
+
+/** The subfolders of one folder, bottom first. The name `.` stands for the files of that folder itself. */
+type Stack = Readonly<Record<string, Omit<Folder, 'mayImport'>>>
+
+const syncFolders: Stack = {
+  core: { holds: 'the sync machine: its state, its handshake, and receiving' },
+  sending: { holds: 'broadcasts, catching up and downloads' },
+  fragments: { holds: 'large states in pieces' },
+  ranges: { holds: 'finding a difference by fingerprints' },
+  '.': { holds: 'the machine with all of these' },
+}
+
+const protocolFolders: Stack = {
+  selection: { holds: 'filters, indexes and read rights' },
+  base: { holds: 'the values that all other folders use: members, field sets, the ledger' },
+  wire: { holds: 'messages and their bytes', classes: ['connection-codec'] },
+  state: { holds: 'the state of a node, as plain data' },
+  kernel: { holds: 'what a step works with: events, effects, the interface of parts' },
+  storage: { holds: 'the records on disk' },
+  'storage/stepwise': { holds: 'loading large records in slices' },
+  'schema-versions': { holds: 'the schema versions of a storage and of peers' },
+  replicated: { holds: 'confirmed eventual and causal data' },
+  'outbox/common': { holds: 'what all roles share' },
+  'outbox/client': { holds: 'submitting pending changes, and following a server' },
+  'outbox/rejections': { holds: 'rebasing pending changes after a rejection' },
+  'outbox/server': { holds: 'verdicts on submitted changes' },
+  'outbox/peers': { holds: 'equal servers, and stores without a server' },
+  'outbox/repair': { holds: 'recovery after a server has lost data' },
+  'outbox/tabs': { holds: 'clients that sync through each other' },
+  outbox: { holds: 'the part that dispatches events by role, and the lazy modules' },
+  'partial-sync': { holds: 'syncing single rows' },
+  'old-storage': { holds: 'opening the storages of an earlier release' },
+  '.': { holds: 'the step of a node, and its status' },
+}
+
+const guaranteeFolders: Stack = {
+  membership: { holds: 'the member list, and what operations of the members share' },
+  'row-log': { holds: 'a map or set as a snapshot with patches', classes: ['row-log'] },
+  'strong/register': { holds: 'the value of a register, the state and the messages' },
+  'strong/consensus': { holds: 'CASPaxos between members' },
+  'strong/clients': { holds: 'clients that write whole registers' },
+  'strong/rows': { holds: 'clients that write single rows' },
+  live: { holds: 'subscriptions to strong and quorum fields' },
+  'strong/selections': { holds: 'filters and read rules' },
+  strong: { holds: 'the part for strong fields, and changes of the members' },
+  '.': { holds: 'the other parts of a node' },
+}
+
+const namesOf = (parent: string, subfolders: Stack): string[] =>
+  Object.keys(subfolders).map(name => (name === '.' ? parent : `${parent}/${name}`))
+
+/** Returns the rows of a stack. Each may import what is `below` the stack, and the subfolders before it. */
+function stack(parent: string, subfolders: Stack, below: readonly string[]): Record<string, Folder> {
+  const names = namesOf(parent, subfolders)
+  return Object.fromEntries(
+    Object.values(subfolders).map((folder, at) => [
+      names[at],
+      { ...folder, mayImport: [...below, ...names.slice(0, at)] },
+    ]),
+  )
 }
 
 const toClock = ['core/base', 'core/collections', 'clocks']
@@ -29,12 +92,13 @@ const toDeclarations = [
   'replica',
   'views',
   'quorum',
-  'node/sync',
+  ...namesOf('protocol/sync', syncFolders),
   'schema',
 ]
-const toGuarantees = [...toDeclarations, 'node', 'guarantees']
-const toOpen = [...toGuarantees, 'store', 'guarantees/handles', 'open']
-const toLab = [...toOpen, 'lab/check', 'lab/simulate']
+const toProtocol = [...toDeclarations, ...namesOf('protocol', protocolFolders)]
+const toGuarantees = [...toProtocol, ...namesOf('guarantees', guaranteeFolders)]
+const toStore = [...toGuarantees, 'runtime', 'guarantees/handles', 'store']
+const toLab = [...toStore, 'lab/check', 'lab/simulate']
 
 export const folders: Readonly<Record<string, Folder>> = {
   'core/base': {
@@ -92,14 +156,11 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [...toCodec, 'quorum', 'quorum/kv'],
     impure: true,
   },
-  'node/sync': {
-    holds: 'anti-entropy as a machine',
-    mayImport: [
-      ...toContract,
-      ...['carried', 'carried-field', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
-      'replica',
-    ],
-  },
+  ...stack('protocol/sync', syncFolders, [
+    ...toContract,
+    ...['carried', 'carried-field', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
+    'replica',
+  ]),
   schema: {
     holds: 'what a schema is made of',
     mayImport: toDeclarations,
@@ -108,14 +169,10 @@ export const folders: Readonly<Record<string, Folder>> = {
   'schema/migrate': { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
   'schema/rows': { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'schema/initial'] },
   'guarantees/planner': { holds: 'predictions and advice', mayImport: toDeclarations },
-  node: {
-    holds: 'the kernel, replicated data, the wire format',
-    mayImport: toDeclarations,
-    classes: ['connection-codec'],
-  },
-  store: {
+  ...stack('protocol', protocolFolders, toDeclarations),
+  runtime: {
     holds: 'the shell around a node, and the interfaces that guarantees and adapters use',
-    mayImport: [...toDeclarations, 'node'],
+    mayImport: toProtocol,
     impure: true,
     classes: [
       ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
@@ -134,40 +191,40 @@ export const folders: Readonly<Record<string, Folder>> = {
       ],
     ],
   },
-  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },
+  ...stack('guarantees', guaranteeFolders, toProtocol),
   'guarantees/handles': {
     holds: 'the impure files of all guarantees, which their names identify',
     also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,
-    mayImport: [...toGuarantees, 'development', 'store'],
+    mayImport: [...toGuarantees, 'development', 'runtime'],
     impure: true,
   },
-  open: {
+  store: {
     holds: 'the assembly of a store from the shell and the guarantees',
-    mayImport: [...toOpen, 'development', 'types/settle/structure'],
+    mayImport: [...toStore, 'development', 'types/settle/structure'],
     impure: true,
     classes: ['open-store', 'ownership', 'rules', 'status-report', 'supervisor'],
   },
   'adapters/transport': {
     holds: 'adapters to networks',
-    mayImport: [...toCodec, 'store/adapter', 'store/platform'],
+    mayImport: [...toCodec, 'runtime/adapter', 'runtime/platform'],
     packages: { ws: 'adapters/transport/ws' },
     impure: true,
   },
   'adapters/transport/webrtc': {
     holds: 'data channels and datagrams',
-    mayImport: [...toCodec, 'store/adapter', 'store/platform', 'adapters/transport'],
+    mayImport: [...toCodec, 'runtime/adapter', 'runtime/platform', 'adapters/transport'],
     impure: true,
     classes: ['client', 'path', 'server'],
   },
   'adapters/storage': {
     holds: 'adapters to disks and browsers',
-    mayImport: [...toCodec, 'store/adapter'],
+    mayImport: [...toCodec, 'runtime/adapter'],
     packages: { 'classic-level': 'adapters/storage/classic-level' },
     impure: true,
   },
   'adapters/engine': {
     holds: 'adapters to existing systems',
-    mayImport: [...toDeclarations, 'store/engine-adapter'],
+    mayImport: [...toDeclarations, 'runtime/engine-adapter'],
     packages: {
       etcd3: 'adapters/engine/etcd-cluster',
       '@nats-io/jetstream': 'adapters/engine/nats-link',
@@ -179,13 +236,13 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   edit: {
     holds: 'undo, cursors and the core of editor bindings, for stores',
-    mayImport: [...toOpen],
+    mayImport: [...toStore],
     impure: true,
   },
   'edit/bindings': {
     holds: 'one entry point for each editor',
     classes: ['codemirror-carets', 'prosemirror-bulk', 'quill-placeholders'],
-    mayImport: [...toDeclarations, 'store', 'edit'],
+    mayImport: [...toDeclarations, 'runtime', 'edit'],
     packages: {
       '@codemirror/commands': 'edit/bindings',
       '@codemirror/state': 'edit/bindings',
@@ -203,7 +260,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'edit/document': {
     holds: 'documents without an editor: blocks, conversions and the import from Yjs',
-    mayImport: [...toOpen, 'edit', ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`)],
+    mayImport: [...toStore, 'edit', ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`)],
     packages: {
       'markdown-it': 'edit/document',
       parse5: 'edit/document',
@@ -214,41 +271,41 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   rooms: {
     holds: 'a server that opens a store for each document',
-    mayImport: [...toOpen, 'adapters/transport', 'edit'],
+    mayImport: [...toStore, 'adapters/transport', 'edit'],
     impure: true,
     classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
   'rooms/testing': {
     holds: 'a server of rooms with its clients, network and clock, for the tests of applications',
-    mayImport: [...toOpen, 'rooms', 'adapters/transport', 'adapters/storage/memory'],
+    mayImport: [...toStore, 'rooms', 'adapters/transport', 'adapters/storage/memory'],
     impure: true,
   },
   'rooms/client': {
     holds: 'a client for many rooms',
-    mayImport: [...toOpen, 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
+    mayImport: [...toStore, 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
     impure: true,
   },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
-    mayImport: ['core/base', 'codec/value', 'store/status', 'store/watchers', 'rooms/client/types'],
+    mayImport: ['core/base', 'codec/value', 'runtime/status', 'runtime/watchers', 'rooms/client/types'],
     packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
   },
   'frameworks/react': {
     holds: 'hooks',
     mayImport: [
-      ...['core/base', 'store', 'guarantees/handles', 'open'],
+      ...['core/base', 'runtime', 'guarantees/handles', 'store'],
       ...['edit', 'edit/bindings', 'frameworks', 'rooms/client/types'],
     ],
     packages: { react: 'frameworks/react' },
     impure: true,
   },
-  'store/telemetry': {
+  'runtime/telemetry': {
     holds: 'metrics and traces of stores',
-    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status'],
-    packages: { '@opentelemetry/api': 'store/telemetry' },
+    mayImport: ['core/base', 'runtime/observer', 'runtime/platform', 'runtime/status'],
+    packages: { '@opentelemetry/api': 'runtime/telemetry' },
     impure: true,
   },
-  inspect: { holds: 'the inspector: its hooks and its panel', mayImport: toOpen, impure: true },
+  inspect: { holds: 'the inspector: its hooks and its panel', mayImport: toStore, impure: true },
   'lab/check': { holds: 'history checkers and models', mayImport: toCodec },
   'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
   'lab/laws': {
@@ -265,7 +322,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
     ...toDeclarations,
     'development',
     'entries',
-    'node/replicated/receipt-level',
+    'protocol/base/receipt-level',
     'schema/initial',
     'schema/migrate',
   ],
@@ -287,8 +344,8 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
       'rooms/client',
       'rooms',
       'schema/rows',
-      'open',
-      'store/telemetry',
+      'store',
+      'runtime/telemetry',
       'rooms/testing',
     ].map(name => [`${name}/index.ts`, folders[name]?.mayImport ?? []]),
   ),

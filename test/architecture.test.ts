@@ -1,5 +1,6 @@
 // Checks src/ against test/architecture-table.ts, and checks that each rule rejects a bad source.
 
+import { dirname } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { entries, folders } from './architecture-table'
 import { cycles, formProblems, importProblems, rowOf, type Table } from './support/architecture'
@@ -16,6 +17,11 @@ describe('src/', () => {
 
   test('files are kebab-case, short, without default exports, classes, enums and barrels', () => {
     expect(files.flatMap(file => formProblems(file, table))).toEqual([])
+  })
+
+  test('each folder of the protocol has its own position in the order', () => {
+    const inProtocol = files.filter(({ path }) => path.startsWith('protocol/'))
+    expect(inProtocol.map(({ path }) => dirname(path)).filter(folder => !(folder in folders))).toEqual([])
   })
 
   test('there are no cycles', () => {
@@ -51,13 +57,25 @@ describe('the rules can fail', () => {
     ['a package from another file than the one that may', 'replica/a.ts', "import { produce } from 'immer'"],
     ['Node', 'clocks/a.ts', "import { readFileSync } from 'node:fs'"],
     ['the entry file', 'clocks/a.ts', "import { dot } from '../index'"],
-    ['a part from the kernel', 'node/a.ts', "import { b } from '../guarantees/weak/part'"],
+    ['a part from the kernel', 'protocol/a.ts', "import { b } from '../guarantees/weak/part'"],
+    ['the outbox from the state', 'protocol/state/a.ts', "import type { B } from '../outbox/common/settings'"],
+    ['the server from the client', 'protocol/outbox/client/a.ts', "import { b } from '../server/decide'"],
+    ['repair from the server', 'protocol/outbox/server/a.ts', "import { b } from '../repair/repair'"],
+    ['clients from consensus', 'guarantees/strong/consensus/a.ts', "import { b } from '../clients/clients'"],
     ['a handle from a part', 'guarantees/weak/part.ts', "import { b } from './handle'"],
     ['a part from a declaration', 'schema/fields/weak.ts', "import { b } from '../../guarantees/weak/part'"],
     ['an unknown folder', 'misc/a.ts', ''],
     ['a file at the top that is no entry', 'other.ts', ''],
   ])('importing: %s', (_, path, text) => {
     expect(imports(path, text)).toBe(1)
+  })
+
+  test('a folder with an interface hides its other files', () => {
+    const offering = { ...table, folders: { ...folders, clocks: { holds: '', mayImport: [], offers: ['dot'] } } }
+    const problems = (path: string, name: string) => importProblems(source(path, `import '${name}'`), offering)
+    expect(problems('codec/a.ts', '../clocks/dot')).toEqual([])
+    expect(problems('clocks/a.ts', './replica-id')).toEqual([])
+    expect(problems('codec/a.ts', '../clocks/replica-id')).toHaveLength(1)
   })
 
   test('imports that the table allows pass', () => {
@@ -92,7 +110,7 @@ describe('the rules can fail', () => {
 
   test('a class passes in the files that the table names', () => {
     expect(form('runtime/timers.ts', 'export class A { y() { return 1 } }')).toBe(0)
-    expect(form('store/other.ts', 'export class A { y() { return 1 } }')).toBe(1)
+    expect(form('runtime/other.ts', 'export class A { y() { return 1 } }')).toBe(1)
   })
 
   test('an error class passes', () => {

@@ -122,9 +122,9 @@ const store = [
     subtopics: {
       Actions: /\/actions\/|\/action-types\.ts| PendingCall$/,
       Rules: /\/(rules|rule-types)\.ts/,
-      Rows: /rows\.ts|\/selection\//,
+      Rows: /row-handles\.ts|\/selection\//,
       'Pending changes': /\/(pending|unsaved)-work\.ts| [pP]endingChanges?$/,
-      'The store': /\/(open|store|checked-schema|exported|node-message)\.ts/,
+      'The store': /\/(open|store|checked-schema|exported|data-class)\.ts/,
       Options: /\/(options|node-state|page-events|platform|duration)\.ts/,
       Handles: /\/(handle|watchers)\.ts/,
       'Outcomes, receipts and errors': /\/(outcome|operation-id|receipt|error)\.ts/,

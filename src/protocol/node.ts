@@ -32,8 +32,8 @@ import { settingsOf } from './replicated/settings'
 import type { NodeOptions, NodeState } from './state/node-state'
 import { emptyOutboxState } from './state/outbox-state'
 import { emptyPartial } from './state/partial-state'
+import { loadMembers } from './storage/load-members'
 import { none } from './sync/core/sync-state'
-import { loadMembers } from './wire/members-codec'
 import type { NodeMessage } from './wire/node-message'
 
 /**

@@ -4,13 +4,13 @@ import { type CausalContext, countDots, subtractContexts, versionOf } from '../c
 import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
 import { getOf } from '../clocks/replica-map'
 import { type OperationId, operationIdParts } from '../core/base/outcome'
+import { classes, type DataClass } from './base/data-class'
 import { votersOf } from './base/members'
 import { type ReceiptState, receiptOf } from './base/receipt-level'
 import { savedOf, shownOf } from './kernel/outbox-context'
 import { knownBy } from './outbox/client/queries'
 import type { NodeState } from './state/node-state'
 import { copyFor, peersOf } from './state/partial-state'
-import { classes, type DataClass } from './wire/node-message'
 
 /** The writer id in an operation id ends in an even number for eventual data, and an odd one for causal data. */
 export function classOfOperation(operation: OperationId): DataClass {

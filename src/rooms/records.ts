@@ -1,8 +1,8 @@
 /**
  * The records of a room's storage, and their encoding.
  *
- * Format: a checksum (4 bytes); then, as in `protocol/wire/blobs.ts`, the count, and for each record its key, whether it
- * has a value, and the value. The bytes for `save` are prefixed with `MR` and the version 1.
+ * Format: a checksum (4 bytes); then, as in `protocol/wire/blobs.ts`, the count, and for each record its key, whether
+ * it has a value, and the value. The bytes for `save` are prefixed with `MR` and the version 1.
  */
 
 import { concatBytes, isBytes } from '../codec/byte-values'

@@ -3,7 +3,7 @@
  * the two classes of replicated data.
  */
 
-import type { DataClass } from '../protocol/wire/node-message'
+import type { DataClass } from '../protocol/base/data-class'
 import type { Guarantee, Guaranteed } from '../schema/catalog'
 import type { Migration } from '../schema/schema'
 import type { AnyCrdt } from '../types/contract'

@@ -5,9 +5,9 @@
 
 import { inspectable } from '../core/base/inspect'
 import { once } from '../core/base/memo'
+import type { DataClass } from '../protocol/base/data-class'
 import type { NodeEffect } from '../protocol/kernel/node-event'
 import { settling } from '../protocol/outbox/settling'
-import type { DataClass } from '../protocol/wire/node-message'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { type AnyCrdt, fieldView } from '../types/contract'

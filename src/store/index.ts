@@ -30,10 +30,10 @@ export type { RecipeResult, StrongHandle, StrongRegisterHandle } from '../guaran
 export type { LiveRows, LiveWindow, StrongRows } from '../guarantees/strong/handles/row-handles'
 export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from '../guarantees/weak/handle'
 export type { IncomingChange } from '../protocol/base/change-filter'
+export type { DataClass } from '../protocol/base/data-class'
 export type { SchemaStatus } from '../protocol/schema-versions/status'
 export type { RowFilter, RowQuery, WindowQuery } from '../protocol/selection/query-types'
 export type { NodeSyncOptions } from '../protocol/state/node-state'
-export type { DataClass } from '../protocol/wire/node-message'
 export { OtherUserError } from '../runtime/access/owner'
 export type { RejectedChange, Rejection, RuledChange, Rules } from '../runtime/access/rule-check'
 export {

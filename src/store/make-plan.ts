@@ -2,7 +2,7 @@
 
 import { explained, invariant, named, show } from '../core/base/error'
 import { runtimes } from '../guarantees/runtimes'
-import { classes, type DataClass } from '../protocol/wire/node-message'
+import { classes, type DataClass } from '../protocol/base/data-class'
 import { showUncalled } from '../runtime/options'
 import type { Field, LocalField, Plan } from '../runtime/plan'
 import type { Guarantee, Guaranteed } from '../schema/catalog'

@@ -1,18 +1,18 @@
 /**
  * Keeps a client's pending work with its user.
  *
- * All work of a store has one owner (`runtime/access/owner.ts`). Work can reach another user only through a connection or
- * the storage, so both are checked here before the node sees them. The node knows only the id, to compare it with
+ * All work of a store has one owner (`runtime/access/owner.ts`). Work can reach another user only through a connection
+ * or the storage, so both are checked here before the node sees them. The node knows only the id, to compare it with
  * that of other tabs.
  */
 
 import { explained, invariant, show } from '../core/base/error'
+import { classes } from '../protocol/base/data-class'
 import { hasDots } from '../protocol/base/ledger'
 import { shownOf } from '../protocol/kernel/outbox-context'
 import { countPending } from '../protocol/outbox/client/queries'
 import type { NodeState } from '../protocol/state/node-state'
 import { endOf } from '../protocol/state/pages'
-import { classes } from '../protocol/wire/node-message'
 import {
   deletionsOf,
   guest,

@@ -16,7 +16,7 @@ import {
   weightOf,
 } from '../../src/guarantees/actions/messages'
 import { type Schedule, withItem, withoutFirst } from '../../src/guarantees/actions/schedule'
-import type { MessageCodec } from '../../src/protocol/kernel/part'
+import type { MessageCodec } from '../../src/protocol/wire/node-message'
 import { type Codecs, decodeMessage, encodeMessage } from '../../src/protocol/wire/wire'
 import { A1, callsTo, contentOf, queue, withShop } from './shop'
 

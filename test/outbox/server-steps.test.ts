@@ -26,7 +26,6 @@ import {
   addHolds,
   advanceHolds,
   heldInStream,
-  isTrusted,
   receiveHeld,
   receiveHold,
   repeatHolds,
@@ -34,6 +33,7 @@ import {
 } from '../../src/protocol/outbox/peers/holds'
 import { stopAwaitingAuthors } from '../../src/protocol/outbox/repair/lost-entries'
 import { mayVoid } from '../../src/protocol/outbox/server/checks'
+import { isTrusted } from '../../src/protocol/outbox/server/other-servers'
 import { addAwaited, reportSaved } from '../../src/protocol/outbox/server/saved-reports'
 import { newLink } from '../../src/protocol/state/link'
 import { emptyOutboxState, newContact } from '../../src/protocol/state/outbox-state'

@@ -17,11 +17,11 @@ import {
   versionOf,
   view,
 } from '../../src/index'
+import type { Fragments } from '../../src/protocol/sync/core/transfer-state'
 import {
   assembled,
   assemblyOf,
   encodeHead,
-  type Fragments,
   fragmentsOf,
   nextFragment,
   withFragment,

@@ -57,8 +57,15 @@ export function importProblems(file: Source, { folders, entries }: Table): strin
         ? row?.impure === true
         : [own, resolve('', file.path)].includes(row?.packages?.[name] ?? 'none')
     if (!isAllowed) problems.push(`${place(file, node)}: ${own || file.path} may not import ${name}`)
+    else if (name.startsWith('.') && !isOffered(target, own, folders))
+      problems.push(`${place(file, node)}: ${name} is not in the interface of its folder`)
   }
   return problems
+}
+
+function isOffered(target: string, importer: string, folders: Table['folders']): boolean {
+  const row = rowOf(target, folders)
+  return row === importer || (folders[row]?.offers?.some(name => target === `${row}/${name}`) ?? true)
 }
 
 /** Complaints about the form of one file. */

@@ -19,7 +19,8 @@ import {
   flightOf,
   hold,
 } from '../../src/protocol/sync/core/stream'
-import { type Fragment, partOf, withPart } from '../../src/protocol/sync/fragments/fragment'
+import type { Fragment } from '../../src/protocol/sync/core/transfer-state'
+import { partOf, withPart } from '../../src/protocol/sync/fragments/fragment'
 import { network } from './support/by-hand'
 
 const Board = struct({ tags: addWinsSet<string>(), title: lwwRegister('') })

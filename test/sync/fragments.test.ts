@@ -17,12 +17,11 @@ import {
   text,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import type { Assembly, Fragments } from '../../src/protocol/sync/core/transfer-state'
 import {
-  type Assembly,
   assembled,
   assemblyOf,
   encodeHead,
-  type Fragments,
   fragmentsHad,
   fragmentsOf,
   nextFragment,

@@ -16,12 +16,11 @@ import {
 import { expect, test } from 'vitest'
 import { hashWriter } from '../../src/codec/hash-writer'
 import type { AnyChamp } from '../../src/core/collections/champ'
+import type { Assembly, Fragments } from '../../src/protocol/sync/core/transfer-state'
 import {
-  type Assembly,
   assembled,
   assemblyOf,
   encodeHead,
-  type Fragments,
   fragmentsOf,
   nextFragment,
   withFragment,

@@ -2,11 +2,11 @@
 
 import { invariant } from '../../core/base/error'
 import type { StoreField } from '../../guarantees/eventual/handle'
+import { classes, type DataClass } from '../../protocol/base/data-class'
 import { shownOf } from '../../protocol/kernel/outbox-context'
 import { joinProblem } from '../../protocol/replicated/memory-limits'
 import { heldLimits } from '../../protocol/state/node-state'
 import { itemProblem, messageBytesDefault } from '../../protocol/sync/core/item-size'
-import { classes, type DataClass } from '../../protocol/wire/node-message'
 import { change } from '../../replica/change'
 import type { Delta } from '../../replica/replica'
 import type { StoreContext } from '../../runtime/context'

@@ -2,11 +2,11 @@
 
 import { contextLeq, emptyContext } from '../../clocks/causal-context'
 import { champSet } from '../../core/collections/champ'
+import { classes } from '../../protocol/base/data-class'
 import { knowsTransfers } from '../../protocol/base/traffic'
 import { confirmedOf, shownOf } from '../../protocol/kernel/outbox-context'
 import type { StepContext } from '../../protocol/kernel/part'
 import type { NodeOptions } from '../../protocol/state/node-state'
-import { classes } from '../../protocol/wire/node-message'
 import { byClass } from '../../schema/schema'
 import {
   addEntry,

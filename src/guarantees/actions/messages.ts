@@ -8,12 +8,13 @@ import { readContext, writeContext } from '../../codec/replica-map'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
 import { failed, type OperationId, type Outcome, ok, unknown } from '../../core/base/outcome'
+import type { DataClass } from '../../protocol/base/data-class'
 import { send } from '../../protocol/kernel/effects'
 import type { NodeStart } from '../../protocol/kernel/node-event'
-import type { MessageCodec, StepContext } from '../../protocol/kernel/part'
+import type { StepContext } from '../../protocol/kernel/part'
 import { type BlobReader, checked, opened, readText, writeText } from '../../protocol/wire/blobs'
 import { type Format, flag, listOf, number, oneOf, optional, recordOf } from '../../protocol/wire/formats'
-import type { DataClass } from '../../protocol/wire/node-message'
+import type { MessageCodec } from '../../protocol/wire/node-message'
 
 // A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
 // determines when a server may forget the caller. Each follow-up (an action scheduled with `later`) has its own caller,

@@ -11,9 +11,9 @@ import {
   champSet,
   emptyChamp,
 } from '../../core/collections/champ'
+import type { DataClass } from '../../protocol/base/data-class'
 import type { Mutable } from '../../protocol/kernel/part'
 import type { ReplicatedSettings } from '../../protocol/replicated/settings'
-import type { DataClass } from '../../protocol/wire/node-message'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'

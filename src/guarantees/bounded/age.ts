@@ -12,11 +12,11 @@ import {
 } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
 import { findLast } from '../../core/collections/arrays'
+import type { DataClass } from '../../protocol/base/data-class'
 import { votersOf } from '../../protocol/base/members'
 import type { StepContext } from '../../protocol/kernel/part'
 import type { NodeState } from '../../protocol/state/node-state'
 import type { SyncSession } from '../../protocol/sync/core/sync-message'
-import type { DataClass } from '../../protocol/wire/node-message'
 
 // A node records the time of each poll by its own clocks. A member answers with the ids of the changes that it has.
 // Once all of them have arrived, the node has everything that the member had at the time of the poll. So clocks of

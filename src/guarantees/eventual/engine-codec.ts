@@ -6,6 +6,7 @@ import { DecodeError, type Limits } from '../../codec/format'
 import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { hashKey } from '../../core/collections/key'
+import { classes, type DataClass } from '../../protocol/base/data-class'
 import {
   type BlobReader,
   type BlobWriter,
@@ -15,7 +16,6 @@ import {
   withBlobs,
   writeText,
 } from '../../protocol/wire/blobs'
-import { classes, type DataClass } from '../../protocol/wire/node-message'
 import { decode, encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { Access } from '../../runtime/access/access'

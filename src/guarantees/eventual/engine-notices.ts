@@ -14,11 +14,11 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import { readContext, writeContext } from '../../codec/replica-map'
+import { classes, type DataClass } from '../../protocol/base/data-class'
 import { hasDots } from '../../protocol/base/ledger'
 import { publishedLedger } from '../../protocol/kernel/outbox-context'
 import { haveSameDisputes } from '../../protocol/outbox/common/agreement'
 import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../protocol/wire/blobs'
-import { classes, type DataClass } from '../../protocol/wire/node-message'
 import type { Notice } from '../../protocol/wire/outbox-messages'
 import { deltaOf } from '../../replica/replica'
 import type { StoreContext } from '../../runtime/context'

@@ -7,7 +7,7 @@
  */
 
 import { type CausalContext, contextLeq, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
-import { classes, type DataClass } from '../../protocol/wire/node-message'
+import { classes, type DataClass } from '../../protocol/base/data-class'
 import { byClass } from '../../schema/schema'
 
 export type ClassDots = Readonly<Record<DataClass, CausalContext>>

@@ -2,8 +2,8 @@
  * Saves the last value that the subscribers of a field have received, so that it is shown as stale after a reload
  * without a connection.
  *
- * The records have the format of a strong register (`guarantees/strong/consensus/vote-records.ts`), so a changed row costs only its own
- * bytes.
+ * The records have the format of a strong register (`guarantees/strong/consensus/vote-records.ts`), so a changed row
+ * costs only its own bytes.
  */
 
 import { DecodeError } from '../../codec/format'

@@ -4,7 +4,6 @@
  */
 
 import { DecodeError } from '../../codec/format'
-import type { MessageCodec } from '../../protocol/kernel/part'
 import {
   type BlobReader,
   type BlobWriter,
@@ -15,7 +14,7 @@ import {
   writeText,
 } from '../../protocol/wire/blobs'
 import { readName, writeName } from '../../protocol/wire/formats'
-import type { AskName, DeniedMessage } from '../../protocol/wire/node-message'
+import type { AskName, DeniedMessage, MessageCodec } from '../../protocol/wire/node-message'
 import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
 import { readChoice } from '../membership/operations'
 

@@ -13,7 +13,7 @@ import { cancelTimer, partFor, persist, reply, setTimer } from '../../protocol/k
 import type { NodeStart } from '../../protocol/kernel/node-event'
 import type { Part } from '../../protocol/kernel/part'
 import type { NodeOptions, NodeState } from '../../protocol/state/node-state'
-import { unlessDamaged } from '../../protocol/wire/members-codec'
+import { unlessDamaged } from '../../protocol/storage/load-members'
 import { hasVote, isVoter, setVoting } from '../membership/operations'
 import { endFieldStop, stopFields } from './field-stop'
 import { catchUp, catchUpTimer, dropVotes, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'

@@ -7,8 +7,8 @@
 
 import { persist } from '../../protocol/kernel/effects'
 import type { Part } from '../../protocol/kernel/part'
+import { unlessDamaged } from '../../protocol/storage/load-members'
 import { checked, opened, withBlobs } from '../../protocol/wire/blobs'
-import { unlessDamaged } from '../../protocol/wire/members-codec'
 import type { Prover } from './report'
 
 const wrap = (word: bigint): bigint => BigInt.asUintN(64, word)

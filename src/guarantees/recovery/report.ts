@@ -1,7 +1,7 @@
 /** The numbered writes of a member, the check that its storage still has them all, and the reports that carry them. */
 
-import type { MessageCodec } from '../../protocol/kernel/part'
 import { type BlobReader, type BlobWriter, checked, opened, readText, writeText } from '../../protocol/wire/blobs'
+import type { MessageCodec } from '../../protocol/wire/node-message'
 import { readChoice } from '../membership/operations'
 
 // A count alone is not enough: a restored member continues counting, and soon passes the number that its peers

@@ -13,11 +13,11 @@ import type { Limits } from '../../codec/format'
 import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
-import type { MessageCodec } from '../../protocol/kernel/part'
 import type { SyncSession } from '../../protocol/sync/core/sync-message'
 import type { BlobReader, BlobWriter } from '../../protocol/wire/blobs'
 import { readText, writeText } from '../../protocol/wire/blobs'
 import { flag, listOf, recordOf, number as uint } from '../../protocol/wire/formats'
+import type { MessageCodec } from '../../protocol/wire/node-message'
 
 /** The maximum size of a value. It is small, because values are resent periodically to all peers. */
 export const contentBytesMax = 4096

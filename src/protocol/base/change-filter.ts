@@ -25,7 +25,7 @@ import type { StructState } from '../../types/struct'
 import { declaredField } from '../../types/struct'
 import { scanningWriter } from '../sync/core/item-size'
 import { fieldsAcross } from '../sync/core/leaf-fields'
-import type { DataClass } from '../wire/node-message'
+import type { DataClass } from './data-class'
 
 /** A change from a peer, as `canApply` receives it. `Values` maps field names to their values. */
 export interface IncomingChange<Values = { readonly [field: string]: unknown }> {

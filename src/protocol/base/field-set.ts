@@ -14,7 +14,7 @@ import { carriedIn, compareFields, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import { namesHeld } from '../sync/core/leaf-fields'
-import type { DataClass } from '../wire/node-message'
+import type { DataClass } from './data-class'
 
 /** The named fields, or with `isInverse` all fields except them. */
 export interface FieldSet {

@@ -16,11 +16,7 @@ import {
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, mapReplicas } from '../../clocks/replica-map'
-import type { ByteReader } from '../../codec/byte-reader'
-import type { ByteWriter } from '../../codec/byte-writer'
-import { readContext, writeContext } from '../../codec/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
-import { readText } from '../wire/blobs'
 
 export interface Ledger {
   /** The dots of rejected changes. They are listed here before their empty placeholders are merged. */
@@ -83,23 +79,6 @@ export function ledgerOf(
     missing: new Map(listed.filter(([, dots]) => !sameContexts(dots, missingElsewhere))),
     missingElsewhere,
   }
-}
-
-export function writeLedger(head: ByteWriter, { voids, missing, missingElsewhere }: Ledger): void {
-  writeContext(head, voids)
-  writeContext(head, missingElsewhere)
-  head.list([...missing], ([field, dots]) => {
-    head.value(field)
-    writeContext(head, dots)
-  })
-}
-
-export function readLedger(head: ByteReader): Ledger {
-  const [voids, missingElsewhere] = [readContext(head), readContext(head)]
-  const missing = new Map(head.list(() => [readText({ head }), readContext(head)] as const))
-  return hasDots(voids) || hasDots(missingElsewhere) || missing.size > 0
-    ? { voids, missing, missingElsewhere }
-    : emptyLedger
 }
 
 /** The start of the ids that mark rebased or restamped changes (`outbox/common/agreement.ts`). */

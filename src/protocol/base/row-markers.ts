@@ -6,7 +6,7 @@
  * have any.
  */
 
-import { classes, type DataClass } from '../wire/node-message'
+import { classes, type DataClass } from './data-class'
 import { type FieldSet, fieldSet, historyOf, isHistory, unite } from './field-set'
 
 /** The rows of this map do not travel by anti-entropy. */

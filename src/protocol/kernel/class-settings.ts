@@ -6,9 +6,9 @@ import { once } from '../../core/base/memo'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type ChangeFilter, type Checking, incomingOf, onlyOf } from '../base/change-filter'
+import type { DataClass } from '../base/data-class'
 import { bytesOf } from '../sync/core/item-size'
 import type { Rejected, Rejection, SyncMachine, SyncOptions, Versions } from '../sync/core/sync'
-import type { DataClass } from '../wire/node-message'
 import type { StepContext } from './part'
 
 const smallBytes = 1024

@@ -94,3 +94,5 @@ export function releaseAnswers(context: StepContext): void {
 export function votingWith(voting: Voting, changes: Partial<Voting>): Voting {
   return { ...voting, ...changes }
 }
+
+export const nowMs = ({ moment }: StepContext): number => moment.monotonicMs

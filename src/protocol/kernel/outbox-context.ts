@@ -11,6 +11,8 @@ import { type CausalContext, emptyContext, joinContexts, subtractContexts } from
 import { getOf } from '../../clocks/replica-map'
 import { type Delta, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
+import { classes } from '../base/data-class'
 import type { Ledger } from '../base/ledger'
 import { commonDots, hasDots, withVoids } from '../base/ledger'
 import { votersOf } from '../base/members'
@@ -28,8 +30,6 @@ import {
   type TimerName,
 } from '../state/outbox-state'
 import { pageEntries, withEntry } from '../state/pages'
-import type { DataClass } from '../wire/node-message'
-import { classes } from '../wire/node-message'
 import type { Body, ByClass, OutboxMessage, Reason } from '../wire/outbox-messages'
 import type { ClassSettings } from './class-settings'
 import { send, setTimer } from './effects'

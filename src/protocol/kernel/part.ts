@@ -5,16 +5,15 @@
  * the list of voting members.
  */
 
-import type { Limits } from '../../codec/format'
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import type { Moment } from '../../core/base/protocol'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
 import type { PeerEvent } from '../base/peer-event'
 import type { Traffic } from '../base/traffic'
 import type { NodeState } from '../state/node-state'
-import type { BlobReader, BlobWriter } from '../wire/blobs'
-import type { DataClass, NodeMessage } from '../wire/node-message'
+import type { MessageCodec, NodeMessage } from '../wire/node-message'
 import type { NodeEffect, NodeReply, NodeRequest, NodeStart, RequestEvent } from './node-event'
 
 /**
@@ -90,18 +89,6 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
 
 /** A timer: the name of its part, then whatever identifies it there. */
 export type Timer = readonly [part: string, ...details: (string | number)[]]
-
-/** The messages of one part as bytes. */
-export interface MessageCodec<Message = NodeMessage> {
-  write(to: BlobWriter, message: Message): void
-  /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
-  read(from: BlobReader, limits: Limits, kind: string | undefined): Message
-  /**
-   * Adapts a message for release 0ea9a66 if `isLate`, else for 4cafbd4. Both disconnect if a value contains a date, and
-   * the latter also if it contains bytes. Returns undefined to drop the message.
-   */
-  forEarlier?(message: Message, isLate: boolean): Message | undefined
-}
 
 /** The hooks that move a part's data to new members. A finished transfer adds its key to `voting.transferred`. */
 export interface Transfers<State = unknown> {

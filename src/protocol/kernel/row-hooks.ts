@@ -6,7 +6,7 @@ import type { CausalContext } from '../../clocks/causal-context'
 import { hashKey } from '../../core/collections/key'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { DataClass } from '../wire/node-message'
+import type { DataClass } from '../base/data-class'
 import type { Follow, Reason } from '../wire/outbox-messages'
 import type { StaleRows } from '../wire/row-messages'
 import type { StepContext } from './part'
@@ -39,6 +39,10 @@ export interface RowsHooks {
   hasAllRows(context: StepContext, of: DataClass, map: string): boolean
   /** Returns true if a patch of an upstream has taken effect since the start. */
   hasPatch(context: StepContext, of: DataClass): boolean
+  /** Returns true if no patch waits, and this store has the rows of every tab that knows its filters. */
+  isCaughtUp(context: StepContext): boolean
+  /** Returns how many parts have arrived of each patch that has not taken effect yet. */
+  receivedParts(context: StepContext): readonly number[]
 }
 
 /** Returns undefined if the node has not added the plug-in for partly loaded maps. */

@@ -3,7 +3,7 @@
 import type { Steps } from '../../core/base/steps'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
-import type { Loaded, Stored } from '../storage/load'
+import type { Loaded, Stored } from '../state/class-state'
 
 export interface Slicer {
   /**

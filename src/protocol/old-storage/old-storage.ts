@@ -8,6 +8,7 @@ import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
 import { unite, withFieldsOf } from '../base/field-set'
 import type { ClassSettings } from '../kernel/class-settings'
 import { newInstanceId, persist, setTimer } from '../kernel/effects'
@@ -17,20 +18,19 @@ import { isConfirmedSynced } from '../outbox/client/queries'
 import { isFollowing } from '../outbox/client/roles'
 import { keepOwn, write } from '../replicated/class-data'
 import type { OldStorage } from '../replicated/peers'
+import type { DeferredMerge } from '../state/class-state'
 import { fieldsOf, lacksOf } from '../state/partial-state'
 import { schemasOf } from '../state/schema-state'
-import { noLimits, numbersOf } from '../storage/load'
-import { editionOf } from '../storage/old-editions'
-import type { DeferredMerge } from '../storage/record-log'
-import { readBlobs, withBlobs } from '../wire/blobs'
+import { numbersOf } from '../storage/load'
+import { unlessDamaged } from '../storage/load-members'
+import { editionOf, withoutEdition } from '../storage/old-editions'
+import { noLimits, readBlobs, withBlobs } from '../wire/blobs'
 import { texts } from '../wire/formats'
-import { unlessDamaged } from '../wire/members-codec'
-import type { DataClass } from '../wire/node-message'
-import { restoreWriters, withoutEdition } from './retired-writers'
+import { restoreWriters } from './retired-writers'
 
 // A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If the two
-// have retired different writers (`storage/old-editions.ts`), the merge is deferred until the store has received the retired
-// writers. Meanwhile the data is saved under `<class>/aside/<number>`.
+// have retired different writers (`storage/old-editions.ts`), the merge is deferred until the store has received the
+// retired writers. Meanwhile the data is saved under `<class>/aside/<number>`.
 
 const retryMs = 2000
 const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`

@@ -4,38 +4,17 @@
  */
 
 import { replicaIdParts } from '../../clocks/replica-id'
-import type { ReplicaMap } from '../../clocks/replica-map'
-import { mapReplicas } from '../../clocks/replica-map'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import type { Delta } from '../../replica/replica'
 import { deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
-import type { CounterState } from '../../types/counter-rows'
-import { isFoldable, wholeRow } from '../../types/counter-rows'
 import type { ClassSettings } from '../kernel/class-settings'
 import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
 import { replaceConfirmed } from '../outbox/client/follow'
 import { schemasOf } from '../state/schema-state'
-import { noLimits } from '../storage/load'
-import { editionOf, isSummary } from '../storage/old-editions'
-import { leafFieldsOf, withLeafField } from '../sync/core/leaf-fields'
-import { unlessDamaged } from '../wire/members-codec'
-
-/**
- * Removes the summary writer, and the counter totals that it holds. The result is correct only after a merge with the
- * retired writers.
- */
-export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
-    mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
-  let { state } = version
-  for (const leaf of leafFieldsOf(type, state))
-    if (isFoldable(leaf.type))
-      state = withLeafField(state, leaf, mapReplicas(kept(leaf.get(state) as CounterState), wholeRow))
-  return deltaOf({ ...version, seen: kept(version.seen), chains: kept(version.chains), state })
-}
+import { unlessDamaged } from '../storage/load-members'
+import { editionOf, withoutEdition } from '../storage/old-editions'
+import { noLimits } from '../wire/blobs'
 
 /**
  * Merges the retired parts of all editions into a server's replica. Each edition has retired the summary writer of the

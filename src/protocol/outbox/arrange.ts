@@ -8,12 +8,12 @@
  * *link* is the state of the sync with one peer.
  */
 
-import { contextsDisjoint, countDots, emptyContext, subtractContexts } from '../../clocks/causal-context'
+import { contextsDisjoint, emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { show } from '../../core/base/error'
-import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import { type Delta, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { classes } from '../base/data-class'
 import { covers, sameFields } from '../base/field-set'
 import { hasDots, withVoids } from '../base/ledger'
 import type { ClassSettings } from '../kernel/class-settings'
@@ -34,7 +34,6 @@ import {
   ledgerIn,
   markDirty,
   noteOnLink,
-  type OfNode,
   peerNames,
   post,
   setClass,
@@ -47,38 +46,18 @@ import {
 import type { StepContext } from '../kernel/part'
 import { keepOwn, notifySync } from '../replicated/class-data'
 import { type Contact, newContact } from '../state/outbox-state'
-import { emptyOutbox, endOf, entriesOf, type Page, pageEntries, standingDots } from '../state/pages'
+import { emptyOutbox, entriesOf, type Page, pageEntries, standingDots } from '../state/pages'
 import { lacksOf } from '../state/partial-state'
 import { schemasOf } from '../state/schema-state'
-import { isLong } from '../sync/core/item-size'
-import { classes } from '../wire/node-message'
 import type { Hello, Role, Terms } from '../wire/outbox-messages'
 import { endLink, endLinks, follow, setUpstream, stopSync } from './client/follow'
-import { isFollowing } from './client/roles'
+import { hasOutgrown, isFollowing } from './client/roles'
 import { isDecided, pendingOf, setReplica, startFollower } from './client/shown'
 import type { OutboxSettings } from './common/settings'
 import { updateDirect } from './peers/direct-peers'
 import { hasSecondServer, isSecondServer } from './peers/several-sources'
 import { beginFirstCopy, mayFollow } from './tabs/first-copy'
 import { listEntries } from './tabs/held-entries'
-
-/** Among stores that know of no server, an outbox holds this many dots at most. */
-const dotsWithoutServer = 10_000
-
-/**
- * Returns true if the outbox has grown too large to keep while no server is known. Entries that the state `from`
- * already had are not measured again.
- */
-export function hasOutgrown(context: StepContext, settings: OutboxSettings, from?: OfNode): boolean {
-  return classes.some(of => {
-    const { outbox } = followerOf(context, of)
-    const before = from?.outbox[of].follower?.outbox
-    if (outbox === before) return false
-    if (endOf(outbox) - outbox.first >= pageEntries || countDots(outbox.dots) > dotsWithoutServer) return true
-    const news = logItems(outbox.recent, before ? Math.max(0, endOf(before) - outbox.recentFirst) : 0)
-    return [...(before ? [] : outbox.pages), ...news].some(({ delta }) => isLong(settings[of].type, delta.state))
-  })
-}
 
 /**
  * Returns true if an edge must become the authority, because its chain of servers leads back to itself. The lowest name

@@ -5,8 +5,8 @@
 
 import type { Deciding } from './common/settings'
 import { compareWith, receiveFromEqual, receiveNotice } from './peers/equal-servers'
-import { advanceHolds, repeatHolds } from './peers/holds'
-import { stopAwaitingAuthors } from './repair/lost-entries'
+import { advanceHolds, repeatHolds, requestHolds } from './peers/holds'
+import { awaitsAuthor, fillEntries, stopAwaitingAuthors } from './repair/lost-entries'
 import { receiveRepair, resumeRepairs, takeFields } from './repair/repair'
 import { resumeAuthority } from './repair/resume-authority'
 import { checkAtEdge } from './server/checks'
@@ -27,4 +27,7 @@ export const deciding: Deciding = {
   advanceHolds: (context, settings, of) => advanceHolds(context, settings, of, decideHeld),
   repeatHolds,
   stopAwaitingAuthors,
+  requestHolds,
+  awaitsAuthor,
+  fillEntries,
 }

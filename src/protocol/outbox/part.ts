@@ -9,6 +9,7 @@
 
 import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
+import { classes } from '../base/data-class'
 import { commonDots, hasDots } from '../base/ledger'
 import { reply } from '../kernel/effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
@@ -52,7 +53,6 @@ import type { Contact, Follower, OutboxState, TimerName } from '../state/outbox-
 import { endOf } from '../state/pages'
 import { editionOf } from '../storage/old-editions'
 import { loadOutbox } from '../storage/outbox-records'
-import { classes } from '../wire/node-message'
 import { outboxCodec } from '../wire/outbox-codec'
 import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
 import { endLinksAndResets, requestSavedReports } from './client/follow'

@@ -7,6 +7,7 @@
 
 import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
+import type { DataClass } from '../base/data-class'
 import {
   confirmedOf,
   contactOf,
@@ -25,7 +26,6 @@ import type { StepContext } from '../kernel/part'
 import { rowsHooks } from '../kernel/row-hooks'
 import { receiveSyncMessage } from '../replicated/part'
 import { type Contact, newContact, type TimerName } from '../state/outbox-state'
-import type { DataClass } from '../wire/node-message'
 import type { Body } from '../wire/outbox-messages'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import { endLink, endLinks, postAwait } from './client/follow'

@@ -19,9 +19,9 @@ import type { AnyCrdt } from '../../types/contract'
 import { type DotFun, latestEntry } from '../../types/dot-fun'
 import type { LwwMap } from '../../types/lww-map'
 import { shown, valueRule } from '../../types/schema'
+import type { DataClass } from '../base/data-class'
 import type { Replicated } from '../replicated/peers'
 import type { Cells, MapInfo } from '../selection/version'
-import type { DataClass } from '../wire/node-message'
 
 /** Returns why rows of a field cannot be loaded or hidden one by one, or undefined if they can. */
 export function whyNoRows(type: AnyCrdt, guarantee: string): string | undefined {

@@ -3,9 +3,9 @@
  * for hashes, that answer has older fields than the patch has rows. So it is dropped unsent, and made again.
  */
 
+import type { DataClass } from '../base/data-class'
 import type { NodeEffect } from '../kernel/node-event'
 import { broadcastTo, findContact } from '../kernel/outbox-context'
-import type { DataClass } from '../wire/node-message'
 import { type Step, servingOf } from './patch'
 import { servable } from './servable'
 import { setSink } from './sinks'

@@ -4,13 +4,13 @@
  */
 
 import { ok } from '../../core/base/outcome'
+import { classes, type DataClass } from '../base/data-class'
 import { reply } from '../kernel/effects'
 import type { ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import { isConnected, isFollower } from '../kernel/outbox-context'
 import type { Part } from '../kernel/part'
 import type { RowsHooks } from '../kernel/row-hooks'
 import { type Filter, filterOf, isCovered } from '../selection/filter'
-import { classes, type DataClass } from '../wire/node-message'
 import { type RowsMessage, rowsCodec } from '../wire/row-messages'
 import { answerComparison, receiveComparison } from './compare'
 import {
@@ -146,6 +146,11 @@ export function rowsPart(settings: RowsSettings): Part {
     afterRepair: (context, from, of, isMerged) => afterRepair(context as RowsContext, settings, from, of, isMerged),
     hasAllRows: (context, of, map) => isCovered(filterOf(map, {}), (context as RowsContext).rows[of].loaded),
     hasPatch: (context, of) => (context as RowsContext).rows[of].round !== undefined,
+    receivedParts: context => (context as RowsContext).rows.patches.map(({ parts }) => parts.length),
+    isCaughtUp(context) {
+      const { patches, informed, theirs } = (context as RowsContext).rows
+      return patches.length === 0 && informed.every(name => theirs.has(name) && this.hasRowsOf(context, name))
+    },
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
       return loaded.every(filter => hasRows(context as RowsContext, settings, filter))

@@ -4,10 +4,10 @@
  */
 
 import { sameContexts } from '../../clocks/causal-context'
+import { classes, type DataClass } from '../base/data-class'
 import { cancelTimer, partFor, setTimer } from '../kernel/effects'
 import { confirmedOf, findContact, followerOf } from '../kernel/outbox-context'
 import type { NodeState } from '../state/node-state'
-import { classes, type DataClass } from '../wire/node-message'
 import type { OutboxMessage } from '../wire/outbox-messages'
 import type { PatchPart, Resume, Resumed, SeriesStart } from '../wire/row-messages'
 import { knowsSeries, seriesMs } from './series'

@@ -1,18 +1,18 @@
 /**
  * Adds rows to a *repair*: the confirmed changes that a follower's upstream lacks.
  *
- * A server gets them inside the repair (`outbox/repair/returned-rows.ts`). Another tab gets the sender's cache first, and both
- * take effect in one step. That keeps transactions whole.
+ * A server gets them inside the repair (`outbox/repair/returned-rows.ts`). Another tab gets the sender's cache first,
+ * and both take effect in one step. That keeps transactions whole.
  */
 
 import { decode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
 import { knowsTransfers } from '../base/traffic'
 import { send } from '../kernel/effects'
 import { baseOf, confirmedOf, contactOf, isServer } from '../kernel/outbox-context'
 import { schemasOf } from '../state/schema-state'
-import type { DataClass } from '../wire/node-message'
 import type { RepairRows, Returning, RowsMessage, StaleRows } from '../wire/row-messages'
 import { sharesRows } from './demand'
 import { cellsIn, hasMap, type RowsSettings, tableOf, versionOfCells } from './fields'

@@ -8,8 +8,7 @@ import { persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
 import { type Filter, parseFilter } from '../selection/filter'
-import { noLimits } from '../storage/load'
-import { checked, opened, tryDecode } from '../wire/blobs'
+import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
 import type { OwnFilter } from './state'
 
 /** The checksum seed: `flt1` in ASCII. */

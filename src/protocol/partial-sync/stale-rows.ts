@@ -5,11 +5,11 @@
 
 import { joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
 import { eachDifference } from '../../core/collections/champ-diff'
+import type { DataClass } from '../base/data-class'
 import { markedMaps } from '../base/row-markers'
 import { confirmedOf, isServer, ledgerIn, upstreamOf } from '../kernel/outbox-context'
 import { staleHashOf } from '../kernel/row-hooks'
 import { lostAnywhere } from '../outbox/common/returned-dots'
-import type { DataClass } from '../wire/node-message'
 import type { StaleRows } from '../wire/row-messages'
 import { cellsIn, isSameCell, type RowMap } from './fields'
 import { isCurrent } from './progress'

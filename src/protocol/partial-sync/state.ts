@@ -10,6 +10,7 @@ import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { classes, type DataClass } from '../base/data-class'
 import { markedMaps } from '../base/row-markers'
 import { knowsTransfers } from '../base/traffic'
 import type { NodeEffect } from '../kernel/node-event'
@@ -21,7 +22,7 @@ import type { Selection } from '../selection/selection'
 import type { Selector } from '../selection/selector'
 import type { OutboxState } from '../state/outbox-state'
 import { lacksOf } from '../state/partial-state'
-import { type ClassMessage, classes, type DataClass } from '../wire/node-message'
+import type { ClassMessage } from '../wire/node-message'
 import type {
   Interest,
   PatchEnd,

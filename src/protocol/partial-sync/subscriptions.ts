@@ -5,6 +5,7 @@
  * This includes the filters of strong maps, whose handles keep their rows as long as the filter is here.
  */
 
+import { classes } from '../base/data-class'
 import { cancelTimer, setTimer } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import { reportFilters } from '../outbox/tabs/filters'
@@ -12,7 +13,6 @@ import { type Filter, listIdOf, parseFilter } from '../selection/filter'
 import type { NodeState } from '../state/node-state'
 import type { WithTabs } from '../state/tab-state'
 import { tryDecode } from '../wire/blobs'
-import { classes } from '../wire/node-message'
 import type { RowsSettings } from './fields'
 import { deleteFilter, loadFilters, saveFilter } from './saved-filters'
 import { type OwnFilter, type RowsContext, type RowsState, setRows, type WithRows } from './state'

@@ -18,6 +18,7 @@ import type { Delta } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
+import type { DataClass } from '../base/data-class'
 import { shownOf } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { HeldLimits } from '../state/node-state'
@@ -25,7 +26,6 @@ import type { KnownVersion } from '../state/schema-state'
 import type { Room } from '../sync/core/item-size'
 import { bytesOf } from '../sync/core/item-size'
 import { carries, eachLeaf, fieldsAcross } from '../sync/core/leaf-fields'
-import type { DataClass } from '../wire/node-message'
 
 /** A change of eventual or causal data. */
 export interface Growth {

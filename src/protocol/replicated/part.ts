@@ -13,6 +13,7 @@ import { attest, change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { classes, type DataClass } from '../base/data-class'
 import { heldOf } from '../base/field-set'
 import { hasDots } from '../base/ledger'
 import { votersOf } from '../base/members'
@@ -27,7 +28,7 @@ import { versionOfPeer } from '../state/schema-state'
 import { fitsEdition } from '../storage/old-editions'
 import { isOfflineBurst } from '../storage/outbox-records'
 import { itemProblem } from '../sync/core/item-size'
-import { type ClassMessage, classes, type DataClass } from '../wire/node-message'
+import type { ClassMessage } from '../wire/node-message'
 import {
   keepOwn,
   type MachineName,

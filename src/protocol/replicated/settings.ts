@@ -5,6 +5,7 @@
 import type { Limits } from '../../codec/format'
 import type { AnyCrdt } from '../../types/contract'
 import type { ChangeFilter } from '../base/change-filter'
+import type { DataClass } from '../base/data-class'
 import type { ClassSettings } from '../kernel/class-settings'
 import type { NodeOptions } from '../state/node-state'
 import { type HeldLimits, heldLimits } from '../state/node-state'
@@ -12,7 +13,6 @@ import type { Groups } from '../state/partial-state'
 import type { SyncExtensions } from '../sync/core/extensions'
 import type { SyncOptions } from '../sync/core/sync'
 import { syncMachine } from '../sync/core/sync-machine'
-import type { DataClass } from '../wire/node-message'
 import { sizeProblem } from './memory-limits'
 
 /** The options with their defaults, and the sync machines of eventual and causal data. */

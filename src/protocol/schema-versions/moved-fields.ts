@@ -7,12 +7,12 @@ import { invariant, show } from '../../core/base/error'
 import { carriedIn } from '../../types/carried'
 import type { StructState } from '../../types/struct'
 import { declaredField } from '../../types/struct'
+import type { DataClass } from '../base/data-class'
 import type { NodeStart } from '../kernel/node-event'
 import { shownOf } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { NodeOptions } from '../state/node-state'
 import { parseDescription } from '../state/schema-state'
-import type { DataClass } from '../wire/node-message'
 
 /**
  * Checks a node that has just read its records.

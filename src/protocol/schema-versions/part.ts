@@ -10,11 +10,12 @@ import { champDelete, champGet, champSet, emptyChamp } from '../../core/collecti
 import type { Translator } from '../../types/versions/version-reader'
 import { schemasWith } from '../../types/versions/version-reader'
 import { persist, send } from '../kernel/effects'
-import type { MessageCodec, Part, StepContext } from '../kernel/part'
+import type { Part, StepContext } from '../kernel/part'
 import type { Description, KnownVersion, PeerVersion, SchemaState } from '../state/schema-state'
 import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from '../state/schema-state'
 import { numbersOf } from '../storage/load'
 import { checked, opened, readFlag, tryDecode } from '../wire/blobs'
+import type { MessageCodec } from '../wire/node-message'
 
 interface SchemaMessage {
   readonly to: 'schema'

@@ -4,12 +4,12 @@ import { memoByIdentity } from '../../core/base/memo'
 import { sortedEntries } from '../../core/collections/champ'
 import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
+import type { DataClass } from '../base/data-class'
+import { classes } from '../base/data-class'
 import { shownOf } from '../kernel/outbox-context'
 import type { NodeOptions, NodeState } from '../state/node-state'
 import type { PeerVersion, SchemaState } from '../state/schema-state'
 import { hasMoreFields, layoutOfAll, withoutNames } from '../state/schema-state'
-import type { DataClass } from '../wire/node-message'
-import { classes } from '../wire/node-message'
 
 /** The schema versions of a store and its peers. */
 export interface SchemaStatus {

@@ -15,10 +15,10 @@ import { once } from '../../core/base/memo'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
 import type { FieldSet } from '../base/field-set'
 import { emptyLedger, type Ledger } from '../base/ledger'
 import type { Connected } from '../base/peer-event'
-import type { DataClass } from '../wire/node-message'
 import type { Body, Follow, Hello, Hold, Reason, Role, SavedBy } from '../wire/outbox-messages'
 import type { Entry } from './entry'
 import { type Link, newLink } from './link'
@@ -63,7 +63,8 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   /** True once a peer has connected with which some fields are not shared. */
   readonly hidesFields: boolean
   /**
-   * True once it has had a peer other than its authority. `outbox/serving.ts` is then loaded, so no step waits for that code.
+   * True once it has had a peer other than its authority. `outbox/serving.ts` is then loaded, so no step waits for that
+   * code.
    */
   readonly isServing: boolean
   /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
@@ -252,7 +253,9 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
   /** The chunks of long messages that wait to be sent, and those that have arrived. */
   readonly queue: readonly Body[]
   readonly chunks: readonly Uint8Array[]
-  /** Set by the first long upload to it. `outbox/client/uploading.ts` is then loaded, so no step waits for that code. */
+  /**
+   * Set by the first long upload to it. `outbox/client/uploading.ts` is then loaded, so no step waits for that code.
+   */
   readonly upload?: Upload
 }
 

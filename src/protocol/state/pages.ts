@@ -20,7 +20,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { commonDots } from '../base/ledger'
-import { noLimits } from '../storage/load'
+import { noLimits } from '../wire/blobs'
 import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
 
 export const pageEntries = 1000

@@ -8,12 +8,12 @@
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
+import type { DataClass } from '../base/data-class'
 import { type FieldSet, fieldSet, hasField, historyOf, isHidden, noFields, parseList, unite } from '../base/field-set'
 import { membersKey } from '../base/members'
-import type { ClassState } from '../storage/record-log'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/core/sync'
 import { none } from '../sync/core/sync-state'
-import type { DataClass } from '../wire/node-message'
+import type { ClassState } from './class-state'
 import type { OutboxState } from './outbox-state'
 
 /** Lists of fields may hold rules (`base/field-set.ts`). */

@@ -4,7 +4,7 @@
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
-import type { DataClass } from '../wire/node-message'
+import type { DataClass } from '../base/data-class'
 
 export type Dots = { readonly [Of in DataClass]: CausalContext }
 

@@ -4,7 +4,6 @@
  */
 
 import { isWhole } from '../../codec/envelope'
-import type { Limits } from '../../codec/format'
 import { DecodeError } from '../../codec/format'
 import { invariant, show } from '../../core/base/error'
 import type { Steps } from '../../core/base/steps'
@@ -13,37 +12,13 @@ import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
-import type { DataClass } from '../wire/node-message'
-import type { ClassDisk, DiskRecord } from './record-log'
+import type { DataClass } from '../base/data-class'
+import type { DiskRecord, Loaded, Stored } from '../state/class-state'
+import { noLimits } from '../wire/blobs'
 import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './record-log'
-
-export interface Loaded<T extends AnyCrdt> {
-  readonly version: Delta<T>
-  readonly disk: ClassDisk<T>
-  /** Keys of records that could not be read. */
-  readonly damaged: readonly string[]
-  /** Keys of intact records that only a newer release can read, and of causal records that may depend on them. */
-  readonly kept: readonly string[]
-  /** Keys of records to delete. */
-  readonly useless: readonly string[]
-  /** Keys of markers to write (see `markKey`). */
-  readonly marks: readonly string[]
-  /** The encoded `version`, if it was prepared to replace the records. */
-  readonly snapshot?: Uint8Array
-}
 
 /** A start that finds more records than this replaces them with a snapshot. */
 export const recordsMax = 64
-
-/** The stored records of one class of data, and how to read them. */
-export type Stored<T extends AnyCrdt> = [
-  type: T,
-  of: DataClass,
-  records: ReadonlyMap<string, Uint8Array>,
-  torn: readonly string[],
-  schemas?: Schemas | undefined,
-  isOrdered?: boolean,
-]
 
 /** The long parts of loading, as work that can pause. */
 interface Stepwise<T extends AnyCrdt> {
@@ -129,9 +104,6 @@ export function numbersOf(prefix: string, keys: readonly string[]): readonly num
   if (numbers.length === 0) return numbers
   return [...new Set(numbers)].filter(number => Number.isSafeInteger(number) && number > 0).sort((a, b) => a - b)
 }
-
-/** Stored data is read whatever its size. Limits apply only to data from peers. */
-export const noLimits: Limits = { sizeMax: Infinity, depthMax: Infinity }
 
 function read<T extends AnyCrdt>(
   type: T,

@@ -8,10 +8,15 @@
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
-import { firstReplica, getOf } from '../../clocks/replica-map'
+import type { ReplicaMap } from '../../clocks/replica-map'
+import { firstReplica, getOf, mapReplicas } from '../../clocks/replica-map'
 import type { Delta } from '../../replica/replica'
+import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { CounterState } from '../../types/counter-rows'
+import { isFoldable, wholeRow } from '../../types/counter-rows'
 import { hasDots } from '../base/ledger'
+import { leafFieldsOf, withLeafField } from '../sync/core/leaf-fields'
 
 const summaryName = '~retired'
 
@@ -33,4 +38,18 @@ export function fitsEdition(replica: Delta<AnyCrdt>, { seen, chains }: Delta<Any
   // The summary writer has the timestamp of the last change that it replaces.
   const since = getOf(replica.chains, here as ReplicaId)?.at(-1)?.stamp ?? 0
   return there === '' && chains.values.every(marks => (marks.at(-1)?.stamp ?? 0) > since)
+}
+
+/**
+ * Removes the summary writer, and the counter totals that it holds. The result is correct only after a merge with the
+ * retired writers.
+ */
+export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
+    mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
+  let { state } = version
+  for (const leaf of leafFieldsOf(type, state))
+    if (isFoldable(leaf.type))
+      state = withLeafField(state, leaf, mapReplicas(kept(leaf.get(state) as CounterState), wholeRow))
+  return deltaOf({ ...version, seen: kept(version.seen), chains: kept(version.chains), state })
 }

@@ -18,7 +18,8 @@ import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { hasDots, readLedger, writeLedger } from '../base/ledger'
+import type { DataClass } from '../base/data-class'
+import { hasDots } from '../base/ledger'
 import type { ClassSettings } from '../kernel/class-settings'
 import { persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
@@ -48,10 +49,10 @@ import {
   withPage,
 } from '../state/pages'
 import { schemasOf } from '../state/schema-state'
-import { type BlobReader, checked, opened } from '../wire/blobs'
-import type { DataClass } from '../wire/node-message'
+import { type BlobReader, checked, noLimits, opened } from '../wire/blobs'
+import { readLedger, writeLedger } from '../wire/ledger-codec'
 import { reasons } from '../wire/outbox-codec'
-import { noLimits, numbersOf } from './load'
+import { numbersOf } from './load'
 
 const ledgerMark = 0x6c656431
 const outboxMark = 0x6f757431

@@ -2,7 +2,8 @@
  * The log of records that stores eventual or causal data. Each write adds one record with all deltas since the last
  * write. Small adjacent records are merged, as in an LSM tree.
  *
- * So loading is O(state), and no single write is. `replicated/class-data.ts` decides when to write, and `load.ts` reads the log.
+ * So loading is O(state), and no single write is. `replicated/class-data.ts` decides when to write, and `load.ts` reads
+ * the log.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -11,69 +12,9 @@ import { encode, encodeQuickly } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
+import type { ClassDisk, DiskRecord, Gathered, Writing } from '../state/class-state'
 import { bytesOf, isLong } from '../sync/core/item-size'
-import type { SyncView } from '../sync/core/sync'
-import type { DataClass } from '../wire/node-message'
-
-export interface ClassState<T extends AnyCrdt> {
-  /** The state of its sync machine; `sync.replica` is the newest version. */
-  readonly sync: SyncView<T>
-  readonly disk: ClassDisk<T>
-  /** The number of dots (change ids) that all members had saved at this instance's last compaction. */
-  readonly compactedDots: number
-  readonly deferred: readonly DeferredMerge[]
-}
-
-/** A version that cannot be merged yet, and the fields that it lacks. See `old-storage/old-storage.ts`. */
-export interface DeferredMerge {
-  readonly number: number
-  readonly version: Delta<AnyCrdt>
-  readonly lacks: readonly string[]
-}
-
-/** The stored records, the running write and the queued deltas. */
-export interface ClassDisk<T extends AnyCrdt> {
-  /** The deltas since the last write, newest first. */
-  readonly gathered: Gathered<T> | undefined
-  readonly writing: Writing<T> | undefined
-  /** The stored records, ascending by number. */
-  readonly records: readonly DiskRecord<T>[]
-  /** The number of the next record. */
-  readonly next: number
-  /** The changes that would survive a crash. */
-  readonly saved: CausalContext
-  /** True if the next record supersedes all earlier ones. */
-  readonly isReplaced: boolean
-}
-
-/** A linked list of deltas that wait for the next write. */
-interface Gathered<T extends AnyCrdt> {
-  readonly delta: Delta<T>
-  readonly bytes: Uint8Array | undefined
-  readonly older: Gathered<T> | undefined
-}
-
-/** A record on disk: the join of some changes. */
-export interface DiskRecord<T extends AnyCrdt> {
-  readonly number: number
-  readonly size: number
-  /** Its content, kept only while it is small enough to be merged with adjacent records. */
-  readonly delta: Delta<T> | undefined
-  /** True if it supersedes all earlier records. */
-  readonly isWhole: boolean
-}
-
-/** A running write. */
-interface Writing<T extends AnyCrdt> {
-  readonly token: number
-  readonly record: DiskRecord<T>
-  /** The records merged into the new one. They are deleted once it is on disk. */
-  readonly replaced: readonly DiskRecord<T>[]
-  /** The changes that are on disk after this write. */
-  readonly seen: CausalContext
-  /** The state that is on disk after this write. A room server copies its rows to other systems. */
-  readonly state: unknown
-}
 
 /** The size limit of a merged record, which keeps a merge within a few milliseconds. */
 const mergedMax = 65_536

@@ -122,3 +122,6 @@ export function readFlag({ head }: BlobReader): boolean {
   if (flag > 1) head.refuse('0 or 1', flag)
   return flag === 1
 }
+
+/** Stored data is read whatever its size. Limits apply only to data from peers. */
+export const noLimits: Limits = { sizeMax: Infinity, depthMax: Infinity }

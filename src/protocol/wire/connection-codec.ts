@@ -18,11 +18,12 @@ import { partOfBytes } from '../../codec/byte-values'
 import { byteWriter } from '../../codec/byte-writer'
 import { DecodeError, type Limits, sizeMaxDefault } from '../../codec/format'
 import { readVector, writeVector } from '../../codec/replica-map'
+import type { DataClass } from '../base/data-class'
 import { expectEnd, stateStart } from '../sync/core/brief'
 import { noBytes } from '../sync/core/item-size'
 import type { Broadcast } from '../sync/core/sync'
 import type { SyncMessage, SyncSession } from '../sync/core/sync-message'
-import type { DataClass, NodeMessage } from './node-message'
+import type { NodeMessage } from './node-message'
 import type { OutboxMessage } from './outbox-messages'
 import type { Codecs } from './wire'
 import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
@@ -62,8 +63,8 @@ const hasFrom = 16
 /** The end of the interval follows. Otherwise it is the previous end plus one. */
 const hasEnd = 32
 /**
- * A compact change, see `protocol/sync/core/brief.ts`. With `hasWriter`, a new writer id follows. The `isAck` bit is reused
- * here: the length of the prefix shared with the previous compact change follows.
+ * A compact change, see `protocol/sync/core/brief.ts`. With `hasWriter`, a new writer id follows. The `isAck` bit is
+ * reused here: the length of the prefix shared with the previous compact change follows.
  */
 const isBrief = 64
 /** Longer compact changes are not remembered. */

@@ -1,12 +1,9 @@
 /** Encodes the member list for messages and the disk, and loads it at the start. */
 
 import type { Members } from '../base/members'
-import { membersOf, membersRecord, noMembers } from '../base/members'
-import { note, votingWith } from '../kernel/effects'
-import type { NodeStart } from '../kernel/node-event'
-import type { StepContext } from '../kernel/part'
+import { membersOf } from '../base/members'
 import type { BlobReader, BlobWriter } from './blobs'
-import { checked, opened, readFlag, tryDecode } from './blobs'
+import { checked, opened, readFlag } from './blobs'
 import { flag, texts } from './formats'
 
 const namesMax = 1024
@@ -40,23 +37,4 @@ export function encodeMembers(members: Members): Uint8Array {
 /** Throws `DecodeError`. */
 export function decodeMembers(bytes: Uint8Array): Members {
   return opened(bytes, membersMark, readMembers)
-}
-
-/** Decodes a record. Returns undefined and reports the record if it is damaged. */
-export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
-  return tryDecode(decode, () => {
-    context.damaged = [...context.damaged, record]
-    note(context, 'strong record damaged')
-  })
-}
-
-/** Reads the members at a start. A damaged record leaves the node without members, until a peer names them. */
-export function loadMembers(context: StepContext, { records, damaged, members: given }: NodeStart): void {
-  const bytes = records.get(membersRecord)
-  if (damaged.includes(membersRecord)) context.damaged = [membersRecord]
-  if (bytes !== undefined)
-    context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? noMembers
-  else if (given.length > 0) context.members = membersOf(1, given)
-  context.isRemoved = context.members.removed.includes(context.self)
-  if (given.length > 0) context.voting = votingWith(context.voting, { given })
 }

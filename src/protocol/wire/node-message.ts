@@ -5,12 +5,13 @@
  * A *node* is the state machine behind a store, and its *parts* are its plug-ins. An *epoch* is a numbered version of
  * the list of voting members.
  */
+
+import type { Limits } from '../../codec/format'
 import type { OperationId } from '../../core/base/outcome'
+import type { DataClass } from '../base/data-class'
 import type { Members } from '../base/members'
 import type { SyncMessage } from '../sync/core/sync-message'
-
-/** A group of fields that sync together: `eventual` in arrival order, `causal` in causal order. */
-export type DataClass = 'eventual' | 'causal'
+import type { BlobReader, BlobWriter } from './blobs'
 
 /** Identifies a request to a member, so that its answer can be matched. */
 export interface AskName {
@@ -49,10 +50,20 @@ export type MembersMessage =
   /** The sender's latest epoch. A peer that knows a later one answers with its members. */
   | { readonly to: 'members'; readonly epoch: number }
 
-export const classes: readonly DataClass[] = ['eventual', 'causal']
-
 /** The store adds this to a request that names its remaining time. It never travels. */
 export interface QueuedAtStorage {
   /** How long an operation would wait for the writes of other rooms. */
   queueMs?: number | undefined
+}
+
+/** The messages of one part as bytes. */
+export interface MessageCodec<Message = NodeMessage> {
+  write(to: BlobWriter, message: Message): void
+  /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
+  read(from: BlobReader, limits: Limits, kind: string | undefined): Message
+  /**
+   * Adapts a message for release 0ea9a66 if `isLate`, else for 4cafbd4. Both disconnect if a value contains a date, and
+   * the latter also if it contains bytes. Returns undefined to drop the message.
+   */
+  forEarlier?(message: Message, isLate: boolean): Message | undefined
 }

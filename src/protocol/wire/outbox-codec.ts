@@ -2,12 +2,13 @@
  * The bytes of the outbox protocol's messages.
  */
 
+import { classes } from '../base/data-class'
 import { type FieldSet, fieldSet } from '../base/field-set'
-import { type Ledger, readLedger, writeLedger } from '../base/ledger'
-import type { MessageCodec } from '../kernel/part'
+import type { Ledger } from '../base/ledger'
 import { readFlag, readText } from './blobs'
 import { bytes, type Format, type Formats, flag, listOf, number, oneOf, recordOf } from './formats'
-import { classes } from './node-message'
+import { readLedger, writeLedger } from './ledger-codec'
+import type { MessageCodec } from './node-message'
 import type { Body, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './outbox-messages'
 import { dots } from './sync-codec'
 

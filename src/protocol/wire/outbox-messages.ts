@@ -12,9 +12,9 @@
 import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../base/data-class'
 import type { FieldSet } from '../base/field-set'
 import type { Ledger } from '../base/ledger'
-import type { DataClass } from './node-message'
 
 /**
  * - `authority`: decides about changes, alone or with its equal servers.

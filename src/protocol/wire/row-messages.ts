@@ -5,12 +5,12 @@
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
+import { classes, type DataClass } from '../base/data-class'
 import type { PartOfTransfer } from '../base/traffic'
-import type { MessageCodec } from '../kernel/part'
 import { cutText, type Filter, parseCut, parseFilter } from '../selection/filter'
 import { writeText } from './blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from './formats'
-import { classes, type DataClass } from './node-message'
+import type { MessageCodec } from './node-message'
 import { bodyFormat } from './outbox-codec'
 import { dots } from './sync-codec'
 

@@ -7,12 +7,12 @@ import { versionOf } from '../../clocks/causal-context'
 import type { VersionVector } from '../../clocks/version-vector'
 import { compareVersions } from '../../clocks/version-vector'
 import { readContext, readVector, writeContext, writeVector } from '../../codec/replica-map'
+import { classes } from '../base/data-class'
 import type { MessageOf, SyncMessage } from '../sync/core/sync-message'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readFlag } from './blobs'
 import { bytes, type Format, flag, number, oneOf, optional, orNone, recordOf, text, texts } from './formats'
 import type { ClassMessage } from './node-message'
-import { classes } from './node-message'
 
 type PlainMessage = Exclude<SyncMessage, { kind: 'rejected' | 'part' | 'had part' }>
 

@@ -9,12 +9,11 @@
 
 import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
-import type { MessageCodec } from '../kernel/part'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readBlobs, readText, tryDecode, withBlobs, writeText } from './blobs'
 import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
-import type { ClassMessage, MembersMessage, NodeMessage } from './node-message'
+import type { ClassMessage, MembersMessage, MessageCodec, NodeMessage } from './node-message'
 import { readPart, readSync, rejected, writePart, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */

@@ -1,13 +1,13 @@
 /**
- * Permissions in both directions: those of peers at this store, which `store/rules.ts` enforces, and this store's at its
- * servers.
+ * Permissions in both directions: those of peers at this store, which `store/rules.ts` enforces, and this store's at
+ * its servers.
  */
 
 import { InvariantError, show } from '../../core/base/error'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
+import { classes } from '../../protocol/base/data-class'
 import { historyOf, isHidden, ruleOf } from '../../protocol/base/field-set'
 import type { Connected } from '../../protocol/base/peer-event'
-import { classes } from '../../protocol/wire/node-message'
 import { FewMap, setNewest } from '../collections'
 import { type Grant, includes, type Permissions } from '../connections/handshake'
 import type { Gate } from '../connections/link'

@@ -4,7 +4,7 @@
  */
 
 import type { OperationId } from '../../core/base/outcome'
-import type { DataClass } from '../../protocol/wire/node-message'
+import type { DataClass } from '../../protocol/base/data-class'
 import type { PendingCall } from '../action-types'
 import type { Grant } from '../connections/handshake'
 import type { Plan } from '../plan'

@@ -2,6 +2,7 @@
  * `store.backup`: writes all replicated data into an empty storage.
  */
 
+import { classes } from '../../protocol/base/data-class'
 import { emptyLedger } from '../../protocol/base/ledger'
 import { confirmedOf } from '../../protocol/kernel/outbox-context'
 import type { Part } from '../../protocol/kernel/part'
@@ -10,7 +11,6 @@ import { schemaRecord } from '../../protocol/schema-versions/part'
 import type { NodeState } from '../../protocol/state/node-state'
 import { encodeLedgerRecord, ledgerKey, outboxRecords } from '../../protocol/storage/outbox-records'
 import { recordKey } from '../../protocol/storage/record-log'
-import { classes } from '../../protocol/wire/node-message'
 import { encode } from '../../replica/encode'
 import { deltaOf } from '../../replica/replica'
 import type { RecordChange, Storage } from '../adapter'

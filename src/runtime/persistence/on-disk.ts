@@ -1,9 +1,9 @@
 /** Defines "saved" for receipts, the status and `close`. */
 
 import type { CausalContext } from '../../clocks/causal-context'
+import type { DataClass } from '../../protocol/base/data-class'
 import { savedOf } from '../../protocol/kernel/outbox-context'
 import type { WithTabs } from '../../protocol/state/tab-state'
-import type { DataClass } from '../../protocol/wire/node-message'
 import type { NodeInstance } from '../context'
 
 /**

@@ -9,7 +9,7 @@
 import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { FilteredChange } from '../../protocol/base/change-filter'
-import type { DataClass } from '../../protocol/wire/node-message'
+import type { DataClass } from '../../protocol/base/data-class'
 import type { PrivateMap } from '../../runtime/access/private-maps'
 import type { StoreOptions } from '../../runtime/options'
 import { type Field, type LocalField, labelOf, type Plan } from '../../runtime/plan'

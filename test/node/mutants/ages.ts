@@ -2,8 +2,8 @@
 
 import { emptyContext } from 'meldkit'
 import { ageIn, othersIn } from '../../../src/guarantees/bounded/age'
+import type { DataClass } from '../../../src/protocol/base/data-class'
 import { sessionOf } from '../../../src/protocol/sync/core/queries'
-import type { DataClass } from '../../../src/protocol/wire/node-message'
 import { byDepth } from '../../support/depth'
 import type { AgingOptions } from '../support/age-cluster'
 import type { NodeState } from '../support/full-node'

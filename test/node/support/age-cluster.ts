@@ -3,7 +3,7 @@
 import { type CausalContext, contextLeq, type Moment, subtractContexts } from 'meldkit'
 import type { Scenario } from 'meldkit/simulate'
 import { ageIn, othersIn } from '../../../src/guarantees/bounded/age'
-import type { DataClass } from '../../../src/protocol/wire/node-message'
+import type { DataClass } from '../../../src/protocol/base/data-class'
 import type { Request } from './cluster-request'
 import type { NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'

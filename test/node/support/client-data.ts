@@ -14,8 +14,8 @@ import { ageIn } from '../../../src/guarantees/bounded/age'
 import { missingIn, tokenIn } from '../../../src/guarantees/session/frontier'
 import type { FieldState } from '../../../src/guarantees/weak/state'
 import { shownOf } from '../../../src/guarantees/weak/state'
+import type { DataClass } from '../../../src/protocol/base/data-class'
 import { receiptIn } from '../../../src/protocol/status'
-import type { DataClass } from '../../../src/protocol/wire/node-message'
 import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
 /** All guarantees share one type, so that they differ only in their promise. */

@@ -2,9 +2,9 @@
 // messages in flight when it ends. Each end notices that separately, perhaps after it has reconnected.
 
 import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
+import type { DataClass } from '../../../src/protocol/base/data-class'
 import type { Broadcast } from '../../../src/protocol/sync/core/sync'
 import { type LastShort, lastShort } from '../../../src/protocol/wire/connection-codec'
-import type { DataClass } from '../../../src/protocol/wire/node-message'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeState } from './full-node'
 import { type ConnectionCodec, connectionCodec, node } from './full-node'
 

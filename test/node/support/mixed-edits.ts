@@ -16,9 +16,9 @@ import {
   view,
 } from 'meldkit'
 import { hasSeen } from '../../../src/clocks/causal-context'
+import type { DataClass } from '../../../src/protocol/base/data-class'
 import { fieldSet, withoutFields } from '../../../src/protocol/base/field-set'
 import { shownOf } from '../../../src/protocol/kernel/outbox-context'
-import type { DataClass } from '../../../src/protocol/wire/node-message'
 import { type connections, dataClasses } from './connections'
 
 const common = { likes: pnCounter(), note: text(), tasks: orMap(struct({ votes: pnCounter() })) }

@@ -8,9 +8,9 @@ import * as ledger from '../../../src/protocol/base/ledger'
 import { followerOf, post, savedOf, setFollower } from '../../../src/protocol/kernel/outbox-context'
 import * as unsaved from '../../../src/protocol/outbox/client/unsaved'
 import { deciding } from '../../../src/protocol/outbox/deciding'
-import * as holds from '../../../src/protocol/outbox/peers/holds'
 import * as settleStep from '../../../src/protocol/outbox/rejections/rebase-entry'
 import * as checks from '../../../src/protocol/outbox/server/checks'
+import * as otherServers from '../../../src/protocol/outbox/server/other-servers'
 import * as savedReports from '../../../src/protocol/outbox/server/saved-reports'
 import * as rowCache from '../../../src/protocol/partial-sync/cache'
 import * as rowUpdates from '../../../src/protocol/partial-sync/updates'
@@ -226,7 +226,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a server rejects a change without asking the other servers',
     seed: 1_000_112,
-    apply: replacing(holds, 'hasEqualServers', () => () => false),
+    apply: replacing(otherServers, 'hasEqualServers', () => () => false),
   },
   {
     name: 'an edge passes on forbidden entries',

@@ -1,12 +1,12 @@
 // Runs a range comparison between two versions, without a network.
 
 import type { AnyCrdt, Delta } from 'meldkit'
+import type { RangeAsker } from '../../../src/protocol/sync/core/transfer-state'
 import { encodeHead } from '../../../src/protocol/sync/fragments/fragment'
 import {
   answerRanges,
   askRanges,
   isAsking,
-  type RangeAsker,
   rangeAsker,
   reconciled,
   withAnswer,

@@ -5,8 +5,7 @@
  */
 
 import { isOverloaded } from '../../../core/base/admission'
-import type { OperationId } from '../../../core/base/outcome'
-import { failed, mapOutcome, type Outcome, ok, unknown } from '../../../core/base/outcome'
+import { failed, mapOutcome, type OperationId, type Outcome, ok, unknown } from '../../../core/base/outcome'
 import { orderedMap } from '../../../core/collections/ordered-map'
 import { configurationOf, membersKey, votersOf } from '../../../protocol/base/members'
 import { cancelTimer, note, reply, setTimer } from '../../../protocol/kernel/effects'

@@ -5,10 +5,9 @@
 
 import { isBytes } from '../../../codec/byte-values'
 import { holdsBytes, holdsDate } from '../../../codec/json-bytes'
-import type { MessageCodec } from '../../../protocol/kernel/part'
 import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from '../../../protocol/wire/blobs'
 import { readName, writeName } from '../../../protocol/wire/formats'
-import type { AskName } from '../../../protocol/wire/node-message'
+import type { AskName, MessageCodec } from '../../../protocol/wire/node-message'
 import { readChoice } from '../../membership/operations'
 import { readKeys } from '../../row-log/patch'
 import {

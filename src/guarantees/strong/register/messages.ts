@@ -30,7 +30,9 @@ export type StrongAnswer = AcceptorAnswer<CasState<RegisterValue>>
 export type StrongMessage =
   /** `holds` is set if it came as a `short prepare`. */
   | (StrongAskMessage<'ask'> & { readonly holds?: Holdings })
-  /** A client's request that the receiving member runs on its behalf (`clients/clients.ts`). A read has the ballot 0. */
+  /**
+   * A client's request that the receiving member runs on its behalf (`clients/clients.ts`). A read has the ballot 0.
+   */
   | StrongAskMessage<'proxy ask'>
   | { readonly to: 'strong'; readonly kind: 'answer'; readonly name: AskName; readonly answer: StrongAnswer }
   /** The request had no effect and never will. From a client, it withdraws the request. */

@@ -1,8 +1,9 @@
 /** The messages of `part.ts`. */
 
 import { send } from '../../../protocol/kernel/effects'
-import type { MessageCodec, StepContext } from '../../../protocol/kernel/part'
+import type { StepContext } from '../../../protocol/kernel/part'
 import { type Format, listOf, number, optional, recordOf, text } from '../../../protocol/wire/formats'
+import type { MessageCodec } from '../../../protocol/wire/node-message'
 import { readChoice } from '../../membership/operations'
 import type { BucketHashes, Differences } from '../../row-log/compared-rows'
 import { selectionsPart } from '../register/register-value'

@@ -10,11 +10,11 @@ import { eachChange, orderedMap } from '../../../core/collections/ordered-map'
 import { votersOf } from '../../../protocol/base/members'
 import { knowsTransfers } from '../../../protocol/base/traffic'
 import { send, setTimer } from '../../../protocol/kernel/effects'
-import type { MessageCodec, Part } from '../../../protocol/kernel/part'
+import type { Part } from '../../../protocol/kernel/part'
 import type { WithRows } from '../../../protocol/partial-sync/state'
 import { parseFilter } from '../../../protocol/selection/filter'
 import { tryDecode } from '../../../protocol/wire/blobs'
-import type { NodeMessage } from '../../../protocol/wire/node-message'
+import type { MessageCodec, NodeMessage } from '../../../protocol/wire/node-message'
 import {
   dropLastValue,
   erase,

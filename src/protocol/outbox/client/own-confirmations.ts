@@ -1,6 +1,6 @@
 /**
- * Confirms a part of an upload from the sender's own copy, so that the server does not send it back. `outbox/server/echo.ts` has
- * the server's side.
+ * Confirms a part of an upload from the sender's own copy, so that the server does not send it back.
+ * `outbox/server/echo.ts` has the server's side.
  */
 
 import { contextLeq, sameContexts } from '../../../clocks/causal-context'

@@ -16,12 +16,12 @@ import {
 } from '../../../clocks/causal-context'
 import type { Dot } from '../../../clocks/dot'
 import { findLast } from '../../../core/collections/arrays'
+import { classes, type DataClass } from '../../base/data-class'
 import { hasDots, missingAnywhere, unionOf } from '../../base/ledger'
 import type { OfNode } from '../../kernel/outbox-context'
 import { allContacts, confirmedOf, hasUpstream, isFollower, shownOf, unknownReason } from '../../kernel/outbox-context'
 import type { NodeOptions, NodeState } from '../../state/node-state'
 import { endOf } from '../../state/pages'
-import { classes, type DataClass } from '../../wire/node-message'
 import { pendingDots, pendingOf } from './shown'
 
 export type Types = Pick<NodeOptions, DataClass>

@@ -16,6 +16,7 @@ import {
 } from '../../../clocks/causal-context'
 import { DecodeError } from '../../../codec/format'
 import { ForkedReplicaError } from '../../../replica/chain'
+import { classes, type DataClass } from '../../base/data-class'
 import { withVoids } from '../../base/ledger'
 import {
   confirmedOf,
@@ -41,7 +42,7 @@ import { receiveSyncMessage } from '../../replicated/part'
 import { asked } from '../../state/link'
 import { markNeedsUpgrade } from '../../sync/core/receive-changes'
 import type { SyncState } from '../../sync/core/sync-state'
-import { type ClassMessage, classes, type DataClass } from '../../wire/node-message'
+import type { ClassMessage } from '../../wire/node-message'
 import type { Body, OutboxMessage, Reason } from '../../wire/outbox-messages'
 import { restarted } from '../common/link-sending'
 import type { OutboxSettings } from '../common/settings'

@@ -7,8 +7,12 @@
  * central server. A *link* is the state of the sync with one peer.
  */
 
+import { countDots } from '../../../clocks/causal-context'
+import { logItems } from '../../../core/collections/log'
+import { classes } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
 import { hasDots } from '../../base/ledger'
+import type { OfNode } from '../../kernel/outbox-context'
 import {
   allContacts,
   findContact,
@@ -23,8 +27,9 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { type Contact, newContact } from '../../state/outbox-state'
+import { endOf, pageEntries } from '../../state/pages'
 import { partialWith } from '../../state/partial-state'
-import { classes } from '../../wire/node-message'
+import { isLong } from '../../sync/core/item-size'
 import type { Hello, Role } from '../../wire/outbox-messages'
 import type { OutboxSettings } from '../common/settings'
 import { endLink, follow, setUpstream, stopSync } from './follow'
@@ -130,4 +135,22 @@ export function forget(context: StepContext, settings: OutboxSettings, peer: str
   } else if (contact.isDirect || contact.isSink) stopSync(context, settings, peer)
   setOutbox(context, { contacts: context.outbox.contacts.without(peer) })
   if (isUpstream(context, peer)) setUpstream(context, settings, undefined)
+}
+
+/** Among stores that know of no server, an outbox holds this many dots at most. */
+const dotsWithoutServer = 10_000
+
+/**
+ * Returns true if the outbox has grown too large to keep while no server is known. Entries that the state `from`
+ * already had are not measured again.
+ */
+export function hasOutgrown(context: StepContext, settings: OutboxSettings, from?: OfNode): boolean {
+  return classes.some(of => {
+    const { outbox } = followerOf(context, of)
+    const before = from?.outbox[of].follower?.outbox
+    if (outbox === before) return false
+    if (endOf(outbox) - outbox.first >= pageEntries || countDots(outbox.dots) > dotsWithoutServer) return true
+    const news = logItems(outbox.recent, before ? Math.max(0, endOf(before) - outbox.recentFirst) : 0)
+    return [...(before ? [] : outbox.pages), ...news].some(({ delta }) => isLong(settings[of].type, delta.state))
+  })
 }

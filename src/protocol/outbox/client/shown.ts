@@ -21,6 +21,7 @@ import { ForkedReplicaError } from '../../../replica/chain'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
 import { hasField, historyOf } from '../../base/field-set'
 import { commonDots, hasDots, hasRewrite, type Ledger, missingAnywhere, missingIn } from '../../base/ledger'
 import type { ClassSettings } from '../../kernel/class-settings'
@@ -47,7 +48,6 @@ import { lacksOf } from '../../state/partial-state'
 import { schemasOf } from '../../state/schema-state'
 import type { Stored } from '../../storage/outbox-records'
 import { namesHeld } from '../../sync/core/leaf-fields'
-import type { DataClass } from '../../wire/node-message'
 
 export type OfClass = Pick<ClassSettings, 'of' | 'type'>
 type Reading = OfNode & Pick<NodeState, 'schema'>
@@ -206,7 +206,8 @@ export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>
  * Records what the authority has saved, and drops those entries.
  *
  * Invariant: a client keeps a change until the server has saved its content. That takes a `saved` report since the last
- * handshake, and a ledger in which no field of the change is missing. `outbox/repair/resume-authority.ts` asserts the server's share.
+ * handshake, and a ledger in which no field of the change is missing. `outbox/repair/resume-authority.ts` asserts the
+ * server's share.
  */
 export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {
   const { of } = settings

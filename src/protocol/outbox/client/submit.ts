@@ -9,6 +9,7 @@
 
 import { contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
 import { encode } from '../../../replica/encode'
+import { classes, type DataClass } from '../../base/data-class'
 import { commonDots, hasDots, missingAnywhere } from '../../base/ledger'
 import { send } from '../../kernel/effects'
 import {
@@ -30,7 +31,6 @@ import { endOf, joinOf, standingDots } from '../../state/pages'
 import { briefOf } from '../../sync/core/brief'
 import { noBytes } from '../../sync/core/item-size'
 import { withBlobs } from '../../wire/blobs'
-import { classes, type DataClass } from '../../wire/node-message'
 import { outboxBody } from '../../wire/outbox-codec'
 import type { Body, Submit } from '../../wire/outbox-messages'
 import { skippedTo, split, submitted } from '../common/link-sending'

@@ -3,10 +3,10 @@
  * accepted change is not safe yet, because the server can crash before its next write.
  */
 
+import { classes } from '../../base/data-class'
 import { hasDots } from '../../base/ledger'
 import type { NodeState } from '../../state/node-state'
 import { endOf } from '../../state/pages'
-import { classes } from '../../wire/node-message'
 
 /**
  * Counts the changes that a client keeps for its server. Only a `saved` report removes an entry from the outbox, and

@@ -21,6 +21,7 @@ import type { Delta, Replica } from '../../../replica/replica'
 import { emptyDeltaLog, makeDelta, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { namedSeen } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
 import type { FieldSet } from '../../base/field-set'
 import { hasField, noFields, unite } from '../../base/field-set'
 import { heldDots } from '../../base/held-dots'
@@ -29,7 +30,6 @@ import { commonDots, filterWriters, hasDots, ledgerOf, missingAnywhere, missingI
 import { ledgerIn, type OfNode, syncedOf } from '../../kernel/outbox-context'
 import type { FieldParts } from '../../sync/core/leaf-fields'
 import { fieldsAcross, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
-import type { DataClass } from '../../wire/node-message'
 import { knownIn, lostIn, returnedIn, withReturned } from './returned-dots'
 
 /** Confirmed state with its ledger. */

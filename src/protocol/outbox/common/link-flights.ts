@@ -1,4 +1,6 @@
-/** The transitions of a link's sending side that only lazy modules need. `state/link.ts` describes the states and terms. */
+/**
+ * The transitions of a link's sending side that only lazy modules need. `state/link.ts` describes the states and terms.
+ */
 
 import { assertTransition, type Flight, type Link, linkWith } from '../../state/link'
 import { restarted, skippedTo } from './link-sending'

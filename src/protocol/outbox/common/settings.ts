@@ -9,6 +9,7 @@
 import type { CausalContext } from '../../../clocks/causal-context'
 import type { Delta, Replica, Seed } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
 import type { FieldSet } from '../../base/field-set'
 import type { Ledger } from '../../base/ledger'
 import type { ClassSettings } from '../../kernel/class-settings'
@@ -19,10 +20,10 @@ import type { Entry } from '../../state/entry'
 import type { NodeState } from '../../state/node-state'
 import type { Contact, TimerName, Topology } from '../../state/outbox-state'
 import type { Outbox } from '../../state/pages'
+import type { Rejection } from '../../sync/core/sync'
 import type { MessageOf } from '../../sync/core/sync-message'
-import type { ClassMessage, DataClass } from '../../wire/node-message'
+import type { ClassMessage } from '../../wire/node-message'
 import type { Body, BodyOf, Notice, OutboxMessage, Repair, Submit, Terms } from '../../wire/outbox-messages'
-import type { settleAll } from '../rejections/rebase-entry'
 import type { Offer } from './field-join'
 
 /**
@@ -117,6 +118,9 @@ export interface Deciding {
   readonly advanceHolds: Step<[of: DataClass], boolean>
   readonly repeatHolds: Step<[]>
   readonly stopAwaitingAuthors: (context: StepContext) => void
+  requestHolds(inbound: Inbound, entries: readonly Entry[]): void
+  awaitsAuthor(inbound: Inbound, problem: Problem): boolean
+  fillEntries(inbound: Inbound, entries: readonly Entry[]): void
 }
 
 export interface Settling {
@@ -125,9 +129,20 @@ export interface Settling {
   readonly repairOrReset: Step<[from: string, verdicts: Verdicts]>
   readonly finishReset: Step<[of: DataClass, upstream: string]>
   readonly restartSync: Step<[]>
-  readonly settleAll: typeof settleAll
+  settleAll(
+    type: AnyCrdt,
+    base: Delta<AnyCrdt>,
+    voids: CausalContext,
+    entries: readonly Entry[],
+    privateMaps: readonly string[],
+  ): readonly Entry[]
   readonly compareTakenOver: Step<
     [of: DataClass, previous: NodeState],
     readonly [Outbox, Outbox, Replica<AnyCrdt> | undefined]
   >
+}
+
+export interface Problem extends Rejection {
+  /** The fields that the refusing rule has read. With other content there, it might allow the change. */
+  readonly reads?: readonly string[]
 }

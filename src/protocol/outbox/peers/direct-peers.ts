@@ -6,6 +6,10 @@
  */
 
 import { contextsDisjoint } from '../../../clocks/causal-context'
+import type { Replica } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
+import { classes } from '../../base/data-class'
 import { isEmpty, noFields, sameFields } from '../../base/field-set'
 import type { NodeEffect } from '../../kernel/node-event'
 import {
@@ -14,16 +18,17 @@ import {
   disconnect,
   isEqualServer,
   isVoter,
+  peerNames,
   post,
   setContact,
+  setServers,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { notifyMachines } from '../../replicated/part'
 import { copyFor, fieldsOf } from '../../state/partial-state'
 import { editionOf } from '../../storage/old-editions'
-import type { ClassMessage, DataClass } from '../../wire/node-message'
-import { classes } from '../../wire/node-message'
-import { stopSync } from '../client/follow'
+import type { ClassMessage } from '../../wire/node-message'
+import { replaceConfirmed, stopSync } from '../client/follow'
 import type { OutboxSettings } from '../common/settings'
 import { closeSink, hiddenFrom } from '../server/answer-follow'
 
@@ -97,4 +102,16 @@ export function refusesEarlier(context: StepContext, from: string, message: Clas
   const why = resetReason(context, message)
   if (why !== undefined) refuseEarlier(context, from, why)
   return why !== undefined
+}
+
+export function restartAuthority(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  replica: Replica<AnyCrdt>,
+): void {
+  // Entries that wait for other authors get their time again, as long as lost content arrives.
+  setServers(context, of, { forAuthors: undefined })
+  replaceConfirmed(context, settings[of], replica)
+  for (const name of peerNames(context)) startOver(context, settings, name)
 }

@@ -20,17 +20,17 @@ import { authoredDots } from '../../../clocks/initial-writer'
 import { countReplicas } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
 import { neighborsOf } from '../../../replica/settle'
+import type { DataClass } from '../../base/data-class'
+import { classes } from '../../base/data-class'
 import { commonDots, unionOf } from '../../base/ledger'
+import { nowMs } from '../../kernel/effects'
 import {
   allContacts,
-  contactOf,
   findContact,
   isAuthority,
   isConnected,
-  isEqualServer,
   markDirty,
   moveLink,
-  peerNames,
   post,
   serversOf,
   setOutbox,
@@ -43,41 +43,15 @@ import type { StepContext } from '../../kernel/part'
 import type { Entry } from '../../state/entry'
 import { dotsOf } from '../../state/entry'
 import type { HoldRound } from '../../state/outbox-state'
-import type { DataClass } from '../../wire/node-message'
-import { classes } from '../../wire/node-message'
 import type { Held, Hold } from '../../wire/outbox-messages'
 import { awaitingHolds } from '../common/link-receiving'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { permissionProblem } from '../server/checks'
 import { limitError } from '../server/incoming'
-import { otherVoters } from '../server/saved-reports'
-
-/** Stands for the stream of a relay engine among the servers that are asked. No store has this name. */
-const stream = ''
+import { equalsOf, requiredOf, stream } from '../server/other-servers'
 
 /** The timeout for servers that are not members, which may have left for good. Members have no timeout. */
 const holdTimeoutMs = 2000
 const warnMs = 10_000
-
-export const nowMs = ({ moment }: StepContext): number => moment.monotonicMs
-
-const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>
-  peerNames(context).filter(name => isTrusted(context, settings, name))
-
-export function hasEqualServers(context: StepContext, settings: OutboxSettings): boolean {
-  return requiredOf(context, settings).length > 0 || equalsOf(context, settings).length > 0
-}
-
-/** Returns true for an equal server that may send voids and holds: it may read and write all fields. */
-export function isTrusted(context: StepContext, settings: OutboxSettings, from: string): boolean {
-  const contact = contactOf(context, from)
-  const mayWrite = (of: DataClass): boolean =>
-    permissionProblem(
-      { context, settings, from, of },
-      settings[of].type.children.map(([name]) => name),
-    ) === undefined
-  return isEqualServer(context.outbox, contact) && !contact.event.hidden?.length && classes.every(mayWrite)
-}
 
 /** Requests holds for the entries of a client, and ignores its further submits until they are decided. */
 export function requestHolds({ context, settings, from, of }: Inbound, entries: readonly Entry[]): void {
@@ -135,12 +109,6 @@ function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answ
       'fields.',
   )
 }
-
-/** Returns the servers whose answers are awaited without a timeout. */
-const requiredOf = (context: StepContext, { options }: OutboxSettings): readonly string[] => [
-  ...otherVoters(context),
-  ...(options.isRelayed ? [stream] : []),
-]
 
 export function addHolds(context: StepContext, settings: OutboxSettings, of: DataClass, dots: CausalContext): void {
   const { holds: before } = serversOf(context, of)

@@ -2,22 +2,21 @@
 
 import { emptyContext, joinContexts, sameContexts, subtractContexts } from '../../../clocks/causal-context'
 import { merge } from '../../../replica/merge'
-import type { Delta, Replica } from '../../../replica/replica'
+import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { noFields } from '../../base/field-set'
 import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from '../../base/ledger'
-import { markDirty, peerNames, setClass, setFollower, setServers, warn } from '../../kernel/outbox-context'
+import { markDirty, setClass, setFollower, warn } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { keepOwn } from '../../replicated/class-data'
 import { newsFor } from '../../sync/core/receive-changes'
-import type { DataClass } from '../../wire/node-message'
 import { adoptLedger, endLinks, replaceConfirmed } from '../client/follow'
 import { arrange } from '../client/roles'
 import { rebuildShown } from '../client/shown'
 import { haveSameMissing, listedFields, markedDots } from '../common/agreement'
 import type { Confirmed } from '../common/field-join'
-import type { Inbound, OutboxSettings } from '../common/settings'
-import { startOver } from '../peers/direct-peers'
+import type { Inbound } from '../common/settings'
+import { restartAuthority } from '../peers/direct-peers'
 import { publishVoids } from '../server/answer-follow'
 
 /**
@@ -77,18 +76,6 @@ export function adoptRepair(
   const named = incompleteIn(oldLedger)
   const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
   if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
-}
-
-export function restartAuthority(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  replica: Replica<AnyCrdt>,
-): void {
-  // Entries that wait for other authors get their time again, as long as lost content arrives.
-  setServers(context, of, { forAuthors: undefined })
-  replaceConfirmed(context, settings[of], replica)
-  for (const name of peerNames(context)) startOver(context, settings, name)
 }
 
 const incompleteIn = ({ missing }: Ledger): string[] =>

@@ -25,10 +25,11 @@ import { getOf } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
 import { emptyDelta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
+import { classes } from '../../base/data-class'
 import { type FieldSet, hasField, sameFields, unite } from '../../base/field-set'
 import { commonDots, filterWriters, hasDots, missingAnywhere, voidsOnlyIn } from '../../base/ledger'
 import { markedMaps, withMarkedMaps, withoutMarkers } from '../../base/row-markers'
-import { note } from '../../kernel/effects'
+import { note, nowMs } from '../../kernel/effects'
 import {
   contactOf,
   findContact,
@@ -44,11 +45,9 @@ import {
   warn,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import { withoutEdition } from '../../old-storage/retired-writers'
 import { lacksOf } from '../../state/partial-state'
-import { editionOf } from '../../storage/old-editions'
+import { editionOf, withoutEdition } from '../../storage/old-editions'
 import { leafAlong, namesHeld, withLeafField } from '../../sync/core/leaf-fields'
-import { classes } from '../../wire/node-message'
 import type { Reason, Repair } from '../../wire/outbox-messages'
 import { guarded, showJoined } from '../client/receive'
 import { isFollowing } from '../client/roles'
@@ -62,12 +61,12 @@ import {
 } from '../common/agreement'
 import type { Confirmed, Gain, Offer } from '../common/field-join'
 import { confirmedWithLedger, contextIn, gainsOf, hasNewDots, withAllGains, withGains } from '../common/field-join'
-import type { Inbound, OutboxSettings } from '../common/settings'
-import { hasEqualServers, isTrusted, nowMs } from '../peers/holds'
+import type { Inbound, OutboxSettings, Problem } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
 import { answerFollow, awaitsRepair, canAnswer, lacksFor } from '../server/answer-follow'
-import { forgetsRemoval, type Problem, permissionProblem, problemOf, withValidStamps } from '../server/checks'
+import { forgetsRemoval, permissionProblem, problemOf, withValidStamps } from '../server/checks'
 import { decodeDelta, refuseForged, typeOf } from '../server/incoming'
+import { hasEqualServers, isTrusted } from '../server/other-servers'
 import { lacksRuledMaps } from '../server/ruled-maps'
 import { otherVoters } from '../server/saved-reports'
 import { adoptRepair } from './adopt-repair'
@@ -199,8 +198,8 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
 }
 
 /**
- * Adds the rewrite markers (`outbox/common/agreement.ts`) for the changes that a repair has restored. Only a complete repair keeps
- * the sender's markers, because differently rebased entries may fill the rest of a partial one.
+ * Adds the rewrite markers (`outbox/common/agreement.ts`) for the changes that a repair has restored. Only a complete
+ * repair keeps the sender's markers, because differently rebased entries may fill the rest of a partial one.
  */
 function withMarkers(
   { settings }: Inbound,

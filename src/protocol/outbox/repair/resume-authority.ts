@@ -2,6 +2,7 @@
 
 import { contextLeq, joinContexts, subtractContexts } from '../../../clocks/causal-context'
 import { deltaOf, emptyDeltaLog, replicaOf } from '../../../replica/replica'
+import type { DataClass } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
 import { missingAnywhere, withVoids } from '../../base/ledger'
 import {
@@ -16,7 +17,6 @@ import {
 import type { StepContext } from '../../kernel/part'
 import type { NodeState } from '../../state/node-state'
 import { editionOf } from '../../storage/old-editions'
-import type { DataClass } from '../../wire/node-message'
 import { replaceConfirmed } from '../client/follow'
 import { isSameLedger } from '../common/agreement'
 import { confirmedWithLedger, withAllGains } from '../common/field-join'

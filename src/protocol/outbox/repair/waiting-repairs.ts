@@ -6,13 +6,14 @@
 
 import { emptyContext } from '../../../clocks/causal-context'
 import { hasDots } from '../../base/ledger'
+import { nowMs } from '../../kernel/effects'
 import { contactOf, isFollower, serversOf, setServers, syncedOf } from '../../kernel/outbox-context'
 import type { DeferredRepair } from '../../state/link'
 import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Repair } from '../../wire/outbox-messages'
 import type { Inbound } from '../common/settings'
-import { hasEqualServers, nowMs } from '../peers/holds'
 import { typeOf } from '../server/incoming'
+import { hasEqualServers } from '../server/other-servers'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 export const authorTimeoutMs = 30_000

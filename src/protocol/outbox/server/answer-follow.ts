@@ -17,6 +17,7 @@ import {
 } from '../../../clocks/causal-context'
 import { emptyReplicaMap } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
+import { classes, type DataClass } from '../../base/data-class'
 import {
   covers,
   type FieldSet,
@@ -45,6 +46,7 @@ import type { ClassSettings } from '../../kernel/class-settings'
 import { partFor } from '../../kernel/effects'
 import {
   addVoids,
+  confirmedOf,
   contactOf,
   hasUpstream,
   isAuthority,
@@ -67,13 +69,12 @@ import { newLink } from '../../state/link'
 import { newContact } from '../../state/outbox-state'
 import { standingDots } from '../../state/pages'
 import { fieldsOf, hiddenFor, lacksOf } from '../../state/partial-state'
-import { classes, type DataClass } from '../../wire/node-message'
 import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
 import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
+import { lostAnywhere } from '../common/returned-dots'
 import type { OutboxSettings } from '../common/settings'
-import { refusalsForTabs } from '../repair/last-reset'
 import { lacksRuledMaps } from './ruled-maps'
 
 /** Ends the sync with a peer that followed this store. */
@@ -318,4 +319,17 @@ export function addAndPublishVoids(context: StepContext, settings: ClassSettings
   if (!hasDots(voids)) return
   addVoids(context, settings, voids)
   publishVoids(context, settings.of, voids)
+}
+
+/**
+ * Returns the refusals of rows that are still lost. A tab without a socket needs them to report its own copies, because
+ * the server's list of lost changes omits those of a repair that it has refused as a whole.
+ */
+export function refusalsForTabs(context: StepContext, of: DataClass): readonly Reason[] {
+  const refusals = context.outbox[of].follower?.lastReset?.refusals
+  if (refusals === undefined || context.outbox.decides) return []
+  const restored = subtractContexts(confirmedOf(context, of).seen, lostAnywhere(ledgerIn(context, of)))
+  return refusals
+    .map(refusal => ({ ...refusal, dots: subtractContexts(refusal.dots, restored) }))
+    .filter(({ dots }) => hasDots(dots))
 }

@@ -41,16 +41,11 @@ import type { Rejection } from '../../sync/core/sync'
 import { replicaWithout } from '../client/shown'
 import type { Confirmed } from '../common/field-join'
 import { lostIn } from '../common/returned-dots'
-import type { Inbound } from '../common/settings'
+import type { Inbound, Problem } from '../common/settings'
 import { needsLost, needsVoid } from '../rejections/rebase-entry'
 import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
 
 type Version = Replica<AnyCrdt>
-
-export interface Problem extends Rejection {
-  /** The fields that the refusing rule has read. With other content there, it might allow the change. */
-  readonly reads?: readonly string[]
-}
 
 interface Circumstances {
   /** True if the change may consist of several, which the caller can check one by one. */

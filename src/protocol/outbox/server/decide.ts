@@ -27,6 +27,7 @@ import { type Delta, emptyDelta, type Replica } from '../../../replica/replica'
 import { authorOf, refills } from '../../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { checkSinglyReason } from '../../base/change-filter'
+import type { DataClass } from '../../base/data-class'
 import { hasDots, missingAnywhere, unionOf } from '../../base/ledger'
 import { timeSpan } from '../../base/steady-clock'
 import { note } from '../../kernel/effects'
@@ -51,21 +52,19 @@ import { deltaOfBrief, withWritersHash } from '../../sync/core/brief'
 import { namesHeld } from '../../sync/core/leaf-fields'
 import type { Rejection } from '../../sync/core/sync'
 import type { MessageOf } from '../../sync/core/sync-message'
-import type { DataClass } from '../../wire/node-message'
 import type { Reason, Submit } from '../../wire/outbox-messages'
 import { guarded } from '../client/receive'
 import { isDecided } from '../client/shown'
 import { markedDots, markersOf, namesAny } from '../common/agreement'
 import { blocked, ignored, isBusy, isResendDue, opened, parked, released, takesSubmit } from '../common/link-receiving'
-import type { Inbound, OutboxSettings } from '../common/settings'
-import { hasEqualServers, requestHolds } from '../peers/holds'
+import type { Inbound, OutboxSettings, Problem } from '../common/settings'
 import { isCostly } from '../rejections/author-versions'
 import { advanced, isIn, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
-import { awaitsAuthor, fillEntries } from '../repair/lost-entries'
 import { addAndPublishVoids, publishVoids } from './answer-follow'
-import { mayVoid, type Problem, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
+import { mayVoid, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
 import { confirmWithoutEcho } from './echo'
 import { checkedDots, limitsFor, refuseForged, requestResend, sendDrop, submittedEntries, typeOf } from './incoming'
+import { hasEqualServers } from './other-servers'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 
@@ -240,7 +239,7 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
         : acceptRun(inbound, decisions, entries.slice(at, lengths.endOf(at)))
       lengths.accepted(at, at + count)
       at += count
-      if (problem !== undefined && awaitsAuthor(inbound, problem)) stop = 'author'
+      if (problem !== undefined && settings.deciding().awaitsAuthor(inbound, problem)) stop = 'author'
       else if (!decisions.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
       else if (problem !== undefined) {
         const rejected = entries[at] as Entry
@@ -258,11 +257,11 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
   }
   commit(inbound, decisions)
   const rest = entries.slice(at)
-  if (stop === 'holds') requestHolds(inbound, rest)
+  if (stop === 'holds') settings.deciding().requestHolds(inbound, rest)
   else if (decisions.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].unsavedVoids))) {
     const waiting = { changes: decisions.parked, before: decisions.replica, after: decisions.pass.now }
     moveLink(context, from, of, parked, waiting, stop !== undefined)
-  } else if (stop === 'missing' && decisions.reasons.length === 0) fillEntries(inbound, rest)
+  } else if (stop === 'missing' && decisions.reasons.length === 0) settings.deciding().fillEntries(inbound, rest)
   else if (typeof stop === 'object') sendDrop(inbound, dropOfAll(inbound, decisions, rest) ?? stop)
   else if (stop !== undefined && stop !== 'author') requestResend(inbound)
   else if (decisions.reasons.length > 0) moveLink(context, from, of, blocked)

@@ -4,13 +4,13 @@
  */
 
 import { contextLeq } from '../../../clocks/causal-context'
+import type { DataClass } from '../../base/data-class'
 import { rowsMarker } from '../../base/row-markers'
 import { confirmedOf, followerOf, isFollower } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
 import type { Entry } from '../../state/entry'
 import { namesHeld } from '../../sync/core/leaf-fields'
-import type { DataClass } from '../../wire/node-message'
 import type { Inbound, OutboxSettings } from '../common/settings'
 
 /** Returns true if an edge has yet to load a map with row rules, or its parent. */

@@ -15,6 +15,8 @@ import {
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { emptyReplicaMap, getOf, mapReplicas } from '../../../clocks/replica-map'
 import type { AnyCrdt } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
+import { classes } from '../../base/data-class'
 import { commonDots, hasDots } from '../../base/ledger'
 import { votersOf } from '../../base/members'
 import {
@@ -31,8 +33,6 @@ import {
 import type { StepContext } from '../../kernel/part'
 import { syncWith } from '../../state/partial-state'
 import type { SyncState } from '../../sync/core/sync-state'
-import type { DataClass } from '../../wire/node-message'
-import { classes } from '../../wire/node-message'
 import type { BodyOf } from '../../wire/outbox-messages'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { limitError } from './incoming'

@@ -8,6 +8,7 @@
 import { contextLeq } from '../../../clocks/causal-context'
 import { checksum } from '../../../codec/checksum'
 import { encodeUtf8 } from '../../../codec/utf8'
+import { classes, type DataClass } from '../../base/data-class'
 import { cancelTimer, partFor } from '../../kernel/effects'
 import {
   allContacts,
@@ -20,9 +21,7 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
-import type { WithRows } from '../../partial-sync/state'
 import type { FirstCopy, Sibling, WithTabs } from '../../state/tab-state'
-import { classes, type DataClass } from '../../wire/node-message'
 import { awaitsTab } from '../client/queries'
 import { isNewTab } from '../client/roles'
 import type { OutboxSettings } from '../common/settings'
@@ -34,7 +33,7 @@ const absentMax = 2
 const silentMax = 8
 const ticksMax = 40
 
-type Context = StepContext & WithTabs & Partial<WithRows>
+type Context = StepContext & WithTabs
 
 export function hashOf(value: unknown): number {
   const bytes = encodeUtf8(JSON.stringify([value]))
@@ -100,15 +99,13 @@ function hasCaughtUp(context: Context, settings: OutboxSettings, donor: string):
   }
   if (!isSourceOpen(context, donor) || !classes.every(hasFields)) return false
   // The first patch precedes the sync handshake. Tabs also hold each other's filters, which they announce later.
-  const { rows } = context
-  const hasRowsOf = (name: string) => rows?.theirs.has(name) && rowsHooks(context)?.hasRowsOf(context, name)
-  return rows === undefined || (rows.patches.length === 0 && rows.informed.every(hasRowsOf))
+  return rowsHooks(context)?.isCaughtUp(context) ?? true
 }
 
 /** Continues the wait after its timer, unless the holder is frozen or too slow. */
 export function tickFirstCopy(context: StepContext): void {
   const { donor, ...last } = copyIn(context)
-  const parts = (context as Context).rows?.patches.map(patch => patch.parts.length)
+  const parts = rowsHooks(context)?.receivedParts(context)
   const mark = `${classes.map(of => context[of].sync.peers.get(donor ?? '')?.heardMs)} ${parts}`
   const ticks = last.ticks + 1
   const silentTicks = mark === last.mark ? last.silentTicks + 1 : 1

@@ -4,11 +4,11 @@
  */
 
 import { contextLeq } from '../../../clocks/causal-context'
+import { classes, type DataClass } from '../../base/data-class'
 import { hasDots } from '../../base/ledger'
 import { contactOf, isServer, noteOnLink, post } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { Contact } from '../../state/outbox-state'
-import { classes, type DataClass } from '../../wire/node-message'
 import { endLinks, follow } from '../client/follow'
 import { arrange, isFollowing } from '../client/roles'
 import { postInOrder } from '../client/submit'

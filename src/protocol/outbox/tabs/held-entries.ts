@@ -6,12 +6,12 @@
  */
 
 import { emptyContext, joinContexts } from '../../../clocks/causal-context'
+import { classes, type DataClass } from '../../base/data-class'
 import { hasDots, hasMissing } from '../../base/ledger'
 import { knowsTransfers } from '../../base/traffic'
 import { contactOf, noteOnLink, post, setContact } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { Contact } from '../../state/outbox-state'
-import { classes, type DataClass } from '../../wire/node-message'
 import type { Body } from '../../wire/outbox-messages'
 
 const listsEntries = ({ event }: Contact): boolean => event.role === undefined && knowsTransfers(event)

@@ -20,7 +20,7 @@ import type { AnyCrdt, Schemas, VersionReader } from '../../../types/contract'
 import { dateField, namedMark } from '../../../types/named-fields'
 import { type FieldLayout, fingerprintOf, type Layout, outlineOf } from '../../../types/shape'
 import { bytesField, declaredField, identityOf } from '../../../types/struct'
-import { noLimits } from '../load'
+import { noLimits } from '../../wire/blobs'
 import { atOnce, cellOf, compositionOf, entryCost, hasMaps, partsOf, tupleOf } from './steps'
 
 /** Returns undefined for a record that it cannot read. `decode` then finds the reason. */

@@ -1,8 +1,8 @@
 /**
  * The sync machine: its defaults, and one handler for each kind of event.
  *
- * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads `sync/sending/sending.ts`, which
- * then runs each step.
+ * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads
+ * `sync/sending/sending.ts`, which then runs each step.
  */
 
 import { contextLeq, emptyContext, versionOf } from '../../../clocks/causal-context'

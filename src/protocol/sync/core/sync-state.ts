@@ -12,12 +12,11 @@ import type { VersionVector } from '../../../clocks/version-vector'
 import { type OrderedMap, orderedMap } from '../../../core/collections/ordered-map'
 import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import type { Assembly, Fragments, PartialFragment, PartProgress } from '../fragments/fragment'
-import type { RangeAsker } from '../ranges/range-comparison'
 import type { Outbox, OutboxEntry } from './delta-buffer'
 import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
 import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
+import type { Assembly, Fragments, PartialFragment, PartProgress, RangeAsker } from './transfer-state'
 
 /**
  * A transfer to a peer that the outbox cannot bring up to date. It belongs to one session of the peer. It may be

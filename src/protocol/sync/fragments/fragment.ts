@@ -20,6 +20,7 @@ import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf, noBytes } from '../core/item-size'
 import { leafFieldsOf, withLeafField } from '../core/leaf-fields'
 import type { Estimate, MessageOf } from '../core/sync-message'
+import type { Assembly, Fragment, Fragments, PartialFragment } from '../core/transfer-state'
 import { shareMeter } from './estimate'
 
 // The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
@@ -27,15 +28,7 @@ import { shareMeter } from './estimate'
 // The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
 // rest follow when the peer reports progress. Parts are used on reliable connections only.
 
-export type Fragment = MessageOf<'fragment'> & Estimate
 export type Part = MessageOf<'part'> & Estimate
-
-/** The progress of a fragment that is sent in parts. */
-export interface PartProgress {
-  readonly fragment: Fragment
-
-  readonly sent: number
-}
 
 export function partOf(fragment: Fragment, from: number, partBytes: number): Part {
   const { bytes } = fragment
@@ -51,14 +44,6 @@ export function partOf(fragment: Fragment, from: number, partBytes: number): Par
     whole: bytes,
     bytesAfter: (fragment.bytesAfter ?? 0) + Math.max(0, bytes.length - from - partBytes),
   }
-}
-
-/** The received part of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
-export interface PartialFragment {
-  readonly number: number
-  readonly size: number
-  readonly had: number
-  readonly bytes: Uint8Array
 }
 
 /**
@@ -94,22 +79,6 @@ const wholeMax = 500
 const tangledBytesMax = 14 * 1024 * 1024
 /** The maximum number of fragments in one transfer. */
 const fragmentsMax = 0x10000
-
-/** An immutable cursor over the remaining fragments of a version. */
-export interface Fragments<T extends AnyCrdt> {
-  readonly type: T
-  readonly version: Delta<T>
-  /** The index of the next leaf field, and of the next entry in it. */
-  readonly leaf: number
-  readonly entry: number
-  /** The type's own cursor inside a long text or list. Undefined at its start. */
-  readonly within: unknown
-  /** The number of entries for the next fragment. */
-  readonly entries: number
-  /** The bytes of the earlier fragments, and their estimated share of the version. */
-  readonly bytes: number
-  readonly share: number
-}
 
 export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
   return { type, version, leaf: 0, entry: 0, within: undefined, entries: entriesFirst, bytes: 0, share: 0 }
@@ -226,17 +195,6 @@ export function decodeState<T extends AnyCrdt>(
     reader.expect(seen, false)
     return [type.read(reader) as State<T>, reader.ahead()]
   })
-}
-
-/** The fragments received so far. Immutable. */
-export interface Assembly<T extends AnyCrdt> {
-  readonly type: T
-  /** The full causal context, with the state received so far. */
-  readonly version: Delta<T>
-  /** The numbers of the received fragments. */
-  readonly have: ReadonlySet<number>
-  /** The total number of fragments, known once the last one has arrived. */
-  readonly count: number | undefined
 }
 
 /** Starts an assembly from its head. Throws like `decode`. */

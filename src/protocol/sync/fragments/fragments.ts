@@ -15,7 +15,8 @@ import { activePeer, currentPeer, send } from '../core/step'
 import { advanceInbox } from '../core/stream'
 import type { MessageOf } from '../core/sync-message'
 import type { IncomingTransfer } from '../core/sync-state'
-import { assembled, assemblyOf, type Fragment, fragmentsHad, type Part, withFragment, withPart } from './fragment'
+import type { Fragment } from '../core/transfer-state'
+import { assembled, assemblyOf, fragmentsHad, type Part, withFragment, withPart } from './fragment'
 import { beginFragments, moreFragments, moreParts, resendFragment } from './send-fragments'
 
 export const fragments: FragmentsExtension = {

@@ -14,8 +14,9 @@ import { note, send } from '../core/step'
 import { addFlight, type Draft, flightOf, restartWait } from '../core/stream'
 import type { MessageOf } from '../core/sync-message'
 import type { FragmentTransfer, Lacking } from '../core/sync-state'
+import type { Fragments, PartProgress } from '../core/transfer-state'
 import { bytesAfterStage, pin } from '../sending/download'
-import { bytesLeft, encodeHead, type Fragments, fragmentsOf, nextFragment, type PartProgress, partOf } from './fragment'
+import { bytesLeft, encodeHead, fragmentsOf, nextFragment, partOf } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6

@@ -16,12 +16,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { layoutOf } from '../../../types/shape'
 import { leafFieldsOf, leafId, nonEmptyLeaves } from '../core/leaf-fields'
-
-/** 64 bits as two halves. */
-export interface Fingerprint {
-  readonly low: number
-  readonly high: number
-}
+import type { Fingerprint } from '../core/transfer-state'
 
 export function samePrint(a: Fingerprint, b: Fingerprint | undefined): boolean {
   return a.low === b?.low && a.high === b.high

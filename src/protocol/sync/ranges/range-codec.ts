@@ -16,12 +16,10 @@ import { popcount } from '../../../core/collections/champ'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { fingerprintOf, isFieldName, outlineOf, recordDepthMax, recordOutline, shapeOf } from '../../../types/shape'
 import { type LeafField, leafAlong, leafFieldsOf } from '../core/leaf-fields'
+import type { Fingerprint, Prefix } from '../core/transfer-state'
 import { sealFor, unsealFor } from '../fragments/fragment'
-import type { Children, Fingerprint } from './fingerprint'
+import type { Children } from './fingerprint'
 import { formOf, writePrint } from './fingerprint'
-
-/** A path from the root of a map's trie, with five hash bits per level. */
-export type Prefix = readonly number[]
 
 /** The fingerprints of a range's entries, in hash order. A state that is not a map has one, or none if it is empty. */
 export interface Listed {

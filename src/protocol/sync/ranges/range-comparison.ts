@@ -7,11 +7,11 @@ import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
-import { type LeafField, leafFieldsOf, leafId, nonEmptyLeaves, withLeafField } from '../core/leaf-fields'
+import { leafFieldsOf, leafId, nonEmptyLeaves, withLeafField } from '../core/leaf-fields'
+import type { Fingerprint, Range, RangeAsker } from '../core/transfer-state'
 import {
   childrenOf,
   eachDifferentChild,
-  type Fingerprint,
   type Fingerprinter,
   fingerprinterOf,
   formOf,
@@ -27,7 +27,6 @@ import {
   decodeQuery,
   encodeQuery,
   type Listed,
-  type Prefix,
   type QueriedRange,
   type UnknownRange,
 } from './range-codec'
@@ -122,32 +121,6 @@ function compareEntries({ entry }: Fingerprinter, node: AnyChamp, { prints }: Li
 const rangesMax = 64
 /** The comparison is abandoned after this many answers, because sending the whole state is then cheaper. */
 const roundsMax = 64
-
-/** The progress of a comparison. */
-export interface RangeAsker<T extends AnyCrdt> {
-  readonly type: T
-  /** The version that is compared; changes made meanwhile do not matter. */
-  readonly own: Delta<T>
-  /** True if the peer reads struct fields by name, so that schema versions do not matter. */
-  readonly isNamed: boolean
-  /** The number of answers received. */
-  readonly round: number
-  /** The ranges still to compare, in order. */
-  readonly pending: readonly Range[]
-  /** The causal context of the peer's version. */
-  readonly head?: Delta<T>
-  /** The fingerprint of the peer's whole state. */
-  readonly print?: Fingerprint
-  /** The peer's state as reconstructed so far: ours, with the differences found. */
-  readonly state: State<T>
-  /** True if the comparison failed: the peer answered from another version, or too much differs. */
-  readonly isLost: boolean
-}
-
-interface Range {
-  readonly leaf: LeafField
-  readonly prefix: Prefix
-}
 
 export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = false): RangeAsker<T> {
   const pending = leafFieldsOf(type, isNamed ? own.state : type.bottom).map(leaf => ({ leaf, prefix: [] }))
