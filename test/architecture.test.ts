@@ -93,6 +93,7 @@ describe('the rules can fail', () => {
     ['a default function', 'core/base/a.ts', 'export default function f() {}'],
     ['a class', 'core/base/a.ts', 'export class A {}'],
     ['a class expression', 'core/base/a.ts', 'const A = class {}'],
+    ['declarations packed into an array', 'core/base/a.ts', 'let [a, b] = [0, false]'],
     ['an enum', 'core/base/a.ts', 'enum A { B }'],
     ['a namespace', 'core/base/a.ts', 'namespace A { export const b = 1 }'],
     ['a file that only re-exports', 'core/base/a.ts', "export { b } from './b'"],

@@ -87,7 +87,8 @@ export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
  * ```
  */
 export function itcJoin(a: ItcStamp, b: ItcStamp): ItcStamp {
-  const [first, second] = [readItc(a), readItc(b)]
+  const first = readItc(a)
+  const second = readItc(b)
   return stampOf(unite(first.id, second.id), joinEvents(first.event, second.event))
 }
 

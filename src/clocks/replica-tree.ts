@@ -219,8 +219,10 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
   let right: readonly Node<B>[] = [b]
   // Descend level by level, and drop the nodes that both trees share.
   for (let height = Math.max(heightOf(a), heightOf(b)); height > 0; height--) {
-    const [ours, theirs] = [expandLevel(left, height), expandLevel(right, height)]
-    const [inA, inB] = [new Set<unknown>(ours), new Set<unknown>(theirs)]
+    const ours = expandLevel(left, height)
+    const theirs = expandLevel(right, height)
+    const inA = new Set<unknown>(ours)
+    const inB = new Set<unknown>(theirs)
     left = ours.filter(node => !inB.has(node))
     right = theirs.filter(node => !inA.has(node))
   }

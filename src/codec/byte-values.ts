@@ -28,7 +28,9 @@ export function toBase64Url(bytes: Uint8Array): string {
 /** Returns undefined if the text is not canonical base64url. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4))
-  let [bits, bitCount, at] = [0, 0, 0]
+  let bits = 0
+  let bitCount = 0
+  let at = 0
   for (let i = 0; i < text.length; i++) {
     const value = alphabet.indexOf(text.charAt(i))
     if (value < 0) return undefined

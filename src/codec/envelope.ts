@@ -49,7 +49,8 @@ export function unseal<Body>(
   if (version < 1 || version > 3) throw new DecodeError('version', 1, 'version 1 to 3', version)
   const storedFingerprint = uint32At(bytes, 2)
   // The checksum comes first, so that a corrupt fingerprint is not reported as another type.
-  const [sum, storedSum] = [checksum(bytes, headerSize, bytes.length, storedFingerprint), uint32At(bytes, 6)]
+  const sum = checksum(bytes, headerSize, bytes.length, storedFingerprint)
+  const storedSum = uint32At(bytes, 6)
   if (storedSum !== sum) throw new DecodeError('checksum', 6, `the checksum ${sum}`, storedSum)
   const readBody = storedFingerprint === fingerprint ? read : readOther?.(storedFingerprint)
   if (readBody === undefined)

@@ -50,7 +50,8 @@ export function hashChains(bytes: Uint8Array): readonly Int32Array[] {
   const before = tables(bytes.length)
   // Hashes have 16 bits. Short inputs get smaller tables with linear probing, which find the same offsets.
   const mask = Math.min((2 << (32 - Math.clz32(bytes.length))) - 1, 0xffff)
-  const [last, hashes] = [tables(mask + 1), tables(mask + 1)]
+  const last = tables(mask + 1)
+  const hashes = tables(mask + 1)
   for (let at = 0; at < bytes.length; at++) {
     let hash = 0
     for (let i = 0; i < 5 && at + i < bytes.length; i++) {

@@ -4,8 +4,7 @@
 import { longMin, mediumMin, sharedPrefix, shortMin, zigzag } from './byte-format'
 import { isBytes } from './byte-values'
 import { byHandMax, encodeUtf8, putUtf8, utf8Length } from './utf8'
-import type { Json } from './value'
-import { isDate } from './value'
+import { isDate, type Json } from './value'
 
 /** A growing buffer whose first `length` bytes are in use. */
 export interface ByteOutput {

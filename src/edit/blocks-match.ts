@@ -34,7 +34,8 @@ export function commonItems<T>(
 export function commonValues<T>(older: readonly T[], newer: readonly T[]): [from: number, to: number][] {
   const shared = (own: readonly T[], other: Set<T>): number[] =>
     own.map((_, i) => i).filter(i => other.has(own[i] as T))
-  const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
+  const a = shared(older, new Set(newer))
+  const b = shared(newer, new Set(older))
   const pairs = commonItems(
     a.map(i => older[i]),
     b.map(j => newer[j]),

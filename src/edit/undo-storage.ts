@@ -12,8 +12,7 @@ import type { UndoRecords } from '../runtime/persistence/disk'
 import { shownFields } from '../runtime/plan'
 import { soon } from '../runtime/platform'
 import { emptyJournal, type Journal, keysOfEdit, readRecord, type Update, updateFor, writeRecord } from './undo-journal'
-import type { Step } from './undo-state'
-import { addSteps, hasEdit, type Recorder, type Steps, type Track } from './undo-state'
+import { addSteps, hasEdit, type Recorder, type Step, type Steps, type Track } from './undo-state'
 
 /** A journal is rewritten once it has grown by the size of its first record, plus this. */
 const slackBytes = 16_384

@@ -82,7 +82,8 @@ function hasSameParts(a: unknown, b: unknown): boolean {
   if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((part, i) => Object.is(part, b[i]))
   if (!isPlain(a) || !isPlain(b)) return false
   // The order matters too, because a component may render it.
-  const [names, others] = [Object.keys(a), Object.keys(b)]
+  const names = Object.keys(a)
+  const others = Object.keys(b)
   return names.length === others.length && names.every((name, i) => name === others[i] && Object.is(a[name], b[name]))
 }
 

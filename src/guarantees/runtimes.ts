@@ -3,8 +3,7 @@
  */
 
 import type { Runtime } from '../runtime/context'
-import type { Lazy } from '../runtime/lazy'
-import { lazy, present } from '../runtime/lazy'
+import { type Lazy, lazy, present } from '../runtime/lazy'
 import type { Guarantee } from '../schema/catalog'
 import { localRuntime } from './eventual/handle'
 

@@ -90,7 +90,8 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   return joinReplicaMaps(a, b, (ours, theirs, id) => {
     // Deltas that arrive out of order leave many runs. Only the marks of the runs that `theirs` reaches can change.
     const all = getOf(seen, id) ?? []
-    const [first, last] = [theirs[0]?.counter ?? 0, theirs.at(-1)?.counter ?? 0]
+    const first = theirs[0]?.counter ?? 0
+    const last = theirs.at(-1)?.counter ?? 0
     const runs = all.slice(runReaching(all, first), runReaching(all, last) + 2)
     const start = countLeading(ours, mark => mark.counter < Math.min(first, (runs[0] ?? 0) - 1))
     const end = countLeading(ours, mark => mark.counter <= Math.max(last, runs.at(-1) ?? 0))

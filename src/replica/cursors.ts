@@ -2,8 +2,7 @@
 
 import { InvariantError, show } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
-import type { AnyCrdt } from '../types/contract'
-import { shownState } from '../types/contract'
+import { type AnyCrdt, shownState } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
 import { emptyState, type SequenceState } from '../types/sequences/state'

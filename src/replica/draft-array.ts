@@ -128,7 +128,8 @@ function replace(part: ArrayPart, index: number, removed: number, added: number)
   const isNext = nextSlot > part.viewLength && index > 0 && slotAt(part, index - 1) === nextSlot - 1
   if (added > 0 && !isNext) fresh.push({ start: index, slot: nextSlot })
   if (end < part.length) fresh.push({ start: index + added, slot: slotAt(part, end) })
-  const [first, after] = [piecesBefore(part, index), piecesBefore(part, end + 1)]
+  const first = piecesBefore(part, index)
+  const after = piecesBefore(part, end + 1)
   for (let i = after; i < pieces.length; i++) (pieces[i] as Piece).start += added - removed
   pieces.splice(first, after - first, ...fresh)
   part.nextSlot += added

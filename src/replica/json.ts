@@ -1,8 +1,7 @@
 /** Encodes replicas and deltas as canonical JSON, a readable form of their bytes (`encode.ts`). */
 
 import { fromCaller } from '../codec/caller-stack'
-import type { Limits } from '../codec/format'
-import { DecodeError } from '../codec/format'
+import { DecodeError, type Limits } from '../codec/format'
 import { jsonReader, jsonWriter } from '../codec/json'
 import { holdsBytes, withBytes, withoutBytes } from '../codec/json-bytes'
 import type { AnyCrdt } from '../types/contract'

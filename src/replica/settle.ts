@@ -105,7 +105,8 @@ function withRestoredLowered(type: AnyCrdt, change: Delta<AnyCrdt>, held: unknow
     if (!isDotStore(part)) return mapParts(part, state, [old], lower)
     // A move in a tree keeps its stamp, because it must win over the moves that remain.
     if (blockOf(part) === 'moves') return state
-    const [entries, before] = [state as DotFun<unknown>, liveEntries(old as DotFun<unknown>)]
+    const entries = state as DotFun<unknown>
+    const before = liveEntries(old as DotFun<unknown>)
     const replaced = latestEntry(without(before, without(before, entries)))
     if (replaced === undefined || !entries.some(isRestored)) return state
     return entries.map(entry => (isRestored(entry) ? { ...entry, stamp: replaced.stamp } : entry))

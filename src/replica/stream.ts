@@ -225,7 +225,8 @@ const noLimits: Limits = {}
 const lend = /* @__PURE__ */ readerLender()
 
 function readHeader(type: AnyCrdt, reader: ByteReader): void {
-  const [firstByte, version] = [reader.uint(), reader.uint()]
+  const firstByte = reader.uint()
+  const version = reader.uint()
   if (firstByte !== magic) reader.refuse(`the first byte ${magic} of a stream`, firstByte)
   if (version !== streamVersion) reader.refuse(`stream version ${streamVersion}`, version, 'version')
   const fingerprint = reader.uint()

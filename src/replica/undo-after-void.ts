@@ -78,7 +78,8 @@ export function mayHideVoid(type: AnyCrdt, change: unknown, was: unknown, now: u
 /** Also compares the fields of other schema versions, so that a server and a client with different schemas agree. */
 function sameInAllVersions(type: AnyCrdt, a: unknown, b: unknown): boolean {
   if (!showsSame(type, a, b)) return false
-  const [ours, theirs] = [hiddenIn(type.view(a)), hiddenIn(type.view(b))]
+  const ours = hiddenIn(type.view(a))
+  const theirs = hiddenIn(type.view(b))
   return (
     ours.length === theirs.length &&
     ours.every((field, i) => {

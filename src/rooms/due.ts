@@ -15,8 +15,7 @@ import type { Clock } from '../runtime/platform'
 import type { Cluster } from './cluster/cluster'
 import type { Registration, Registry } from './registry'
 import type { Room } from './room'
-import type { Lanes } from './scheduling'
-import { ignore, signal, sleep } from './scheduling'
+import { ignore, type Lanes, signal, sleep } from './scheduling'
 import type { NameSet } from './server-stores'
 
 type Work = 'feeds' | 'follow-ups'
@@ -54,7 +53,9 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   const { self, isAlive } = processes ?? { self: randomBytes(12).toString('hex'), isAlive: async () => false }
   /** The entries of the rooms that are open here. */
   const active = new Set<string>()
-  let [count, waiting, isStopped] = [0, 0, false]
+  let count = 0
+  let waiting = 0
+  let isStopped = false
   let added = signal()
 
   /** Opens a room for its unfinished work. Resolves to true if the room's entry in the list is no longer needed. */
@@ -79,7 +80,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     const alive = new Map([self, anyProcess].map(process => [process, Promise.resolve(false)]))
     const nowMs = clock.wallMs()
     const due: { entry: string; room: string; process: string; work: Work }[] = []
-    let [nextMs, left] = [Infinity, 0]
+    let nextMs = Infinity
+    let left = 0
     for (const entry of await entries.all(false)) {
       const [room, process, , at] = entry.split(' ') as [string, string, string, string?]
       const work = at === undefined ? 'feeds' : 'follow-ups'

@@ -60,7 +60,8 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
   let seen: FollowUps['outgoing'] = emptyChamp()
   let instance = context.currentNode()
   let registration = hasFollowUps(disk.session.records.keys()) ? host.register(room) : undefined
-  let [untried, isHeld] = [0, false]
+  let untried = 0
+  let isHeld = false
 
   /** Retries until the other room answers. A new instance of the store starts again from its records. */
   async function deliver(followUp: FollowUp): Promise<void> {

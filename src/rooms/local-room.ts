@@ -115,7 +115,8 @@ const unopened: Room = {
   close: async () => {},
 }
 
-const [saveAttempts, reopenMs] = [10, 100]
+const saveAttempts = 10
+const reopenMs = 100
 
 function authorize(connection: Connection): Permissions {
   const { permissions, isServer } = connection as Admitted
@@ -151,7 +152,9 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async open(onCounted: () => void): Promise<void> {
-    const [kind, name, disk] = [this.#kind, this.#name, this.#disk]
+    const kind = this.#kind
+    const name = this.#name
+    const disk = this.#disk
     const { canApply, onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
@@ -322,7 +325,8 @@ function followChanges(context: StoreContext, listener: (fields: readonly string
   let last = context.state()
   let fields: readonly string[] = []
   const read = (): readonly string[] => {
-    const [before, now] = [last, context.state()]
+    const before = last
+    const now = context.state()
     const parts = context.currentNode().shell.parts()
     const keys = keysChangedIn(parts, before, now)
     const changed = shownFields([

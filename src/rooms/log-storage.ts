@@ -85,7 +85,7 @@ async function win(
 ): Promise<Won | Owner> {
   const log = await openLog(claim)
   try {
-    for (let [attempt, replaces] = [0, first]; attempt < attemptsMax; attempt++) {
+    for (let attempt = 0, replaces = first; attempt < attemptsMax; attempt++) {
       const self = claim.next()
       let result: { readonly winner: Owner; readonly before: Owner | undefined } | undefined
       log.onEntry = ({ kind, key }, before) => {

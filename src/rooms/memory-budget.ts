@@ -65,7 +65,8 @@ export function bufferBudget({ bytesMax, clock, holdings, refuse }: BufferHost):
   }
 
   function check(): void {
-    const [readers, writers]: [Holder[], Holder[]] = [[], []]
+    const readers: Holder[] = []
+    const writers: Holder[] = []
     const before = ages
     ages = new WeakMap()
     received = 0
@@ -125,7 +126,8 @@ export interface MemoryHost {
 }
 
 /** The shares of the budget at which unused rooms are closed, and at which the reserve ends. */
-const [tightShare, reserveShare] = [0.8, 1.25]
+const tightShare = 0.8
+const reserveShare = 1.25
 const largeBytes = 64 * 1024
 /** An empty room, with its store and its first connection. */
 const roomBytes = 40 * 1024
@@ -157,8 +159,10 @@ interface Counted {
 
 export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: MemoryHost): MemoryBudget {
   const changed = new Set<Counted>()
-  let [total, added] = [0, 0]
-  let [countedMs, closedMs] = [-Infinity, -Infinity]
+  let total = 0
+  let added = 0
+  let countedMs = -Infinity
+  let closedMs = -Infinity
 
   function used(): number {
     const grown: Counted[] = []

@@ -54,7 +54,8 @@ const burstMs = 1000
 const pieceShare = 1 / 16
 
 export function limiter(limits: RateLimits, clock: Clock): Limiter {
-  const [users, rooms] = [limits.user && buckets(limits.user, clock), limits.room && buckets(limits.room, clock)]
+  const users = limits.user && buckets(limits.user, clock)
+  const rooms = limits.room && buckets(limits.room, clock)
   let guests = 0
   return {
     user: user =>

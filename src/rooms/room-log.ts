@@ -47,7 +47,8 @@ interface LogState {
   readonly records: Records
 }
 
-const [entryMark, snapshotMark] = [0x4d4c01, 0x4d5301]
+const entryMark = 0x4d4c01
+const snapshotMark = 0x4d5301
 /** The maximum overhead of a write entry. */
 const entryHeadBytes = 128
 
@@ -158,7 +159,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   /** The position before the last message, and the checksum of that message. */
   let last: { readonly after: EnginePosition | undefined; readonly sum: number } | undefined
   let following: Promise<() => void> | undefined
-  let [cancelLinger, checkDone] = [ignore, ignore]
+  let cancelLinger = ignore
+  let checkDone = ignore
 
   function unfollow(): void {
     cancelLinger()
@@ -178,7 +180,9 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   }
 
   function read(message: Uint8Array, at: EnginePosition): void {
-    const [entry, { owner }, { tail }] = [decodeEntry(message), log.state, log]
+    const entry = decodeEntry(message)
+    const { owner } = log.state
+    const { tail } = log
     applyEntry(log.state, entry)
     last = { after: log.position, sum: sumOf(message) }
     log.position = at

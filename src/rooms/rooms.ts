@@ -46,8 +46,7 @@ import type { ManagedRoomServer } from './server'
 import { nameSet, nameSetSchema, serverStores } from './server-stores'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
-import type { Counts, Lobby } from './visit'
-import { admit } from './visit'
+import { admit, type Counts, type Lobby } from './visit'
 
 const noCounts = (): Counts => ({
   refusals: { unauthorized: 0, unknown: 0, deleted: 0, memory: 0, invalid: 0, failed: 0 },
@@ -159,7 +158,9 @@ export async function serve<S>(
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
   const plan = await prepare(schema, replica, actions)
   features.rules.get().checkReadRules(options.rules, plan)
-  const [lanes, counts, own] = [newLanes(), noCounts(), backendOf(options, clock, onError)]
+  const lanes = newLanes()
+  const counts = noCounts()
+  const own = backendOf(options, clock, onError)
   const environment = { schema, plan, options, clock, lanes, onError }
   const feeds: FeedsHost = {
     ...environment,
@@ -283,7 +284,8 @@ export async function serve<S>(
   const backend = processes ?? own
   const stores = serverStores(lobby, copies)
   const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)
-  const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
+  const entries = namesIn(dueRoom)
+  const deleted = backend.removes ? undefined : namesIn(deletedRoom)
   const followUpTargets = targets(lobby, stores.lend)
   const does = { feeds: feeds.all.length > 0, 'follow-ups': actions !== undefined }
   const due = dueRooms({ ...environment, entries, does, processes, registry: open })

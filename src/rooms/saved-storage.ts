@@ -189,7 +189,8 @@ class SavedRecords extends KeptRecords {
 
   async #save(): Promise<void> {
     const { save, clock, onError } = this.#saving
-    const [revision, identity] = [revisionIn(this.records) + 1, identityIn(this.records)]
+    const revision = revisionIn(this.records) + 1
+    const identity = identityIn(this.records)
     this.#next = undefined
     for (let failures = 0; !this.#isClosed && !this.#conflict; failures++) {
       try {

@@ -138,7 +138,8 @@ export type Loading = Required<Pick<RoomServerOptions, 'load'>> & Pick<RoomServe
  */
 export async function loadRoom({ load, remove }: Loading, room: string): Promise<Loaded> {
   const [bytes, mark] = await Promise.all([load(room), remove && isRoomName(room) ? load(tombstoneOf(room)) : null])
-  const [loaded, identity] = [decodeLoaded(bytes), identityIn(decodeLoaded(mark).records)]
+  const loaded = decodeLoaded(bytes)
+  const identity = identityIn(decodeLoaded(mark).records)
   if (identity === undefined) return loaded
   const isCurrent = (identityIn(loaded.records) ?? identity) === identity
   const records = isCurrent ? loaded.records : applyChanges(new Map(), [revisionRecord(revisionIn(loaded.records))])

@@ -59,7 +59,8 @@ function textDifferences(
 ): readonly TextDifference[] {
   if (pattern === undefined) return [{ kind: 'text', path, index, before, after }]
   const [old, now] = [before.match(pattern) ?? [], after.match(pattern) ?? []] as [string[], string[]]
-  let [passed, offset] = [0, index]
+  let passed = 0
+  let offset = index
   return replacements(old.length, now.length, (i, j) => old[i] === now[j]).flatMap(({ at, removed, from, to }) => {
     for (; passed < from; passed++) offset += (now[passed] as string).length
     return textDifferences(path, old.slice(at, at + removed).join(''), now.slice(from, to).join(''), finer, offset)
@@ -187,7 +188,8 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
         'argument',
         () => `Versions: the name of a version must be a string, got ${show(name)}.`,
       )
-      const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
+      const id = randomUUID()
+      const savedAt = host.clock.wallMs()
       const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
       const receipt = await inVersions(({ versions }) => {
         const number = [...versions.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1

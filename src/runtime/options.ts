@@ -14,8 +14,7 @@ import type { Hello } from './connections/handshake'
 import type { Admission, LinksLimits } from './connections/link-options'
 import type { Engines, RelayOptions } from './engine-adapter'
 import type { StoreObserver } from './observer'
-import type { PageEvents } from './platform'
-import { type Clock, logWarning } from './platform'
+import { type Clock, logWarning, type PageEvents } from './platform'
 
 export type { StoreLimits }
 

@@ -10,8 +10,7 @@
  */
 
 import { InvariantError } from '../core/base/error'
-import type { Outcome } from '../core/base/outcome'
-import { type OperationId, operationId } from '../core/base/outcome'
+import { type OperationId, type Outcome, operationId } from '../core/base/outcome'
 import type { PeerEvent } from '../protocol/base/peer-event'
 import type { Traffic } from '../protocol/base/traffic'
 import type { NodeEffect, NodeEvent, NodeReply, NodeRequest } from '../protocol/kernel/node-event'

@@ -5,8 +5,7 @@
 
 import { type Duration, duration } from '../core/base/duration'
 import { messageOf } from '../core/base/error'
-import type { OperationId } from '../core/base/outcome'
-import { failed, type Outcome, unknown } from '../core/base/outcome'
+import { failed, type OperationId, type Outcome, unknown } from '../core/base/outcome'
 import { sharedListener } from '../core/base/shared-listener'
 import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 import { FewMap, FewSet } from './collections'

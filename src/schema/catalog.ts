@@ -7,20 +7,13 @@
 
 import type { AnyCrdt } from '../types/contract'
 import type { GuaranteeFacts } from './facts'
-import type { Bounded } from './fields/bounded'
-import { boundedFacts } from './fields/bounded'
-import type { Causal } from './fields/causal'
-import { causalFacts } from './fields/causal'
-import type { Eventual } from './fields/eventual'
-import { eventualFacts } from './fields/eventual'
-import type { Quorum } from './fields/quorum'
-import { quorumFacts } from './fields/quorum'
-import type { Session } from './fields/session'
-import { sessionFacts } from './fields/session'
-import type { Strong } from './fields/strong'
-import { strongFacts } from './fields/strong'
-import type { Weak, WeakType } from './fields/weak'
-import { weakFacts } from './fields/weak'
+import { type Bounded, boundedFacts } from './fields/bounded'
+import { type Causal, causalFacts } from './fields/causal'
+import { type Eventual, eventualFacts } from './fields/eventual'
+import { type Quorum, quorumFacts } from './fields/quorum'
+import { type Session, sessionFacts } from './fields/session'
+import { type Strong, strongFacts } from './fields/strong'
+import { type Weak, type WeakType, weakFacts } from './fields/weak'
 
 /**
  * Descriptions of all guarantees, from weakest to strongest.

@@ -7,8 +7,7 @@
 
 import { type CausalContext, emptyContext } from '../clocks/causal-context'
 import { explained, InvariantError } from '../core/base/error'
-import type { OperationId } from '../core/base/outcome'
-import { type Outcome, ok } from '../core/base/outcome'
+import { type OperationId, type Outcome, ok } from '../core/base/outcome'
 import { classes, type DataClass } from '../protocol/base/data-class'
 import { hasDots } from '../protocol/base/ledger'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../protocol/kernel/node-event'

@@ -19,8 +19,15 @@ import type { Rules } from '../runtime/access/rule-check'
 import type { Connection } from '../runtime/adapter'
 import { FewMap, FewSet, setNewest } from '../runtime/collections'
 import { gateOf, permit } from '../runtime/connections/gate'
-import type { Grant, Hello, Permissions } from '../runtime/connections/handshake'
-import { encodeGrant, everything, includes, isRefusal } from '../runtime/connections/handshake'
+import {
+  encodeGrant,
+  everything,
+  type Grant,
+  type Hello,
+  includes,
+  isRefusal,
+  type Permissions,
+} from '../runtime/connections/handshake'
 import type { Admission, LinkedPeer } from '../runtime/connections/link-options'
 import type { NodeLinks } from '../runtime/connections/links'
 import { refusePromise } from '../runtime/context'

@@ -231,7 +231,8 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   const { follower } = node.outbox[of]
   if (follower !== undefined && awaitsServer(node)) {
     if (!isConfirmedSynced(node, of)) return
-    const [last, confirmed] = [marks.synced, baseOf(node, of).state as StructState]
+    const last = marks.synced
+    const confirmed = baseOf(node, of).state as StructState
     const isCovered = () =>
       contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))
     const isPending = follower.hasPending && !(hasDots(follower.provisional) && isCovered())

@@ -34,8 +34,7 @@ import {
   storedRoom,
 } from '../runtime/persistence/identity'
 import { onDisk } from '../runtime/persistence/on-disk'
-import type { PageEvent } from '../runtime/platform'
-import { afterTurn, quietly, soon } from '../runtime/platform'
+import { afterTurn, type PageEvent, quietly, soon } from '../runtime/platform'
 import type { StorageStatus } from '../runtime/status'
 import { faultReason } from '../runtime/waiters'
 import { features } from './features'

@@ -6,8 +6,7 @@ import { duration } from '../core/base/duration'
 import { invariant, named, show } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
 import { memoByIdentity, once } from '../core/base/memo'
-import type { OperationId } from '../core/base/outcome'
-import { failed, type Outcome, ok } from '../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok } from '../core/base/outcome'
 import { markedAsOurs } from '../core/base/package-copy'
 import { weakerReads } from '../development/weaker-reads'
 import { shownIn } from '../guarantees/eventual/handle'
@@ -23,8 +22,7 @@ import { sentence } from '../runtime/connections/refusals'
 import { type StoreContext, storeContexts, waitFor } from '../runtime/context'
 import { type Loadable, loadAll, NotLoadedError, notLoaded, suspended, withCode } from '../runtime/lazy'
 import { type Makers, madeWhenRead, onAccess } from '../runtime/made-when-read'
-import type { Plan } from '../runtime/plan'
-import { shownFields } from '../runtime/plan'
+import { type Plan, shownFields } from '../runtime/plan'
 import type { AskOptions, ReachedOptions } from '../runtime/receipt'
 import { receiptFor, receiptOfOperation } from '../runtime/receipts'
 import type { StoreStatus } from '../runtime/status'
@@ -93,7 +91,8 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   backup: context => async into => {
     context.assertOpen()
     // The store may be changed or closed while the code loads.
-    const [state, parts] = [context.state(), context.currentNode().shell.parts()]
+    const state = context.state()
+    const parts = context.currentNode().shell.parts()
     const more = context.currentNode().peers.access?.privateMaps.map(privateMapRecord) ?? []
     const owner = context.ownership?.owner
     if (owner?.id !== undefined) more.push(ownerRecord(owner))

@@ -64,7 +64,8 @@ export function isCarriedField(value: object): value is CarriedField {
 
 export function compareFields(a: FieldKey, b: FieldKey): number {
   if (a.name !== b.name) return a.name < b.name ? -1 : 1
-  const [one, other] = [outlineOf(a.type), outlineOf(b.type)]
+  const one = outlineOf(a.type)
+  const other = outlineOf(b.type)
   return one === other ? 0 : one < other ? -1 : 1
 }
 
@@ -114,7 +115,8 @@ export function combineCarried(
 ): readonly CarriedField[] {
   const fields: CarriedField[] = []
   for (let i = 0, j = 0; i < ours.length || j < theirs.length; ) {
-    const [a, b] = [ours[i], theirs[j]]
+    const a = ours[i]
+    const b = theirs[j]
     const order = a === undefined ? 1 : b === undefined ? -1 : compareFields(a, b)
     const field = (order > 0 ? b : a) as CarriedField
     const { bottom } = field.type

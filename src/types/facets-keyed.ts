@@ -73,7 +73,8 @@ interface KeyUndo extends RowUndo {
  */
 function undoKey(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
-  const [was, is] = [slot.alive(old), slot.alive(next)]
+  const was = slot.alive(old)
+  const is = slot.alive(next)
   // A row that was created and deleted in one step was never visible.
   const isSameRow = was || marksOf(next).some(mark => holds(marksOf(old), mark))
   if (isSameRow && revokeDeletion(scope, slot.bottom, old, next)) undoEdits(undo)
@@ -97,7 +98,8 @@ function undoEdits(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
   const restored = keepingNames(undo.restored)
   const creations = childScope(scope, marksOf, delta => withItem(slot.bottom, 0, delta))
-  const [before, after] = [marksOf(old), marksOf(next)]
+  const before = marksOf(old)
+  const after = marksOf(next)
   // Alias the replaced creation marks to their replacement. Writing a new mark would override deletions.
   if (before[0] && after[0]) {
     for (const mark of before) if (!holds(after, mark)) restored.note(mark, restored.find(after[0]))

@@ -2,8 +2,7 @@
  * A register that keeps every concurrent write, so that the application decides.
  */
 
-import type { Json, Storable } from '../codec/value'
-import { frozenArray } from '../codec/value'
+import { frozenArray, type Json, type Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite, plainValues } from './dot-fun'

@@ -164,7 +164,8 @@ export function orMapReasons(type: AnyCrdt & { readonly cell?: AnyCrdt }, find: 
     const live = liveEntries(row[0] as DotFun<unknown>)
     const marks = (kind?: string) => live.filter(mark => mark.value === kind).map(contribution)
     const { winners, losers } = content.why(row[1])
-    const [writes, deletions] = [[...marks(), ...winners], marks('deleted')]
+    const writes = [...marks(), ...winners]
+    const deletions = marks('deleted')
     const isHidden = isAbsent ?? (live.length > 0 && !type.cell?.alive(row))
     return { winners: isHidden ? deletions : writes, losers: [...(isHidden ? writes : deletions), ...losers] }
   }

@@ -114,7 +114,8 @@ export function allReasonsOf(type: AnyCrdt): Reasons {
   const own = type.children.map(([, child]) => allReasonsOf(child))
   return {
     why(state: ProductState) {
-      const [reasons, parts] = [[...own], state.slice(0, own.length)]
+      const reasons = [...own]
+      const parts = state.slice(0, own.length)
       for (const field of carriedIn(type, state))
         if (attempt(() => reasons.push(allReasonsOf(field.type)))) parts.push(field.state)
       return productReasons(reasons).why(parts)

@@ -55,7 +55,8 @@ function inside(part: Part): readonly Part[] {
 
 /** Descends both trees by levels, and leaves out the parts that they share at the same index. */
 function sameElements(a: readonly Part[], b: readonly Part[], same: (a: unknown, b: unknown) => boolean): boolean {
-  const [x, y] = [unshared(a, b), unshared(b, a)]
+  const x = unshared(a, b)
+  const y = unshared(b, a)
   const total = (parts: readonly Part[]): number => parts.reduce((sum, part) => sum + sizeOf(part), 0)
   if (total(x) !== total(y)) return false
   if (x.concat(y).some(part => 'kids' in part)) return sameElements(x.flatMap(inside), y.flatMap(inside), same)

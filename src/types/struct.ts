@@ -6,9 +6,9 @@ import type { Reader } from '../codec/format'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { composite } from './block'
-import type { CarriedField } from './carried'
 import {
   admitCarried,
+  type CarriedField,
   carriedIn,
   carryingParts,
   type ViewSource,
@@ -16,8 +16,17 @@ import {
   withSource,
   writeIfNamed,
 } from './carried'
-import type { FieldReader, Schemas } from './contract'
-import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
+import {
+  type AnyCausalCrdt,
+  type AnyCrdt,
+  type Crdt,
+  checkType,
+  type Edit,
+  type FieldReader,
+  type Schemas,
+  type Scope,
+  type Value,
+} from './contract'
 import { dateField, dateMark, namedMark } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, isFieldName, shapeOf } from './shape'

@@ -3,8 +3,7 @@
 import { memoByIdentity } from '../core/base/memo'
 import { usable } from '../replica/copies'
 import type { Delta } from '../replica/replica'
-import type { AnyCrdt, Value } from '../types/contract'
-import { shownState } from '../types/contract'
+import { type AnyCrdt, shownState, type Value } from '../types/contract'
 
 /**
  * Returns the read-only value of a replica or delta. Unchanged parts keep their identity (`===`) between versions.

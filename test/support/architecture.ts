@@ -86,6 +86,7 @@ export function formProblems(file: Source, { entries, folders }: Table): string[
       complain(node, 'no default exports')
     }
     if (ts.isEnumDeclaration(node)) complain(node, 'no enums; use a union of string literals')
+    if (isPacked(node)) complain(node, 'declare one name on a line')
     if (ts.isModuleDeclaration(node)) complain(node, 'no namespaces')
     if (ts.isClassLike(node) && !mayHaveClasses && !isError(node) && !isRecord(node))
       complain(node, 'no classes except errors')
@@ -104,6 +105,14 @@ export function formProblems(file: Source, { entries, folders }: Table): string[
   }
   return problems
 }
+
+/** A declaration such as `let [count, isDone] = [0, false]`. */
+const isPacked = (node: ts.Node): boolean =>
+  ts.isVariableDeclaration(node) &&
+  ts.isArrayBindingPattern(node.name) &&
+  node.initializer !== undefined &&
+  ts.isArrayLiteralExpression(node.initializer) &&
+  !node.initializer.elements.some(ts.isSpreadElement)
 
 const isError = (node: ts.ClassLikeDeclaration): boolean =>
   node.heritageClauses?.some(

@@ -64,7 +64,8 @@ const retryMsMin = 10
  * The shortest and the longest timeout of a login. Several calls may wait for one login, so the deadline of a single
  * call must not decide it alone.
  */
-const [loginMsMin, loginMsMax] = [1000, 5000]
+const loginMsMin = 1000
+const loginMsMax = 5000
 
 /** The client requires a retry policy. This one never retries. */
 type Policy = NonNullable<NonNullable<client.IOptions['faultHandling']>['global']>
@@ -156,7 +157,8 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
     for (let tried = 1; ; tried++) {
       if (isClosed()) return failed(closedReason)
       if (leftMs() <= (tried > 1 ? retryMsMin : 0) || tried > roundsMax * servers.length) return failed(reason)
-      const [now, chosen] = [current, server()]
+      const now = current
+      const chosen = server()
       let isSent = false
       try {
         if (auth) await within(shareMs(), () => chosen.logIn(shareMs()))

@@ -25,7 +25,8 @@ export type { EtcdOptions } from './etcd-cluster'
 const valueBytesMax = 1024 * 1024
 
 /** For `fullMs` after a quota error, writes with less than `fullWriteMs` left fail without being sent. */
-const [fullMs, fullWriteMs] = [2000, 500]
+const fullMs = 2000
+const fullWriteMs = 500
 
 // Cost: a read is one round trip and a confirmation among the servers. A write is one round trip and a synced disk
 // write on a majority. A watch holds a stream and reads its keys every 5 s.

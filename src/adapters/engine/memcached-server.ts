@@ -38,8 +38,12 @@ interface Response {
 }
 
 /** SET is not used: when the server refuses its value, it also deletes the old one. */
-const [getCode, addCode, replaceCode] = [0, 2, 3]
-const [done, missing, exists] = [0, 1, 2]
+const getCode = 0
+const addCode = 2
+const replaceCode = 3
+const done = 0
+const missing = 1
+const exists = 2
 
 /**
  * Reads `user:password@host:port`, where only the host is required. memjs would split an IPv6 address at each colon.
@@ -49,7 +53,8 @@ function parseAddress(address: string) {
     /^(?:([^:@]*)(?::([^@]*))?@)?(?:\[([\da-f.]*:[\da-f:.]+(?:%[\w.-]+)?)\]|([\p{L}\w.-]+))(?::(\d*))?$/iu.exec(
       address.trim(),
     ) ?? []
-  const [host, port] = [ipv6 ?? name, Number(digits || 11211)]
+  const host = ipv6 ?? name
+  const port = Number(digits || 11211)
   if (host !== undefined && port > 0 && port < 65536 && !address.includes('://'))
     return { host, port, username, password }
   const shown = publicAddress(address)

@@ -96,7 +96,8 @@ const pauseMs = 50
 /** The timeout of the first attempt. It doubles with each retry, since a stream without a leader does not respond. */
 const firstMs = 250
 /** A connection is closed after `pingsMax` unanswered pings in a row. */
-const [pingMs, pingsMax] = [2000, 2]
+const pingMs = 2000
+const pingsMax = 2
 
 /** Leaves room for headers, which count too. The minimum keeps room for content in the parts of a long message. */
 const payloadOf = (limit: number): number => Math.max(limit - 1024, 768)

@@ -90,9 +90,11 @@ function snapshotsOver(
 
   /** Resolves to the count of parts and the number of the first. A part that is stored twice does no harm. */
   async function writeParts(stream: string, id: string, bytes: Uint8Array, left: () => EngineDeadline) {
-    let [first, parts] = [0, 0]
+    let first = 0
+    let parts = 0
     for (let from = 0; from < bytes.length; parts++) {
-      const [subject, part] = [`${partsOf(stream)}.${id}.${parts}`, bytes.subarray(from, from + bytesMax())]
+      const subject = `${partsOf(stream)}.${id}.${parts}`
+      const part = bytes.subarray(from, from + bytesMax())
       const sent = await link.read(({ jetstream }) => jetstream.publish(subject, part), left(), partMs)
       if (sent.kind !== 'ok') return sent
       first ||= sent.value.seq

@@ -41,7 +41,8 @@ interface StreamPosition {
 /** NATS uses stream names as folder names and limits their length, so the name is hashed. */
 export function streamAddress(link: NatsLink, name: string): StreamAddress {
   const token = createHash('sha256').update(name).digest('base64url')
-  const [stream, subject] = [`${link.name}-stream-${token}`, `${link.name}.stream.${token}`]
+  const stream = `${link.name}-stream-${token}`
+  const subject = `${link.name}.stream.${token}`
   const config = { name: stream, subjects: [subject], allow_direct: true, description: JSON.stringify(name) }
   return { stream, subject, news: `${link.name}-news.${token}`, lazy: streamOf(link, config) }
 }
@@ -55,7 +56,8 @@ export function positionIn(text: EnginePosition): StreamPosition {
 
 /** Orders positions. All positions of a newer stream come after those of an older one. */
 export function isAfter(text: EnginePosition, other: EnginePosition): boolean {
-  const [a, b] = [positionIn(text), positionIn(other)]
+  const a = positionIn(text)
+  const b = positionIn(other)
   return a.born === b.born ? a.seq > b.seq : a.born > b.born
 }
 
@@ -107,7 +109,8 @@ async function messagesFrom(
 }
 
 /** The limits of a batch: its messages, and roughly its bytes. */
-const [batchMax, batchBytes] = [16, 1024 * 1024]
+const batchMax = 16
+const batchBytes = 1024 * 1024
 /** The polling interval without notifications. */
 const pollMs = 1000
 /** Every so many polls, the follower checks that the stream was not lost or recreated. */
@@ -121,7 +124,9 @@ export function followStream(
   listener: RelayListener,
 ): () => void {
   let at: StreamPosition | undefined
-  let [batch, polls, isFailing] = [1, 0, false]
+  let batch = 1
+  let polls = 0
+  let isFailing = false
   /** The number of disconnects when the stream was last verified. */
   let verifiedAt = link.breaks()
 
@@ -195,7 +200,8 @@ export function followStream(
 
   /** Reports a gap if messages or the whole stream were lost, as when all servers crash together. */
   async function verify(): Promise<void> {
-    const [now, breaks] = [at, link.breaks()]
+    const now = at
+    const breaks = link.breaks()
     if (now === undefined || isOver() || !link.isConnected()) return
     const lost = await link.read(client => isLost(client, address, now), backgroundDeadline)
     if (lost.kind !== 'ok') return

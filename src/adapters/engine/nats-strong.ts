@@ -200,7 +200,8 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
   /** Creates the stream if needed, and returns the cache that is valid for it. */
   async function prepare(deadline: EngineDeadline) {
     return mapOk(await lazy.ensure(deadline), found => {
-      const [born, breaks] = [createdMsOf(found), link.breaks()]
+      const born = createdMsOf(found)
+      const breaks = link.breaks()
       if (born !== cache?.born || breaks !== cache.breaks) cache = { born, breaks, known: new Map() }
       return cache
     })

@@ -114,7 +114,8 @@ export function executorOn(database: Database, prepare: (session: Session) => Pr
         return failed(lateReason)
       } catch (error) {
         caught?.(error)
-        const [state, reason] = [stateOf(error), reasonOf(error)]
+        const state = stateOf(error)
+        const reason = reasonOf(error)
         if (!session) return failed(`No connection to PostgreSQL: ${reason}`)
         if (state === noTable) prepared = undefined
         isBroken = state === '' || openStates.test(state)

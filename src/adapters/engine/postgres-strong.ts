@@ -316,7 +316,8 @@ const replayed: Statement = {
     FROM (SELECT pg_last_wal_replay_lsn() AS at) AS now`,
 }
 /** The first and the longest delay between attempts. */
-const [firstPauseMs, pauseMsMax] = [2, 50]
+const firstPauseMs = 2
+const pauseMsMax = 50
 
 /** Each read takes the first standby that has caught up, starting round-robin. */
 function copiesOver(primary: Executor, standbys: readonly Executor[]): EngineCopies {

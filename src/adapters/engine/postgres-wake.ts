@@ -18,7 +18,8 @@ export interface Wake {
 }
 
 /** The first and the longest delay before a reconnect. */
-const [firstRetryMs, retryMsMax] = [50, 5_000]
+const firstRetryMs = 50
+const retryMsMax = 5_000
 
 /** The least time between two heartbeats on the listening connection. */
 const pingMs = 10_000

@@ -56,7 +56,8 @@ export interface RedisLink {
 }
 
 /** The first and the longest delay before a reconnect. */
-const [firstMs, mostMs] = [20, 500]
+const firstMs = 20
+const mostMs = 500
 /** A connection counts as dead after this long without a reply. TCP alone would wait for 15 minutes. */
 const silentMs = 2000
 
@@ -195,7 +196,8 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   }
 
   function watch(changed: (isConnected: boolean, reason?: string) => void): () => void {
-    const [onUsable, onUnusable] = [() => changed(true), () => changed(false, `Redis ${label}: ${problem}`)]
+    const onUsable = () => changed(true)
+    const onUnusable = () => changed(false, `Redis ${label}: ${problem}`)
     client.on('usable', onUsable).on('unusable', onUnusable)
     if (isUsable) onUsable()
     return () => void client.off('usable', onUsable).off('unusable', onUnusable)

@@ -7,8 +7,7 @@
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/standard'
 import type { EngineOutcome } from '../../runtime/engine-adapter'
-import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
-import { redisLink } from './redis-link'
+import { type RedisAddress, type RedisArgument, type RedisLink, type RedisReply, redisLink } from './redis-link'
 import { evalCommand, identity, memberKeys, redisRegisters } from './redis-register'
 import { checkInstances, closeLinks, linksTo, type RedisInstances } from './redis-strong'
 

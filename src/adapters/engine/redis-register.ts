@@ -1,8 +1,7 @@
 /** Linearizable registers on a majority of Redis servers: the acceptor and the proposer of CASPaxos. */
 
 import { type OperationId, operationId } from '../../core/base/outcome'
-import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
-import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/acceptor'
+import { type AcceptorAnswer, type AcceptorAsk, type Ballot, ballotOf, noBallot } from '../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation, CasOptions } from '../../quorum/protocols/cas-operation'
 import { casChange, casRead } from '../../quorum/protocols/cas-paxos'
 import type { CasChange, CasState } from '../../quorum/protocols/cas-state'
@@ -110,7 +109,9 @@ function argumentsOf(request: MemberRequest): readonly RedisArgument[] {
 
 function answerOf(reply: RedisReply): RedisAnswer {
   const [first, second, bytes] = reply as readonly (Buffer | null)[]
-  const [kind, ballot, value] = [String(first), String(second), bytes ? stateOf(bytes) : undefined]
+  const kind = String(first)
+  const ballot = String(second)
+  const value = bytes ? stateOf(bytes) : undefined
   if (kind === 'refused') return { kind, ballot: ballotFrom(ballot) }
   if (kind === 'promised') return { kind, accepted: ballotFrom(ballot), value }
   if (kind === 'found') return { kind, ballot, value }

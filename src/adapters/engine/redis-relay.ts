@@ -67,7 +67,10 @@ async function warningsOf(link: RedisLink, deadline: EngineDeadline): Promise<re
 const messageBytesMax = 1024 * 1024
 
 /** The messages per read, the time that a read blocks, the pause after a failure, and the pause between two polls. */
-const [batchMax, waitMs, failureMs, pollMs] = [16, 2000, 50, 500]
+const batchMax = 16
+const waitMs = 2000
+const failureMs = 50
+const pollMs = 500
 /** The time allowed beyond `waitMs` before the connection counts as dead. */
 const answerMs = 3000
 

@@ -1,7 +1,6 @@
 /** The strong engine on several Redis servers. */
 import { InvariantError } from '../../core/base/error'
-import type { Failed, Ok } from '../../core/base/outcome'
-import { failed, ok } from '../../core/base/outcome'
+import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/systems/standard'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../runtime/engine-adapter'
 import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
@@ -26,7 +25,8 @@ export type RedisInstances = Readonly<Record<string, RedisAddress>>
 const valueBytesMax = 1024 * 1024
 
 /** The number of read-only attempts before a full Paxos round, and the delay between them. */
-const [peeksMax, peekDelayMs] = [3, 2]
+const peeksMax = 3
+const peekDelayMs = 2
 
 /**
  * Throws unless there are at least three valid addresses.
@@ -114,7 +114,8 @@ async function readKey(
 }
 
 /** The polling interval of a watch without notifications, and its delay while no majority agrees. */
-const [quietMs, soonMs] = [1000, 5]
+const quietMs = 1000
+const soonMs = 5
 
 /**
  * Calls `changed` with each newer version that a majority has, in order. Resolves after the first read, even if that

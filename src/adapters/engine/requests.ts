@@ -190,7 +190,9 @@ export interface Poller {
  * poll follows after that many milliseconds. `onEnd` runs once.
  */
 export function poller(poll: () => Promise<unknown>, onEnd: () => void): Poller {
-  let [isOver, isPolling, isDue] = [false, false, false]
+  let isOver = false
+  let isPolling = false
+  let isDue = false
   let timer: ReturnType<typeof setTimeout> | undefined
 
   async function wake(): Promise<void> {

@@ -23,10 +23,12 @@ const batchesFile = 'BATCHES'
 /** Wraps the database of a folder. Its `iterator` must be read once before the first batch. */
 export function audited(level: LevelLike, folder: string): LevelLike {
   const sums = new Map<string, number>()
-  let [count, digest] = [0, 0]
+  let count = 0
+  let digest = 0
   // LevelDB starts a new manifest on each open. A digest with another manifest is stale: a version of Meldkit without
   // this audit has used the folder since.
-  let [lastManifest, manifest] = ['', '']
+  let lastManifest = ''
+  let manifest = ''
   let file: number | undefined
 
   function track(key: string, bytes: Uint8Array | undefined): void {

@@ -92,10 +92,13 @@ function split<Item>(slots: Sorted<Item>, isAtEnd: boolean): Sorted<Item>[] {
  * n) for versions that differ by one edit.
  */
 export function unsharedItems<Item>(a: Sorted<Item>, b: Sorted<Item>): Item[] {
-  let [start, endA, endB] = [0, a.length, b.length]
+  let start = 0
+  let endA = a.length
+  let endB = b.length
   while (start < endA && a[start] === b[start]) start++
   for (; start < endA && start < endB && a[endA - 1] === b[endB - 1]; endB--) endA--
-  const [x, y] = [a.slice(start, endA), b.slice(start, endB)]
+  const x = a.slice(start, endA)
+  const y = b.slice(start, endB)
   const taller = heightOf(x) - heightOf(y)
   // If `a` has many more nodes left than `b`, descending into them would cost more than it can save.
   if (x.length > y.length + 2 || !(isInner(x) || isInner(y))) return itemsOf(y)

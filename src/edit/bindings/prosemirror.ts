@@ -7,8 +7,7 @@
 import type { Command, Plugin } from 'prosemirror-state'
 import { invariant } from '../../core/base/error'
 import type { BindingControls, TextHandle } from '../adapter'
-import type { ProseMirrorEditorOptions, ProseMirrorOptions } from './prosemirror-plugin'
-import { bindingPlugin } from './prosemirror-plugin'
+import { bindingPlugin, type ProseMirrorEditorOptions, type ProseMirrorOptions } from './prosemirror-plugin'
 
 export type { UnknownContent } from './prosemirror-schema'
 export type { ProseMirrorEditorOptions, ProseMirrorOptions }

@@ -7,8 +7,7 @@
 import { type Command, type Editor, Extension } from '@tiptap/core'
 import { invariant } from '../../core/base/error'
 import type { EditorBinding, TextHandle } from '../adapter'
-import type { ProseMirrorEditorOptions } from './prosemirror-plugin'
-import { bindingPlugin } from './prosemirror-plugin'
+import { bindingPlugin, type ProseMirrorEditorOptions } from './prosemirror-plugin'
 
 /**
  * Returns a Tiptap extension that keeps the editor in sync with a field. It replaces the `undo` and `redo` commands.

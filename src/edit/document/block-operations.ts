@@ -115,7 +115,8 @@ export function storedNode(tree: Tree): Node {
 
 /** Returns the current content of a block. */
 export function treeOf(node: Node): Tree {
-  const [shape, lines] = [compact<Shape>({ type: node.type, attrs: node.attrs }), ownLines.get(node)]
+  const shape = compact<Shape>({ type: node.type, attrs: node.attrs })
+  const lines = ownLines.get(node)
   return lines ? { ...shape, lines } : { ...shape, children: node.children.map(treeOf) }
 }
 
@@ -132,7 +133,8 @@ function withoutNulls(values: object): Values {
 
 /** Returns a line with another text. Kept text keeps its marks, and new text gets those that it replaces or follows. */
 function withText(line: Line, text: string): Line {
-  let [from, to] = [0, 0]
+  let from = 0
+  let to = 0
   const spans = commonText(line.text, text).flatMap<Span>(([start, at, length]) => {
     const source = start > from ? from : Math.max(from - 1, 0)
     const { embed: _, ...marks } = sliced(line.spans, source, source + 1)[0]?.marks ?? {}
@@ -235,7 +237,8 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
     refuseUnless(!/^table/.test(node.type) && !isAtom(node.type), () => `cannot split a ${node.type}.`)
     const lines = ownLines.get(node)
     const parts = lines ?? node.children
-    let [index, left] = [0, offset]
+    let index = 0
+    let left = offset
     while (left > (parts[index] as Line).text.length) left -= (parts[index++] as Line).text.length + 1
     // The second part of a ticked item is a new task.
     const { checked: _, ...attrs } = node.attrs
@@ -254,7 +257,8 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
   function setText(block: Node, text: string): void {
     let node = block
     while (node.children.length === 1) node = node.children[0] as Node
-    const [older, newer] = [ownLines.get(node) ?? [], plainLines(text)]
+    const older = ownLines.get(node) ?? []
+    const newer = plainLines(text)
     const canHold = older.length > 0 && !isAtom(node.type) && (newer.length === 1 || node.type === 'codeBlock')
     refuseUnless(canHold, () => `cannot set this text of a ${node.type}. Set one line of one block, or use split.`)
     if (older.length + newer.length > 2) matchLines(older as FormatLine[], newer as FormatLine[])
@@ -310,7 +314,8 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
       const kept = type === node.type || isCell(type) ? node.attrs : {}
       if (type !== node.type) {
         checkFits(type, parent)
-        const [was, part] = [partOf(node.type), partOf(type)]
+        const was = partOf(node.type)
+        const part = partOf(type)
         const isAlike =
           node.children.length > 0
             ? !isText(type) && !isAtom(type) && (was === part || (itemTypeOf(type) && itemTypeOf(node.type)))

@@ -34,9 +34,11 @@ export function difference(
   const stored = older.map(line => line.key as Line)
   // A filler is a line whose line feed is not stored yet. That must be written together with its text.
   const pairs = commonKeys(older, newer).filter(([i, j]) => !stored[i]?.isFiller || hasSameText(older[i], newer[j]))
-  const [inline, structure] = [changeList(), changeList()]
+  const inline = changeList()
+  const structure = changeList()
 
-  let [from, to] = [0, 0]
+  let from = 0
+  let to = 0
   for (const [i, j] of [...pairs, [older.length, newer.length] as const]) {
     restoreHidden(older, from, i, newer, to, j, false)
     inline.add([], stored.slice(from, i))
@@ -63,7 +65,9 @@ export function difference(
     if (isStart(stored, i + 1) && !isStart(newer, j + 1) && !newer[j + 1]?.key) revealParents(older, i, newer, j)
   ;[from, to] = [0, 0]
   for (const [i, j] of [...cuts, [older.length, newer.length] as const]) {
-    const [lines, was, now] = [stored.slice(from, i), older.slice(from, i), newer.slice(to, j)]
+    const lines = stored.slice(from, i)
+    const was = older.slice(from, i)
+    const now = newer.slice(to, j)
     const isSame = (line: Line, k: number): boolean =>
       line.key === now[k]?.key && hasSameText(line, now[k]) && valuesEqual(line.block, now[k]?.block)
     structure.add(was.length === now.length && was.every(isSame) ? [] : editOf(lines, was, now)[0], lines)
@@ -74,7 +78,8 @@ export function difference(
 
 /** Returns true at the start of a top-level block, and at the end of the document. */
 function isStart(lines: readonly Line[], i: number): boolean {
-  const [before, line] = [lines[i - 1], lines[i]]
+  const before = lines[i - 1]
+  const line = lines[i]
   return !line || (!before?.isFiller && sharedDepth(before?.block.parents ?? [], line.block) === 0)
 }
 
@@ -87,7 +92,8 @@ function revealParents(older: FormatLine[], i: number, newer: FormatLine[], j: n
   const depth = parents.findIndex(({ type }) => type === older[i]?.block.parents?.[0]?.type)
   if (depth < 1) return
   const blockAround = (lines: FormatLine[], at: number): FormatLine[] => {
-    let [from, to] = [at, at + 1]
+    let from = at
+    let to = at + 1
     while (!isStart(lines, from)) from--
     while (!isStart(lines, to)) to++
     return lines.slice(from, to)
@@ -143,12 +149,15 @@ function restoreHidden(
   end: number,
   keepsAll: boolean,
 ): void {
-  const [was, now] = [older.slice(from, to), newer.slice(start, end)]
+  const was = older.slice(from, to)
+  const now = newer.slice(start, end)
   if (!was.some(line => line.hidden?.length)) return
   const joined = (lines: Line[]): string => lines.map(line => `${line.text}\n`).join('')
   const runs = now.length > 0 ? commonText(joined(was), joined(now)) : []
   const restored = new Map<Line, Hidden[]>()
-  let [oldStart, newStart, j] = [0, 0, 0]
+  let oldStart = 0
+  let newStart = 0
+  let j = 0
   for (const line of was) {
     for (const [offset, span] of line.hidden ?? []) {
       pushTo(restored, line, [offset, span])

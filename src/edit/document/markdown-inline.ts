@@ -33,7 +33,8 @@ function delimited(mark: Parameters<typeof markHtml>[0], inner: string, spans: r
   const text = spans.map(span => span.text).join('')
   if (name === 'link') return `[${inner}]${target(linkOf(spans[0]?.marks ?? {}))}`
   if (name === 'code' && !text.includes(objectUnit)) {
-    const [fence, space] = [fenceFor(text, 1), /^[` ]|[` ]$/.test(text) && text.trim() ? ' ' : '']
+    const fence = fenceFor(text, 1)
+    const space = /^[` ]|[` ]$/.test(text) && text.trim() ? ' ' : ''
     return fence + space + text + space + fence
   }
   const delimiter = name === 'bold' ? '**' : name === 'italic' ? '*' : name === 'strike' && '~~'

@@ -76,7 +76,8 @@ function codeAttrs(tree: Tree): Values {
 }
 
 function marksOf({ link, markdown, script, ...flags }: Values): Values {
-  const [href, title] = [urlOf(Object(link).href ?? link), textOf(Object(link).title)]
+  const href = urlOf(Object(link).href ?? link)
+  const title = textOf(Object(link).title)
   const set = markTags.filter(([name]) => flags[name]).map(([name]) => [name, true])
   // Quill has one mark for both.
   if ((script === 'super' || script === 'sub') && !flags.superscript && !flags.subscript)
@@ -157,7 +158,9 @@ export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[
 
   function blockOf(tree: Tree): Tree[] {
     const { type, children, lines = [] } = tree
-    const [shape, item, [line]] = [shapeOf(tree), itemTypeOf(type), lines as [Line]]
+    const shape = shapeOf(tree)
+    const item = itemTypeOf(type)
+    const [line] = lines as [Line]
     if (children && item) {
       const itemOf = (child: Tree): Tree =>
         holding({ ...child, type: item }, (child.type.endsWith('Item') && child.children) || [child])

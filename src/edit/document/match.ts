@@ -26,7 +26,8 @@ export type Pair = readonly [older: number, newer: number]
 
 /** Adds the pairs that `match` finds between the known ones. */
 function refined<T>(pairs: readonly Pair[], older: T[], newer: T[], match: (a: T[], b: T[]) => Pair[]): Pair[] {
-  let [from, to] = [0, 0]
+  let from = 0
+  let to = 0
   const all = [...pairs, [older.length, newer.length] as const].flatMap<Pair>(([i, j]) => {
     const found = from < i && to < j ? match(older.slice(from, i), newer.slice(to, j)) : []
     const moved = found.map(([x, y]): Pair => [from + x, to + y])
@@ -165,10 +166,12 @@ function matchSiblings(older: readonly Tree[], all: readonly Tree[]): Tree[] {
   const isOnly = before.length === 1 && newer.length === 1 && before[0]?.type === newer[0]?.type
   const pairs: Pair[] = isOnly ? [[0, 0]] : pairsOf(before.map(summaryOf), newer.map(summaryOf))
   const result: Tree[] = []
-  let [from, to] = [0, 0]
+  let from = 0
+  let to = 0
   for (const [k, j] of [...pairs, [shown.length, newer.length] as const]) {
     const i = shown[k] ?? older.length
-    const [a, b] = [older[i], newer[j]]
+    const a = older[i]
+    const b = newer[j]
     // Hidden blocks stay before the next old block. Between replaced ones, they keep their index.
     const gap = older.slice(from, i)
     const last = findLastIndex(gap, tree => !isHidden(tree))

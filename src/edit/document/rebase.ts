@@ -39,9 +39,12 @@ export function changed(lines: readonly Line[], changes: Changes): Line[] {
  * `structure` follows `inline`.
  */
 export function rebased(lines: readonly Line[], inline: Changes, structure: Changes, since: Changes): Changes[] {
-  const [edited, later] = [changed(lines, inline), transformed(since, inline, true)]
-  const [typing, before] = [byLine(inline, lines), byLine(since, lines)]
-  const [ours, theirs] = [byLine(structure, edited), byLine(later, edited)]
+  const edited = changed(lines, inline)
+  const later = transformed(since, inline, true)
+  const typing = byLine(inline, lines)
+  const before = byLine(since, lines)
+  const ours = byLine(structure, edited)
+  const theirs = byLine(later, edited)
   const own: Step[] = []
   const formats: Step[] = []
   ours.forEach((our, i) => {
@@ -54,7 +57,8 @@ export function rebased(lines: readonly Line[], inline: Changes, structure: Chan
       formats.push(isNewLine(step) ? withBlock(retain, blockFor(step, their, ours), blockOf(step, paragraph)) : retain)
     }
     our.steps.forEach((step, k) => {
-      const [isOld, last] = [k === our.steps.length - 1 && i < edited.length, their.steps.at(-1) as Step]
+      const isOld = k === our.steps.length - 1 && i < edited.length
+      const last = their.steps.at(-1) as Step
       if (isNewLine(step)) own.push(withBlock({ insert: '\n' }, blockFor(step, our, theirs), paragraph))
       else if (!isOld) own.push(step)
       // A deleted line stays for the text that the other side typed into it.
@@ -96,7 +100,8 @@ function byLine(changes: Changes, lines: readonly Line[]): LineEdit[] {
       if (length < oldLength(step)) left.push(resized(step, oldLength(step) - length))
       count -= length
     }
-    const [was, last] = [line?.block ?? paragraph, steps.at(-1)]
+    const was = line?.block ?? paragraph
+    const last = steps.at(-1)
     const kept = steps.findIndex(step => 'retain' in step)
     const end =
       kept < 0 ? undefined : steps.slice(kept).find(step => isNewLine(step) || (step === last && 'retain' in step))
@@ -135,7 +140,8 @@ function inSameList(block: Block, previous: LineEdit | undefined, next: LineEdit
  * their typing.
  */
 function afterLines(changes: Changes, later: Changes): Changes {
-  const [first, typing]: [Changes[number][], Changes[number][]] = [[], []]
+  const first: Changes[number][] = []
+  const typing: Changes[number][] = []
   let isInLine = false
   for (const step of [...later].reverse()) {
     if ('insert' in step) {

@@ -53,7 +53,8 @@ export function setMarkup(
   checkContent(name, trees, source.length)
   checkUrls(name, trees)
   const parsed = linesOf(trees).map(([line, block]) => ({ ...line, block }))
-  const [older, newer] = [markupTrees(lines, !!toHtml), markupTrees(parsed, !!toHtml)]
+  const older = markupTrees(lines, !!toHtml)
+  const newer = markupTrees(parsed, !!toHtml)
   for (const line of newer.flatMap(linesIn) as FormatLine[]) line.key = undefined
   for (const each of dropped.sort((a, b) => a.line - b.line || a.column - b.column)) report?.(each)
   return write(difference(older, matched(older, newer)))

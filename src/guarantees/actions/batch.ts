@@ -152,7 +152,9 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   const { count, allowedMs } = admitCalls(context, settings)
   if (!hasDueWork(context, moment.wallMs)) return
   const state: Mutable<ActionsState> = { ...context.actions }
-  const [results, followUps, pause] = [{ ...state.results }, { ...state.followUps }, pauseOf(context)]
+  const results = { ...state.results }
+  const followUps = { ...state.followUps }
+  const pause = pauseOf(context)
   const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
   const ended = pause === undefined ? runFollowUps(batch, state) : []
   const replies = new Map<string, Reply>()

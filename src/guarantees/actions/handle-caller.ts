@@ -73,7 +73,8 @@ function newCaller(context: StoreContext): Caller {
   const { clock, waiters, observer } = context
   /** Queued calls use a separate caller id, since acknowledging a call acknowledges all earlier calls of its caller. */
   const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
-  let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
+  let entries: Calls['entries'] | undefined
+  let pending: readonly PendingCall[] = none
 
   /** Transports emit no event for a failed connection attempt, so waiting calls poll them on one shared timer. */
   const recheck = alarm(clock, () => waiters.settle())

@@ -119,7 +119,8 @@ function newCalls(context: StoreContext): object {
               () => action,
               () => checkValue(value as null),
             )
-      const [args, user] = [copy(given), copy(options.user)]
+      const args = copy(given)
+      const user = copy(options.user)
       return use((caller, after) => caller.call(action, args, { ...options, user }, after), options.operation)
     }
   // A page that goes offline later needs the code for its first queued call.

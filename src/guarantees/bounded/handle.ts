@@ -6,12 +6,10 @@
  */
 
 import { inspectable } from '../../core/base/inspect'
-import type { Outcome } from '../../core/base/outcome'
-import { failed, ok } from '../../core/base/outcome'
+import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { weakerReads } from '../../development/weaker-reads'
 import type { DataClass } from '../../protocol/base/data-class'
-import type { Runtime } from '../../runtime/context'
-import { type StoreContext, waitFor } from '../../runtime/context'
+import { type Runtime, type StoreContext, waitFor } from '../../runtime/context'
 import type { LocalField } from '../../runtime/plan'
 import { momentOf } from '../../runtime/platform'
 import type { ReachedOptions, Receipt } from '../../runtime/receipt'
@@ -20,8 +18,7 @@ import type { Subscribe } from '../../runtime/watchers'
 import type { Bounded } from '../../schema/fields/bounded'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { localChange, localReader } from '../eventual/handle'
-import type { WithAges } from './age'
-import { ageIn, memberAge, missingWrites, type Now, othersIn, passedMs } from './age'
+import { ageIn, memberAge, missingWrites, type Now, othersIn, passedMs, type WithAges } from './age'
 import { agePart } from './part'
 
 /** The result of reading a bounded field. Check `kind` before you use `value`. */
@@ -150,7 +147,8 @@ function boundedHandle<T extends AnyCrdt>(
     const measured = { ...at, ageMs, missing: countMissing() }
     const isFresh = ageMs !== undefined && ageMs <= stalenessMs && measured.missing <= versions
     const isServed = otherwise === 'serve' && (ageMs ?? Number.MAX_SAFE_INTEGER) <= serveMs
-    const [kind, value] = [isFresh ? 'fresh' : 'tooStale', isFresh || isServed ? readPlain() : undefined] as const
+    const kind = isFresh ? 'fresh' : 'tooStale'
+    const value = isFresh || isServed ? readPlain() : undefined
     if (last?.read.kind !== kind || !Object.is(last.read.value, value))
       last = shownOf(isFresh || otherwise === 'serve' ? { kind, value } : { kind }, measured, now)
     else last.measured = measured

@@ -154,7 +154,9 @@ export function streamNotices(
     begun.take(part)
     const whole = part.at === part.count - 2 && begun.take({ ...part, at: part.count - 1, bytes: new Uint8Array() })
     if (!whole) return
-    let [news, holds, round] = [voids, voids, 0]
+    let news = voids
+    let holds = voids
+    let round = 0
     const versions = codec.decode(whole, from => {
       ;[news, holds, round] = [readBoth(from), readBoth(from), from.head.uint()]
     })

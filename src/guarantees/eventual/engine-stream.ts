@@ -56,7 +56,9 @@ export interface SnapshotDuty {
 }
 
 export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2000 }: RelayOptions): SnapshotDuty {
-  let [bytes, messages, lastSize] = [0, 0, 0]
+  let bytes = 0
+  let messages = 0
+  let lastSize = 0
   /** The progress towards the next snapshot, in quarters of the interval. */
   const quarters = () =>
     Math.floor(4 * Math.max(bytes / Math.max(snapshotBytes, 2 * lastSize), messages / snapshotMessages))
@@ -165,7 +167,8 @@ export function engineStream(context: StoreContext): EngineStream {
     },
     joins(versions) {
       for (const of of classes) {
-        const [ours, theirs] = [held[of], versions[of]]
+        const ours = held[of]
+        const theirs = versions[of]
         if (theirs === undefined) continue
         const state: unknown = plan[of].join(ours.state, theirs.state, ours.seen, theirs.seen, null)
         held[of] = { ...merge<AnyCrdt>(plan[of], ours, theirs), state }

@@ -11,8 +11,7 @@ import { InvariantError } from '../../core/base/error'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { backOffMs } from '../../quorum/protocols/rounds'
 import type { RelayStream, StoreContext } from '../../runtime/context'
-import type { EnginePosition, RelayEngine, RelaySnapshot } from '../../runtime/engine-adapter'
-import { engineName } from '../../runtime/engine-adapter'
+import { type EnginePosition, engineName, type RelayEngine, type RelaySnapshot } from '../../runtime/engine-adapter'
 import { fieldsWith } from '../../runtime/plan'
 import { afterTurn, momentOf, sleep } from '../../runtime/platform'
 import type { RelayStatus } from '../../runtime/status'
@@ -100,10 +99,14 @@ export function engineRelay(
     if (behind !== 'no') void attempt(send)
   })
   let status: RelayStatus = { label: engine.label, isConnected: false, isCaughtUp: false, problem: undefined }
-  let [isEnding, isSending, isOver] = [false, false, false]
+  let isEnding = false
+  let isSending = false
+  let isOver = false
   /** True from writing a snapshot until a message has announced it to the other stores. */
   let hasNewSnapshot = false
-  let [sent, readBack, gaps] = [0, 0, 0]
+  let sent = 0
+  let readBack = 0
+  let gaps = 0
   /** The first message sent since subscribing. An earlier one may be in the snapshot, and never be read back. */
   let firstSince = 1
   let unfollow = () => {}

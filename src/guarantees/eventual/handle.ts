@@ -11,8 +11,7 @@ import { shownOf } from '../../protocol/kernel/outbox-context'
 import { awaitsData } from '../../protocol/outbox/client/queries'
 import type { AnyQuery, IfOrdered, WindowQuery } from '../../protocol/selection/query-types'
 import { why } from '../../replica/why'
-import type { Runtime } from '../../runtime/context'
-import { checkFunction, type StoreContext } from '../../runtime/context'
+import { checkFunction, type Runtime, type StoreContext } from '../../runtime/context'
 import { lazy } from '../../runtime/lazy'
 import { madeWhenRead } from '../../runtime/made-when-read'
 import type { LocalField } from '../../runtime/plan'
@@ -217,7 +216,8 @@ export function localChange<T extends AnyCrdt>(
   context: StoreContext,
   { label: name, of }: LocalField,
 ): LocalHandle<T>['change'] {
-  const [call, fieldName] = [`${name}.change`, () => name]
+  const call = `${name}.change`
+  const fieldName = () => name
   return traced(recipe => {
     checkFunction(call, recipe)
     const editField = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)

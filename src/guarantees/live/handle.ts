@@ -333,7 +333,9 @@ function follow<V>(
   let readAt: string | undefined
   let triedAt: string | undefined
   let failure: string | undefined
-  let [pageEvents, failures, endedMs] = [0, 0, -Infinity]
+  let pageEvents = 0
+  let failures = 0
+  let endedMs = -Infinity
   let isReading = false
   let tabPauses = 0
   let cancel = (): void => {}

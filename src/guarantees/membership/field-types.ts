@@ -6,8 +6,7 @@ import { show } from '../../core/base/error'
 import type { NodeState } from '../../protocol/state/node-state'
 import { versionOfPeer } from '../../protocol/state/schema-state'
 import type { AnyCrdt } from '../../types/contract'
-import type { Layout } from '../../types/shape'
-import { layoutOf, outlineOf, outlineText } from '../../types/shape'
+import { type Layout, layoutOf, outlineOf, outlineText } from '../../types/shape'
 
 /** A field with the name under which its data is stored. */
 export interface TypedField {

@@ -3,8 +3,7 @@
  */
 
 import { InvariantError, show } from '../../core/base/error'
-import type { Outcome } from '../../core/base/outcome'
-import { mapOutcome } from '../../core/base/outcome'
+import { mapOutcome, type Outcome } from '../../core/base/outcome'
 import { votersOf } from '../../protocol/base/members'
 import type { MembersRequest } from '../../protocol/kernel/node-event'
 import { decodeMembers } from '../../protocol/wire/members-codec'

@@ -7,8 +7,7 @@
 
 import { freshProbability, type StalenessEstimate, staleness } from '../../quorum/estimates/staleness'
 import { counts, majorityOf, type ReadWrite } from '../../quorum/systems/standard'
-import type { Quorum } from '../../schema/fields/quorum'
-import { sizeAmong } from '../../schema/fields/quorum'
+import { type Quorum, sizeAmong } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import type { OperationCost, Staleness } from './explained'
 import { type Deployment, type Pair, pairsOf } from './topology'
@@ -100,7 +99,8 @@ function estimateOf(
   { trials, seed }: Pick<Sampling, 'trials' | 'seed'>,
 ): StalenessEstimate {
   const latencies = members.map(member => {
-    const [there, back] = [between(writer, member), between(reader, member)]
+    const there = between(writer, member)
+    const back = between(reader, member)
     // A write is readable on arrival, but acknowledged only once it is on disk.
     const ack = { kind: 'sum', parts: [disk, there] } as const
     return { write: there, ack, request: back, response: back }

@@ -49,7 +49,8 @@ const decoded = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new Map<Any
 export function entriesFor(field: QuorumField, held: Held, before: RegisterValue = {}): RegisterValue {
   const { copy, history } = held
   const { encode } = field.copies
-  const [log, hash] = [before[copyEntry], before[hashEntry]]
+  const log = before[copyEntry]
+  const hash = before[hashEntry]
   const changes = history && typeof hash === 'number' ? changesAfter(history, hash) : undefined
   const longer = changes && log instanceof RowLog ? appended(log, changes.map(encode)) : undefined
   const whole = () => (copy === undefined ? null : history ? logOf(encode(copy)) : encode(copy))

@@ -47,7 +47,9 @@ function writeTerms({ head }: BlobWriter, { outline, read, write }: FieldTerms):
 }
 
 function readTerms({ head }: BlobReader): FieldTerms {
-  const [outline, read, write] = [head.value(), head.value(), head.value()]
+  const outline = head.value()
+  const read = head.value()
+  const write = head.value()
   if (typeof outline === 'string' && isQuorumSize(read) && isQuorumSize(write)) return { outline, read, write }
   return head.refuse('an outline and two quorum sizes', [outline, read, write])
 }

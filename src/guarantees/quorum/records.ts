@@ -97,7 +97,8 @@ export function loadCopy(
   records: FieldRecords,
 ): DecodeError | ForkedReplicaError | undefined {
   let held: Held = { copy: undefined }
-  let [room, terms] = [0, undefined as string | undefined]
+  let room = 0
+  let terms = undefined as string | undefined
   for (let number = -1; number < records.size - 1; number++) {
     const name = number < 0 ? recordPrefix + key : logName(key, number)
     const bytes = records.get(name)

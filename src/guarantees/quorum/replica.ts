@@ -5,8 +5,7 @@
  */
 
 import { contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causal-context'
-import type { Limits } from '../../codec/format'
-import { DecodeError } from '../../codec/format'
+import { DecodeError, type Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'

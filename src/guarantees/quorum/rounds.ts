@@ -11,8 +11,7 @@ import type { Copy, PreparedWrite } from './copy'
 import { noVersion, type Rows } from './history'
 import { fieldOf, termsFor } from './hosted'
 import type { Held } from './records'
-import type { QuorumSettings } from './replica'
-import { encodeChanges } from './replica'
+import { encodeChanges, type QuorumSettings } from './replica'
 import { cacheAt, type QuorumContext, type QuorumField, type QuorumRun } from './state'
 
 const countsFindings = ({ declared }: QuorumField, made: PreparedWrite | undefined): boolean =>

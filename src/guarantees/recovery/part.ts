@@ -260,7 +260,8 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
     if (name === context.self) check(context, mark)
     else if (name !== from && isVoter(context, name)) forwardMark(context, name, mark)
   }
-  const [known, last] = [context.recovery.marks.get(from), lastMark(history)]
+  const known = context.recovery.marks.get(from)
+  const last = lastMark(history)
   // If the sender lacks a write that we remember, we keep that mark until the sender has recorded its data loss on
   // disk.
   const lacksWrite = known !== undefined && !includes(history, known)

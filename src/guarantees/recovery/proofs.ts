@@ -20,9 +20,12 @@ const wordAt = (bytes: Uint8Array, at: number): bigint =>
 
 /** Returns the 64-bit hash of a message under a key of 16 bytes. */
 export function sipHash(key: Uint8Array, message: Uint8Array): bigint {
-  const [k0, k1] = [wordAt(key, 0), wordAt(key, 8)]
-  let [v0, v1] = [k0 ^ 0x736f6d6570736575n, k1 ^ 0x646f72616e646f6dn]
-  let [v2, v3] = [k0 ^ 0x6c7967656e657261n, k1 ^ 0x7465646279746573n]
+  const k0 = wordAt(key, 0)
+  const k1 = wordAt(key, 8)
+  let v0 = k0 ^ 0x736f6d6570736575n
+  let v1 = k1 ^ 0x646f72616e646f6dn
+  let v2 = k0 ^ 0x6c7967656e657261n
+  let v3 = k1 ^ 0x7465646279746573n
   function mix(rounds: number): void {
     for (let i = 0; i < rounds; i++) {
       v0 = wrap(v0 + v1)

@@ -108,7 +108,9 @@ function writeMark({ head }: BlobWriter, { life: instanceId, count, proof = 0 }:
 }
 
 function readMark({ head }: BlobReader, hasProofs: boolean): Mark {
-  const [instanceId, count, proof] = [head.uint(), head.uint(), hasProofs ? head.uint() : 0]
+  const instanceId = head.uint()
+  const count = head.uint()
+  const proof = hasProofs ? head.uint() : 0
   return proof === 0 ? { life: instanceId, count } : { life: instanceId, count, proof }
 }
 
@@ -125,7 +127,8 @@ function writeReport(to: BlobWriter, { history, marks, loss }: Report): void {
 
 function readReport(from: BlobReader): Report {
   const { head } = from
-  const [first, floor] = [head.uint(), head.uint()]
+  const first = head.uint()
+  const floor = head.uint()
   const hasProofs = first >= provenFlag
   const number = hasProofs ? first - provenFlag : first
   if (number >= losses.length) head.refuse('a kind of loss', number, 'upgrade')

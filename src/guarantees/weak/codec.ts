@@ -14,8 +14,7 @@ import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { SyncSession } from '../../protocol/sync/core/sync-message'
-import type { BlobReader, BlobWriter } from '../../protocol/wire/blobs'
-import { readText, writeText } from '../../protocol/wire/blobs'
+import { type BlobReader, type BlobWriter, readText, writeText } from '../../protocol/wire/blobs'
 import { flag, listOf, recordOf, number as uint } from '../../protocol/wire/formats'
 import type { MessageCodec } from '../../protocol/wire/node-message'
 
@@ -62,7 +61,10 @@ export function decodeNews(bytes: Uint8Array, limits: Limits = {}): readonly Wea
 }
 
 function readSlot(head: ByteReader): WireSlot {
-  const [writer, stamp, beat, ageMs] = [readText({ head }), head.uint(), head.uint(), head.uint()]
+  const writer = readText({ head })
+  const stamp = head.uint()
+  const beat = head.uint()
+  const ageMs = head.uint()
   if (stamp > stampMax) head.refuse('a stamp of at most 2^52 - 2^50 - 1', stamp)
   const start = head.offset()
   const content = head.optional() as Json | undefined

@@ -8,13 +8,11 @@
 
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import type { StoreContext } from '../../runtime/context'
-import type { CacheEngine } from '../../runtime/engine-adapter'
-import { engineName } from '../../runtime/engine-adapter'
+import { type CacheEngine, engineName } from '../../runtime/engine-adapter'
 import { type Field, fieldsWith } from '../../runtime/plan'
 import { sleep } from '../../runtime/platform'
 import type { Weak, WeakType } from '../../schema/fields/weak'
-import type { WeakRequest, WireSlot } from './codec'
-import { decodeNews, encodeNews } from './codec'
+import { decodeNews, encodeNews, type WeakRequest, type WireSlot } from './codec'
 import { liveNews } from './send'
 import { isLater, ownSlot, type WeakSlot, type WithWeak } from './state'
 

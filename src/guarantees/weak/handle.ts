@@ -3,20 +3,17 @@
 import { traced } from '../../codec/caller-stack'
 import { checkValue } from '../../codec/check-value'
 import { forReaders } from '../../codec/read-only'
-import type { Json } from '../../codec/value'
-import { frozenMap, valuesEqual } from '../../codec/value'
+import { frozenMap, type Json, valuesEqual } from '../../codec/value'
 import { InvariantError, invariant, named } from '../../core/base/error'
 import { once } from '../../core/base/memo'
 import { weakerReads } from '../../development/weaker-reads'
-import type { Runtime, StoreContext } from '../../runtime/context'
-import { checkFunction, refusePromise } from '../../runtime/context'
+import { checkFunction, type Runtime, refusePromise, type StoreContext } from '../../runtime/context'
 import type { Field } from '../../runtime/plan'
 import type { Subscribe } from '../../runtime/watchers'
 import type { Weak, WeakType } from '../../schema/fields/weak'
 import type { Value } from '../../types/contract'
 import type { Presence } from '../../types/presence'
-import type { WeakRequest } from './codec'
-import { contentBytes, contentBytesMax } from './codec'
+import { contentBytes, contentBytesMax, type WeakRequest } from './codec'
 import { weakPart } from './part'
 import { type FieldState, fieldAt, latestOf, ownSlot, type ShownSlot, shownOf, type WithWeak } from './state'
 
@@ -241,7 +238,8 @@ function converted(
 ): readonly ShownSlot[] {
   const known = new Map(before.map(({ writer, content }) => [writer, content]))
   return slots.flatMap(slot => {
-    const [content, old] = [to(slot.content), known.get(slot.writer)]
+    const content = to(slot.content)
+    const old = known.get(slot.writer)
     return content === undefined ? [] : [{ ...slot, content: (valuesEqual(old, content) ? old : content) as Json }]
   })
 }

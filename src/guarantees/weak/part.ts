@@ -5,8 +5,7 @@
  * Delivery is best effort: nothing is stored or acknowledged.
  */
 
-import type { OperationId } from '../../core/base/outcome'
-import { failed, ok } from '../../core/base/outcome'
+import { failed, type OperationId, ok } from '../../core/base/outcome'
 import { champDelete, champEach, champGet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { reply, setTimer } from '../../protocol/kernel/effects'
@@ -15,8 +14,7 @@ import type { NodeState } from '../../protocol/state/node-state'
 import { peersOf, syncWith } from '../../protocol/state/partial-state'
 import type { SyncSession } from '../../protocol/sync/core/sync-message'
 import { connectionOf } from '../membership/operations'
-import type { WeakMessage, WeakRequest } from './codec'
-import { weakCodec } from './codec'
+import { type WeakMessage, type WeakRequest, weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
 import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
 import {

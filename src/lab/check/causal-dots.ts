@@ -100,7 +100,8 @@ function sessionProblem(sessions: readonly History[]): Problem | undefined {
 
 function lostBy(later: Operation, earlier: Operation): Problem {
   const { dot, seen = {} } = earlier
-  const [at, before] = [operationText(later), operationText(earlier)]
+  const at = operationText(later)
+  const before = operationText(earlier)
   if (dot && !hasSeen(later.seen ?? {}, dot)) {
     return ['lost own write', [earlier, later], `${at} had not seen ${dotText(dot)}, which ${before} wrote.`]
   }

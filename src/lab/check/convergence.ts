@@ -51,7 +51,8 @@ export function checkConvergence(observations: readonly Observation[]): Verdict 
   const guarantee = 'convergence'
   const steps = observations.length
   const fault = (name: string, first: Observation, second: Observation, relation: string) => {
-    const [a, b] = [operationOf(first), operationOf(second)]
+    const a = operationOf(first)
+    const b = operationOf(second)
     return violation(
       guarantee,
       steps,

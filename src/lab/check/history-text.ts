@@ -291,8 +291,10 @@ export interface JsonItem {
 function jsonItems(text: string): readonly JsonItem[] {
   const isArray = /^\s*\[/.test(text)
   const items: JsonItem[] = []
-  let [depth, line] = [0, 1]
-  let [from, fromLine] = [0, 1]
+  let depth = 0
+  let line = 1
+  let from = 0
+  let fromLine = 1
   const cut = (end: number, next: number): void => {
     const content = text.slice(from, end)
     const start = content.search(/\S/)

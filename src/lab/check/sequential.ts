@@ -54,7 +54,9 @@ function sequentialSearch<State>(model: Model<State>, operations: readonly Opera
   const numbersOf = (group: readonly Operation[]) => Int32Array.from(group, one => numbers.get(one) as number)
   const queues = byProcess(operations).map(numbersOf)
   const groups = byKey(operations)
-  const [keyOf, inKey, queueOf] = [new Int32Array(count), new Int32Array(count), new Int32Array(count)]
+  const keyOf = new Int32Array(count)
+  const inKey = new Int32Array(count)
+  const queueOf = new Int32Array(count)
   queues.forEach((queue, q) => {
     for (const i of queue) queueOf[i] = q
   })

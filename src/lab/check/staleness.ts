@@ -212,7 +212,9 @@ export function versionStaleness<State>(
   if (!isCount(kMax) || kMax < 1)
     refuse(`Version staleness: kMax must be a whole number of at least 1, got ${show(kMax)}. 1 is linearizability.`)
   // A history that is valid for k is valid for any larger k. So k doubles until it is enough, then we bisect.
-  let [tooFew, enough, steps] = [0, kMax + 1, 0]
+  let tooFew = 0
+  let enough = kMax + 1
+  let steps = 0
   let found: Searched | undefined
   while (enough - tooFew > 1) {
     const k = found ? (tooFew + enough) >> 1 : Math.min(kMax, Math.max(1, tooFew * 2))

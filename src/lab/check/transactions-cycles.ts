@@ -128,7 +128,8 @@ function shortestPath(
   work: Work,
 ): readonly number[] | undefined {
   const { graph, first, target, edge, component } = walks
-  const [from, to] = [component[start] as number, component[end] as number]
+  const from = component[start] as number
+  const to = component[end] as number
   /** By vertex: its predecessor, and the edge from there. */
   const reached = new Map<number, readonly [vertex: number, step: number]>()
   let level = [start]
@@ -210,7 +211,9 @@ function forEachStep(
   visit: (start: number, end: number, edge: number) => void,
 ): void {
   for (let edge = 0; edge < from.length; edge++) {
-    const [start, end, why] = [2 * (from[edge] as number), 2 * (to[edge] as number), kind[edge] as number]
+    const start = 2 * (from[edge] as number)
+    const end = 2 * (to[edge] as number)
+    const why = kind[edge] as number
     if ((why & (kinds | out)) === 0) continue
     const isRw = isApart && why === rw
     visit(start, isRw ? end + 1 : end, edge)

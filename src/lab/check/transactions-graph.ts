@@ -41,7 +41,10 @@ export function dependencies(
   orders: readonly ListOrder[],
   kept: KeptOrder | undefined,
 ): Dependencies {
-  const [from, to, kind, list]: [number[], number[], number[], number[]] = [[], [], [], []]
+  const from: number[] = []
+  const to: number[] = []
+  const kind: number[] = []
+  const list: number[] = []
   let nodes = all.length
   const builder: Builder = {
     edge(start, end, why, about = -1) {
@@ -97,7 +100,8 @@ function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: n
   const indexOf = new Map(writers.map((writer, index) => [writer, index]))
   return (start: number, kind: number): void => {
     const index = indexOf.get(start) ?? writers.length
-    const [before, after] = [upTo[index - 1], from[index + 1]]
+    const before = upTo[index - 1]
+    const after = from[index + 1]
     if (before !== undefined) edge(start, before, kind, list)
     if (after !== undefined) edge(start, after, kind, list)
   }

@@ -297,7 +297,8 @@ function ownMissing({ key }: ListPart, { by, list, own, ownBefore }: ListRead): 
 /** The last value that was read must be the last one that its transaction appended. */
 function intermediate({ key }: ListPart, { by }: ListRead, last: Append | undefined): Anomaly | undefined {
   if (last === undefined || last.isLast || last.by === by) return
-  const [writer, reader] = [named(last.by), named(by)]
+  const writer = named(last.by)
+  const reader = named(by)
   const why =
     `${reader} read ${itemText(key, last.value)} as the last value, ` +
     `but ${writer} appended more in the same transaction.`

@@ -281,7 +281,8 @@ function lostUpdate({ part }: ListOrder): Anomaly | undefined {
     const version = versionOf(read)
     const other = updates.get(version)
     if (other !== undefined && other !== read.by) {
-      const [a, b] = [other, read.by]
+      const a = other
+      const b = read.by
       const known = version === 0 ? 'still empty' : `up to ${show(read.list[version - 1])}`
       const why =
         `${named(a)} and ${named(b)} both read ${show(part.key)} ${known} and appended to it, ` +

@@ -145,7 +145,8 @@ function checkOperation(operation: Operation): void {
 }
 
 function refuseCall(last: Operation, next: Operation): never {
-  const [before, after] = [operationText(last), operationText(next)]
+  const before = operationText(last)
+  const after = operationText(next)
   const message =
     last.outcome === 'unknown'
       ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". ` +

@@ -37,7 +37,8 @@ function parseProblem(message: string, options: object): string {
 function isNear(a: string, b: string): boolean {
   let same = 0
   while (same < a.length && a[same] === b[same]) same++
-  const [restA, restB] = [a.slice(same), b.slice(same)]
+  const restA = a.slice(same)
+  const restB = b.slice(same)
   return restA.slice(1) === restB || restA === restB.slice(1) || restA.slice(1) === restB.slice(1)
 }
 

@@ -25,8 +25,7 @@ import {
 } from './checkers'
 import { askForModel, fittingModel, hasIndependentKeys, requirePlainReads } from './detect-workload'
 import { historyFormats, readHistory } from './read-history'
-import type { Shell } from './shell'
-import { type ExitCode, exitCode, isUsersFault, usageError, worst } from './shell'
+import { type ExitCode, exitCode, isUsersFault, type Shell, usageError, worst } from './shell'
 import { fileName, prettyJson, progressBar } from './terminal'
 
 /** Ctrl-C needs no handler, because each verdict is printed as soon as it is known. */

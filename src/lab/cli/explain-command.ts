@@ -16,8 +16,7 @@ import { presence } from '../../types/presence'
 import { register } from '../../types/register'
 import { defined, isObject, times } from '../check/collections'
 import { commaList, onlyFile, optional, parseCommand, positiveNumber } from './arguments'
-import type { Shell } from './shell'
-import { type ExitCode, exitCode, usageError } from './shell'
+import { type ExitCode, exitCode, type Shell, usageError } from './shell'
 import { prettyJson } from './terminal'
 
 type Fields = Readonly<Record<string, Guaranteed>>

@@ -10,8 +10,7 @@ import { buffer } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import { messageOf } from '../../core/base/error'
 import { fileText } from './file-text'
-import type { Shell } from './shell'
-import { UsageError, usageError } from './shell'
+import { type Shell, UsageError, usageError } from './shell'
 
 // Loads a user's ESM, CommonJS or TypeScript module. Node 22.18 and newer strip types. For older versions and
 // unsupported syntax, we fall back to the user's own esbuild or tsx.

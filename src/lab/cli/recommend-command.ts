@@ -2,8 +2,7 @@
 import { type FieldAnswers, type Question, type QuestionName, questions } from '../../guarantees/planner/questions'
 import { type Advice, type Recommendation, recommend } from '../../guarantees/planner/recommend'
 import { oneOf, parseCommand } from './arguments'
-import type { Shell } from './shell'
-import { type ExitCode, exitCode, usageError } from './shell'
+import { type ExitCode, exitCode, type Shell, usageError } from './shell'
 import { prettyJson, table } from './terminal'
 
 const optionNames = ['answers'] as const

@@ -16,8 +16,7 @@ import type { AnyScenario } from '../simulate/scenario'
 import type { Schedule } from '../simulate/schedule'
 import { shrinkSchedule } from '../simulate/shrink'
 import { timelineHtml } from '../simulate/timeline-html'
-import type { Shell } from './shell'
-import { usageError } from './shell'
+import { type Shell, usageError } from './shell'
 import { clockText, fileName, type Progress, type ProgressBar, perSecond, prettyJson } from './terminal'
 
 /** Shrinks a failed run, and returns the result with its trace. */
@@ -43,7 +42,8 @@ export async function writeReport(run: Run, out: string, replayed: string | unde
   const { scenario, schedule } = run
   const { kind, text, step } = run.problem as Problem
   const base = join(out, `${fileName(scenario)}-seed-${schedule.seed}`)
-  const [json, html] = [replayed ?? `${base}.json`, `${base}.html`]
+  const json = replayed ?? `${base}.json`
+  const html = `${base}.html`
   if (replayed === undefined) await shell.write(json, prettyJson({ scenario, problem: { kind, text }, schedule }))
   await shell.write(html, timelineHtml(run))
   return { seed: schedule.seed, kind, text, step, schedule: json, html }

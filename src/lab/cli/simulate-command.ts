@@ -19,8 +19,7 @@ import {
   shrunk,
   writeReport,
 } from './search'
-import type { Shell } from './shell'
-import { type ExitCode, exitCode, usageError, worst } from './shell'
+import { type ExitCode, exitCode, type Shell, usageError, worst } from './shell'
 import { indented, perSecond, prettyJson, progressBar, table } from './terminal'
 
 export async function simulateCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {

@@ -5,8 +5,7 @@ import { emptyDelta } from '../../replica/replica'
 import { isObject, times, tryDecode } from '../check/collections'
 import { opsOf, type World } from './interpret'
 import { differing, diffText, joinText, type Law, law, sameBytes } from './law'
-import type { AnyDelta } from './subject'
-import { applyOps, decodedCopy, diffOf, jsonOf, mergeAll, replicaFor, shown } from './subject'
+import { type AnyDelta, applyOps, decodedCopy, diffOf, jsonOf, mergeAll, replicaFor, shown } from './subject'
 import { labeled, type Point, type Trial, valuesIn } from './trial'
 
 export const codecLaws: readonly Law[] = [
@@ -18,7 +17,8 @@ export const codecLaws: readonly Law[] = [
       for (const { label, value } of encodable(trial)) {
         const copy = decodedCopy(world, value)
         if (copy.stamp !== value.stamp) yield `${label}: the stamp ${value.stamp} is decoded as ${copy.stamp}`
-        const [a, b] = [mergeAll(world, other.value, copy), mergeAll(world, other.value, value)]
+        const a = mergeAll(world, other.value, copy)
+        const b = mergeAll(world, other.value, value)
         const what = `${label}, decoded and original`
         yield sameBytes(trial, copy, value, what)
         yield sameBytes(trial, a, b, `${other.label} ⊔ ${what}`)
@@ -64,7 +64,8 @@ export const codecLaws: readonly Law[] = [
       for (const { label, value } of labeled(world, trial.versions)) {
         const [first, second] = times(2, () => world.verbs.view(world.subject.type, value))
         if (first !== second) yield `${label}: two calls of view return different objects`
-        const [live, decoded] = [shown(world, value), shown(world, decodedCopy(world, value))]
+        const live = shown(world, value)
+        const decoded = shown(world, decodedCopy(world, value))
         if (live !== decoded) yield `${label} shows ${live}, a decoded copy ${decoded}`
       }
     },
@@ -80,7 +81,8 @@ function* encodable({ points, world, merged }: Trial): Iterable<Omit<Point, 'kno
   yield* points
   yield { label: 'the empty delta', value: emptyDelta(world.subject.type) }
   for (let i = 1; i < points.length; i += 2) {
-    const [a, b] = [points[i - 1] as Point, points[i] as Point]
+    const a = points[i - 1] as Point
+    const b = points[i] as Point
     yield { label: diffText(a, b), value: diffOf(world, a.value, b.value) }
     yield { label: joinText(a, b), value: merged(a, b) }
   }

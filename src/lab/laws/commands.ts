@@ -198,11 +198,13 @@ function put(
 ): void {
   real.replicas[at] = value
   model.knows[at] = knows
-  const [view, bytes] = [shown(real, value), bytesText(real, value)]
+  const view = shown(real, value)
+  const bytes = bytesText(real, value)
   real.log.push(`${value.id}: ${what} → ${cutText(view, cellMax)}`)
   real.replicas.forEach((other, i) => {
     if (i === at) return
-    const [otherView, otherBytes] = [shown(real, other), bytesText(real, other)]
+    const otherView = shown(real, other)
+    const otherBytes = bytesText(real, other)
     if (editsKey(model, model.knows[i]!) !== editsKey(model, knows)) return
     const both = `${value.id} and ${other.id} have seen the same edits, and`
     if (otherView !== view) report(real, `${both} show ${view} and ${otherView}.`)

@@ -18,8 +18,7 @@ import {
 import { getOrAdd } from '../../core/base/objects'
 import { unique } from '../check/collections'
 import { diffText, joinText, type Law, law, pairs, sameBytes } from './law'
-import type { AnyReplica } from './subject'
-import { diffOf, isEmpty, mergeAll } from './subject'
+import { type AnyReplica, diffOf, isEmpty, mergeAll } from './subject'
 import { deltaPoint, fresh, labeled, mergedPoint, type Point, valuesIn } from './trial'
 
 export const deltaLaws: readonly Law[] = [
@@ -29,11 +28,13 @@ export const deltaLaws: readonly Law[] = [
       'claims no other dots, and removes only dots that its author had seen.',
     function* (trial) {
       for (const change of trial.changes) {
-        const [before, after] = [change.before.value, change.after.value]
+        const before = change.before.value
+        const after = change.after.value
         const { label, value: delta } = deltaPoint(change)
         const { seen, ahead } = delta
         const { id } = before
-        const [last, now] = [highestOf(before.seen, id), highestOf(after.seen, id)]
+        const last = highestOf(before.seen, id)
+        const now = highestOf(after.seen, id)
         if (now <= last) yield `${label} uses no dot`
         if (countDots(seen) !== now - last || !hasSeen(seen, id, last + 1) || !hasSeen(seen, id, now))
           yield `${label} uses the dots ${last + 1} to ${now} of ${id}, ` +
@@ -67,7 +68,9 @@ export const deltaLaws: readonly Law[] = [
       if (deltas.length < 2) return
       const half = Math.ceil(deltas.length / 2)
       const group = (parts: readonly Point[]) => mergedPoint(world, `(${joinText(...parts)})`, parts)
-      const [whole, right, left] = [group(deltas), group(deltas.slice(half - 1)), group(deltas.slice(0, half))]
+      const whole = group(deltas)
+      const right = group(deltas.slice(half - 1))
+      const left = group(deltas.slice(0, half))
       yield sameBytes(trial, trial.merged(right, left), whole.value, `${joinText(right, left)}, and ${whole.label}`)
       for (const start of trial.replicas) {
         const inGroups = mergeAll(world, start.value, left.value, right.value)
@@ -113,7 +116,8 @@ export const exchangeLaws: readonly Law[] = [
     function* (trial, world) {
       for (const newer of trial.points)
         for (const older of trial.points) {
-          const [source, target] = [newer.value, older.value]
+          const source = newer.value
+          const target = older.value
           const delta = diffOf(world, source, target)
           const what = diffText(newer, older)
           const contiguous = contextOf(versionOf(target.seen))
@@ -133,7 +137,8 @@ export const exchangeLaws: readonly Law[] = [
     'Merging the result of `changesSince` has the same effect as merging the whole replica.',
     function* (trial, world) {
       for (const [newer, older] of pairs(trial.points)) {
-        const [source, target] = [newer.value, older.value]
+        const source = newer.value
+        const target = older.value
         if (!('id' in source)) continue
         const { kind, delta } = world.verbs.changesSince(world.subject.type, source as AnyReplica, target.seen)
         const what = `${older.label} ⊔ changesSince of ${newer.label} (${kind}), and ⊔ ${newer.label}`

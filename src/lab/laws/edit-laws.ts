@@ -6,8 +6,18 @@ import { InvariantError } from '../../core/base/error'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
 import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
-import type { AnyReplica } from './subject'
-import { applyOp, applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor, shown } from './subject'
+import {
+  type AnyReplica,
+  applyOp,
+  applyOps,
+  bytesText,
+  decodedCopy,
+  isEmpty,
+  mergeAll,
+  opsText,
+  replicaFor,
+  shown,
+} from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
 
 /** The laws that report why a step of a history threw. */
@@ -133,7 +143,9 @@ function rejectionProblem(
   const { subject } = world
   const { type } = subject
   const story = ops.map((op, i) => `${opsText(subject, [op])}${i === rejected ? ' (rejected)' : ''}`)
-  let [was, now, allowed] = [start, start, start]
+  let was = start
+  let now = start
+  let allowed = start
   let isComparable = true
   for (const [i, op] of ops.entries()) {
     const [next, delta] = applyOp(world, was, op)
@@ -142,7 +154,8 @@ function rejectionProblem(
     const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta)))
     isComparable &&= i <= rejected || subject.dependsOnView?.(op) !== true
     if (rebased !== undefined && isComparable) [allowed] = applyOp(world, allowed, op)
-    const [got, expected] = [shown(world, after), shown(world, rebased === undefined ? now : allowed)]
+    const got = shown(world, after)
+    const expected = shown(world, rebased === undefined ? now : allowed)
     if ((rebased === undefined || isComparable) && got !== expected)
       return `from ${shown(world, start)}, after ${story.slice(0, i + 1).join(', ')}: got ${got}, expected ${expected}`
     was = next

@@ -41,7 +41,9 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     'cache: others see updates',
     'A value that one client writes reaches other clients and the next update, for any key and any bytes.',
     async world => {
-      const [a, b, key] = [world.client(), world.client(), world.name('x')]
+      const a = world.client()
+      const b = world.client()
+      const key = world.name('x')
       demand(await isMiss(world, a, key), 'a key that was never written had a value')
       for (const value of [bytesOf('one'), new Uint8Array(), manyBytes(Math.min(a.valueBytesMax, 500_000))]) {
         await put(world, a, key, value)
@@ -72,7 +74,8 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     'cache: updates at once are merged',
     'An update is a function of the current value, so concurrent updates merge when each client repeats its own.',
     async world => {
-      const [clients, key] = [times(3, world.client), world.name('x')]
+      const clients = times(3, world.client)
+      const key = world.name('x')
       const addName = (at: number) => (before: Uint8Array | undefined) => {
         const names = new Set(before && String(fromBytes(before)).split(' '))
         return bytesOf([...names.add(`c${at}`)].sort().join(' '))
@@ -88,7 +91,9 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     'cache: what is not said again goes',
     'A value expires after its time to live, counted from the last update, and not much earlier.',
     async world => {
-      const [engine, kept, left] = [world.client(), world.name('kept'), world.name('left')]
+      const engine = world.client()
+      const kept = world.name('kept')
+      const left = world.name('left')
       await put(world, engine, left, bytesOf(1), 1000)
       await put(world, engine, kept, bytesOf(1))
       await until(world, 'the expiry of a value that is not updated', () => isMiss(world, engine, left))
@@ -100,7 +105,9 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     'cache: who listens is told',
     'If the engine has `listen`, it reports updates by other clients, only for the requested keys, until unsubscribed.',
     async world => {
-      const [a, b, key] = [world.client(), world.client(), world.name('x')]
+      const a = world.client()
+      const b = world.client()
+      const key = world.name('x')
       if (a.listen === undefined) return
       const received: string[] = []
       const unsubscribe = await a.listen([key], (of, value) => received.push(`${of === key} ${fromBytes(value)}`))
@@ -126,7 +133,8 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     'Without the server, a get misses and an update is dropped, within the deadline and without an error. ' +
       'Both work again after a reconnect.',
     async world => {
-      const [engine, key] = [world.client(), world.name('x')]
+      const engine = world.client()
+      const key = world.name('x')
       await put(world, engine, key, bytesOf(1))
       for (const fault of outages) {
         await world.faults[fault]()
@@ -142,7 +150,8 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
   ),
 
   engineLaw('cache: closed is closed', 'After close, which may be called twice, every get is a miss.', async world => {
-    const [engine, key] = [world.client(), world.name('x')]
+    const engine = world.client()
+    const key = world.name('x')
     await put(world, engine, key, bytesOf(1))
     await engine.close()
     await engine.close()

@@ -72,7 +72,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: one order',
     'Every follower of a stream receives each message once, in one order that preserves the order of each writer.',
     async world => {
-      const [writers, stream] = [times(3, world.client), world.name('s')]
+      const writers = times(3, world.client)
+      const stream = world.name('s')
       const { messages, positions } = await follow(world.client(), stream)
       const published = await Promise.all(
         writers.map(async (writer, at) => {
@@ -113,8 +114,11 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: one at a time',
     'The next message is delivered only after the listener has finished the previous one.',
     async world => {
-      const [engine, stream] = [world.client(), world.name('s')]
-      let [atOnce, most, count] = [0, 0, 0]
+      const engine = world.client()
+      const stream = world.name('s')
+      let atOnce = 0
+      let most = 0
+      let count = 0
       await follow(world.client(), stream, undefined, {
         async message() {
           most = Math.max(most, ++atOnce)
@@ -133,7 +137,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: any message, any stream',
     'Messages up to messageBytesMax arrive unchanged, larger ones fail, and different names are different streams.',
     async world => {
-      const [engine, stream] = [world.client(), world.name('large')]
+      const engine = world.client()
+      const stream = world.name('large')
       const large = manyBytes(Math.min(engine.messageBytesMax, 4 * 1024 * 1024))
       let got: Uint8Array | undefined
       await follow(world.client(), stream, undefined, {
@@ -161,7 +166,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'Loading returns the newest snapshot, at any size. ' +
       'A follower from its position receives the rest; an earlier follower receives everything or a gap.',
     async world => {
-      const [engine, stream] = [world.client(), world.name('s')]
+      const engine = world.client()
+      const stream = world.name('s')
       const sent = times(12, n => n)
       const positions: EnginePosition[] = []
       const load = async () => answerOf(await world.client().loadSnapshot(stream, world.inTime), 'loading a snapshot')
@@ -200,7 +206,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: goes on after a cut',
     'A follower reports a lost connection. After reconnecting, it receives the missed messages without a gap.',
     async world => {
-      const [engine, stream] = [world.client(), world.name('s')]
+      const engine = world.client()
+      const stream = world.name('s')
       const received = await follow(world.client(), stream)
       const sent: number[] = []
       const sendThree = async (first: number) => {
@@ -228,12 +235,14 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: deadlines hold',
     'Without a response, a publish is unknown or failed by the deadline. A failed message is never delivered.',
     async world => {
-      const [engine, stream] = [world.client(), world.name('s')]
+      const engine = world.client()
+      const stream = world.name('s')
       await publish(world, engine, stream, 'first')
       const failed: string[] = []
       for (const fault of outages) {
         await world.faults[fault]()
-        const [publishing, loading] = [`a publish under a ${fault}`, `loading under a ${fault}`]
+        const publishing = `a publish under a ${fault}`
+        const loading = `loading under a ${fault}`
         const { kind } = await withDeadline(world, publishing, by => engine.publish(stream, bytesOf(fault), by))
         demand(kind !== 'ok', `${publishing} was answered`)
         if (kind === 'failed') failed.push(fault)
@@ -252,7 +261,9 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: closed is closed',
     'After close, which may be called twice, every call fails and no listener is called. The stream is kept.',
     async world => {
-      const [a, b, stream] = [world.client(), world.client(), world.name('s')]
+      const a = world.client()
+      const b = world.client()
+      const stream = world.name('s')
       const received = await follow(a, stream)
       await publish(world, a, stream, 1)
       await messagesAt(world, received, 1, 'a message')

@@ -90,7 +90,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
     'strong: reads see writes',
     'Every client reads the last written value, including an empty one, and no value after a delete.',
     async world => {
-      const [a, b] = [world.client(), world.client()]
+      const a = world.client()
+      const b = world.client()
       let entry = await readOne(world, a)
       demand(entry.value === undefined, 'a key that was never written had a value')
       for (const value of [bytesOf('one'), new Uint8Array(), undefined, manyBytes(1000)]) {
@@ -202,7 +203,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
       for (const fault of outages) {
         const entry = await readOne(world, engine)
         await world.faults[fault]()
-        const [write, read] = [`a write under a ${fault}`, `a read under a ${fault}`]
+        const write = `a write under a ${fault}`
+        const read = `a read under a ${fault}`
         const { kind } = await withDeadline(world, write, by => swap(world, engine, [entry], bytesOf(fault), by))
         demand(kind !== 'ok', `${write} was answered`)
         demandFailed(await withDeadline(world, read, by => engine.read([key], by)), read)
@@ -222,7 +224,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
     'strong: closed is closed',
     'After close, which may be called twice, every call fails. Other clients can still read the written values.',
     async world => {
-      const [a, b] = [world.client(), world.client()]
+      const a = world.client()
+      const b = world.client()
       const entry = await writeOne(world, a, bytesOf('kept'))
       await a.close()
       await a.close()
@@ -236,7 +239,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
 
 /** Writes before and after `disturb`, and compares the notifications with the writes. */
 async function watchThrough(world: StrongWorld, disturb?: () => Promise<void>): Promise<void> {
-  const [watcher, writer] = [world.client(), world.client()]
+  const watcher = world.client()
+  const writer = world.client()
   const reported: EngineEntry[] = []
   const written: EngineEntry[] = []
   let entry = await writeOne(world, writer, bytesOf('before'))

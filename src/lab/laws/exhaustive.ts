@@ -11,8 +11,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
 import { interpret, timeline, type World } from './interpret'
 import { failureText, firstProblem, oracleProblem, type Problems, sameBytes } from './law'
-import type { AnyDelta } from './subject'
-import { type AnySubject, mergeAll, type Subject } from './subject'
+import { type AnyDelta, type AnySubject, mergeAll, type Subject } from './subject'
 import { fresh, trialOf, valuesIn } from './trial'
 
 /** Options of {@link exhaustive}. */

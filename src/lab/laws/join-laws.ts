@@ -9,8 +9,7 @@ import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/
 import { emptyDelta } from '../../replica/replica'
 import type { World } from './interpret'
 import { joinText, type Law, law, pairs, sameBytes } from './law'
-import type { AnyDelta } from './subject'
-import { mergeAll } from './subject'
+import { type AnyDelta, mergeAll } from './subject'
 import { deltaPoint, fresh, type Point } from './trial'
 
 export const joinLaws: readonly Law[] = [
@@ -29,7 +28,8 @@ export const joinLaws: readonly Law[] = [
       // One triple per sample, because all triples would be too slow.
       for (const [at, a] of points.entries()) {
         const [b, c] = [1, 3].map(offset => points[(at + offset) % points.length]) as [Point, Point]
-        const [left, right] = [mergeAll(world, merged(a, b), c.value), mergeAll(world, a.value, merged(b, c))]
+        const left = mergeAll(world, merged(a, b), c.value)
+        const right = mergeAll(world, a.value, merged(b, c))
         yield sameBytes(trial, left, right, `${joinText(a, b, c)}, from the left and from the right`)
       }
     },
@@ -43,7 +43,8 @@ export const joinLaws: readonly Law[] = [
         const both = trial.merged(a, b)
         const state = joinInto(world, both, b.value)
         if (state === both.state) continue
-        const [once, twice] = [trial.form(both), trial.form(trial.withState(both, state))]
+        const once = trial.form(both)
+        const twice = trial.form(trial.withState(both, state))
         if (once !== twice) yield `${b.label} joined again into ${joinText(a, b)}: ${once} became ${twice}`
       }
     },
@@ -66,7 +67,8 @@ export const joinLaws: readonly Law[] = [
     'The version after a change includes the previous version and the change’s delta.',
     function* (trial, world) {
       for (const change of trial.changes) {
-        const [before, after] = [change.before.value, change.after.value]
+        const before = change.before.value
+        const after = change.after.value
         const { label, value: delta } = deltaPoint(change)
         yield sameBytes(trial, mergeAll(world, before, after), after, `${label}: before ⊔ after, and after`)
         if (mergeAll(world, after, before) !== after) yield `${label}: after ⊔ before is a new object`

@@ -8,8 +8,7 @@ import { textOf } from '../../codec/plain'
 import { firstOf } from '../check/collections'
 import { cutText } from '../check/report-text'
 import { type Change, type World, writesOf } from './interpret'
-import type { AnyDelta } from './subject'
-import { type AnySubject, jsonOf } from './subject'
+import { type AnyDelta, type AnySubject, jsonOf } from './subject'
 import type { Point, Trial } from './trial'
 
 /** A property that every replicated data type must have. */
@@ -59,7 +58,8 @@ export function sameBytes(trial: Trial, a: AnyDelta, b: AnyDelta, what: string):
 }
 
 export function sameView(trial: Trial, a: AnyDelta, b: AnyDelta, what: string): string | undefined {
-  const [viewA, viewB] = [trial.view(a), trial.view(b)]
+  const viewA = trial.view(a)
+  const viewB = trial.view(b)
   return viewA === viewB ? undefined : `${what}: the views are ${short(viewA)} and ${short(viewB)}`
 }
 
@@ -81,7 +81,8 @@ export function oracleProblem(
   changes: readonly Change[],
   what: string,
 ): string | undefined {
-  const [expected, got] = [textOf(trial.world.subject.oracle?.(writesOf(changes))), trial.view(value)]
+  const expected = textOf(trial.world.subject.oracle?.(writesOf(changes)))
+  const got = trial.view(value)
   return got === expected ? undefined : `${what} ${short(got)}, expected ${short(expected)}`
 }
 

@@ -11,8 +11,7 @@ import { isStruct } from '../../types/shape'
 import { cutText } from '../check/report-text'
 import { interpret, stableFor, stampSeen, type World } from './interpret'
 import { joinText, type Law, law, onlyFor, oracleProblem, type Problems, sameBytes, sameView, short } from './law'
-import type { AnyDelta, AnyReplica } from './subject'
-import { mergeAll, shown } from './subject'
+import { type AnyDelta, type AnyReplica, mergeAll, shown } from './subject'
 import { labeled, type Trial, valuesIn } from './trial'
 
 // The laws of the optional operations `reconcile` (edit to match a plain value) and `inverse` (undo).
@@ -54,7 +53,8 @@ const undoing: Law = facetLaw(
 function* reconcileAttempts(trial: Trial, { subject }: World): Problems {
   for (const from of trial.shuffled(trial.replicas, 7).slice(0, 3))
     for (const to of trial.replicas.slice(0, 4)) {
-      const [now, next] = [plainView(trial, from.value), plainView(trial, to.value)]
+      const now = plainView(trial, from.value)
+      const next = plainView(trial, to.value)
       const declared = subject.reconciles?.(now, next)
       if (next === undefined || declared === false) continue
       const changesView = !isSame(trial, now, next)
@@ -70,7 +70,8 @@ function* undoAttempts(trial: Trial, { subject }: World): Problems {
   for (const { number, before, after, writes } of trial.changes) {
     // A compaction changes no view, so there is nothing to undo.
     if (writes.length === 0) continue
-    const [old, now] = [plainView(trial, before.value), plainView(trial, after.value)]
+    const old = plainView(trial, before.value)
+    const now = plainView(trial, after.value)
     const declared = subject.undoes?.(old, now)
     if (declared === false) continue
     const [undone] = inScope(trial, after.value, scope =>
@@ -222,7 +223,8 @@ const renaming = law(
       otherNames.reduce((done, other, i) => done.replaceAll(other, order[i] as string), text)
     for (const [i, { label, value }] of labeled(world, world.versions).entries())
       for (const format of [trial.view, trial.form]) {
-        const [ours, theirs] = [format(value), renamed(format(twins[i] as AnyReplica))]
+        const ours = format(value)
+        const theirs = renamed(format(twins[i] as AnyReplica))
         if (ours !== theirs) yield `${label} is ${cutText(ours, 160)}, with other ids ${cutText(theirs, 160)}`
       }
   },
@@ -245,7 +247,8 @@ const compaction = law(
       if (type.compact(after.state, contextOf(stable)) !== after.state)
         yield `${label} keeps removable data after compaction`
       for (const other of newest) {
-        const [merged, compacted] = [mergeAll(world, other.value, value), mergeAll(world, other.value, after)]
+        const merged = mergeAll(world, other.value, value)
+        const compacted = mergeAll(world, other.value, after)
         const what = joinText(other, version)
         // Without causal delivery, a view may lack changes that the compaction had seen.
         if (version.isCausal && other.isCausal)

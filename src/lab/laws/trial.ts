@@ -9,8 +9,7 @@ import { getOrAdd } from '../../core/base/objects'
 import { randomFrom, randomShuffle } from '../../core/base/random'
 import type { State } from '../../types/contract'
 import { type Change, hasDelta, type Version, type World } from './interpret'
-import type { AnyDelta, AnyReplica } from './subject'
-import { bytesText, groupOf, mergeAll, replicaFor, shown } from './subject'
+import { type AnyDelta, type AnyReplica, bytesText, groupOf, mergeAll, replicaFor, shown } from './subject'
 
 /** A sample value from a history, with the numbers of the changes that it contains. */
 export interface Point {

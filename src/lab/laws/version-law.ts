@@ -19,8 +19,7 @@ import { type Dice, diceOf } from '../simulate/keyed-random'
 import type { Step } from './history'
 import type { World } from './interpret'
 import { differing, type Law } from './law'
-import type { AnyDelta, AnyReplica } from './subject'
-import { bytesText, opsText } from './subject'
+import { type AnyDelta, type AnyReplica, bytesText, opsText } from './subject'
 import { type Program, type RowEdit, type VersionPair, versionPairs } from './version-pairs'
 
 /**
@@ -273,6 +272,7 @@ function sameRows({ position, subject, verbs, wide }: Run, got: AnyDelta, expect
         .rows(verbs.view(wide.type, of))
         .map(([, { before, field }]) => [before, subject.plain ? subject.plain(field) : field]),
     )
-  const [one, other] = [shown(got), shown(expected)]
+  const one = shown(got)
+  const other = shown(expected)
   invariant(one === other, 'law', () => `the view ${differing(one, other)}`)
 }

@@ -95,7 +95,8 @@ export const versionPairs: (field: AnyCrdt) => readonly VersionPair[] = /* @__PU
       .map(position => {
         // `before` and `later` sort on either side of `field`, so removing it shifts a position in the encoding.
         const shared = { before: lwwRegister(0), later: lwwRegister(0) }
-        const [wide, narrow] = [position.around(struct({ ...shared, field })), position.around(struct(shared))]
+        const wide = position.around(struct({ ...shared, field }))
+        const narrow = position.around(struct(shared))
         const program = (type: AnyCrdt, other: AnyCrdt): Program => {
           const translator = translatorOf(allTypes, [type, ...customTypesIn(field)])
           return { type, schemas: schemasWith([layoutOf(other)], () => translator) }

@@ -1,7 +1,6 @@
 /** Simulated clients. Each sends one request at a time, retries or abandons it, and records the outcome. */
 
-import type { Outcome } from '../../core/base/outcome'
-import { operationId } from '../../core/base/outcome'
+import { type Outcome, operationId } from '../../core/base/outcome'
 import type { Operation } from '../check/history'
 import { arrivalTime } from './network'
 import { enqueue, entryKind } from './queue'

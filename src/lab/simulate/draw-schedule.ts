@@ -142,7 +142,8 @@ function drawRequests(
   const { clients = 3, operations = 8, timeoutMs = 200, load = [], request } = workload
   const actions: Action[] = []
   // A client that may neither retry nor abandon has no timeout.
-  const [mayRetry, mayAbandon] = [allowed.has('retry'), allowed.has('abandon')]
+  const mayRetry = allowed.has('retry')
+  const mayAbandon = allowed.has('abandon')
   const retriesOf = () => (!mayRetry ? 0 : mayAbandon ? draw.below(3) : 1000)
   const addRequest = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
     const made = draw.with((random: Random) => request(random, number))

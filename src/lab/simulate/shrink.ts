@@ -80,7 +80,8 @@ export function shrinkSchedule(
 const noFaults = { loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0 }
 
 function isAlike(a: Problem, b: Problem): boolean {
-  const [one, other] = [a.verdict, b.verdict]
+  const one = a.verdict
+  const other = b.verdict
   return a.kind === b.kind && one?.kind === other?.kind && one?.guarantee === other?.guarantee
 }
 

@@ -72,7 +72,11 @@ export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): 
   const { seeds = 1000, from = 1, shrink = true, triesMax = 1000 } = options
   const faults: Partial<Record<FaultKind, number>> = {}
   const notes: Record<string, number> = Object.create(null)
-  let [schedules, steps, messages, operations, undecided] = [0, 0, 0, 0, 0]
+  let schedules = 0
+  let steps = 0
+  let messages = 0
+  let operations = 0
+  let undecided = 0
   let failure: SimulationFailure | undefined
   for (let seed = from; seed < from + seeds && failure === undefined; seed++) {
     const schedule = scheduleOf(scenario, seed)

@@ -11,8 +11,7 @@ import { escapeHtml, pathSvg, tag, textSvg, textTag } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
 import type { TraceEntry } from './run'
 import { diamondSvg, messagePiece, operationPiece, type Piece, stretchPiece, titleSvg } from './timeline-draw'
-import type { ClientOperation, MessagePath } from './timeline-items'
-import { stretchesOf } from './timeline-items'
+import { type ClientOperation, type MessagePath, stretchesOf } from './timeline-items'
 import { hasEntry, type Lane, type Layout, nodeX, type Row, rulerWidth } from './timeline-layout'
 import { entryWords, momentText } from './trace-text'
 
@@ -69,7 +68,8 @@ function barsOf(layout: Layout, operations: readonly ClientOperation[]): readonl
 function spread(pieces: readonly Piece[], edges: readonly number[]): readonly (readonly string[])[] {
   const parts: string[][] = edges.map(() => [])
   for (const { id, svg, top, bottom } of pieces) {
-    const [first, last] = [sheetAt(edges, top), sheetAt(edges, bottom)]
+    const first = sheetAt(edges, top)
+    const last = sheetAt(edges, bottom)
     parts[first]!.push(svg)
     for (let sheet = first + 1; sheet <= last; sheet++) parts[sheet]!.push(`<use href="#${id}"/>`)
   }

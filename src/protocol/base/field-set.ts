@@ -112,7 +112,8 @@ export function withoutFields<Version extends Delta<AnyCrdt>>(
 
 /** Returns a state with some fields taken from another one. */
 export function withFieldsOf(type: AnyCrdt, state: unknown, other: unknown, fields: FieldSet): StructState {
-  const [ours, theirs] = [state as StructState, other as StructState]
+  const ours = state as StructState
+  const theirs = other as StructState
   const declared = type.children.map(([name], at) => (hasField(fields, name) ? theirs : ours)[at])
   const carried = [
     ...carriedIn(type, ours).filter(({ name }) => !hasField(fields, name)),

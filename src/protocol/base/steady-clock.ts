@@ -44,7 +44,8 @@ export function clockAt(clock: SteadyClock, aheadMs: number, { wallMs, monotonic
 
 /** Returns the corrected time. Shortly after a jump, it spans the times with and without the jump. */
 export function timeSpan(clock: SteadyClock, moment: Moment): Span {
-  const [now, before] = [moment.wallMs - clock.fastMs, steadyMs(clock, moment) - clock.fastMs]
+  const now = moment.wallMs - clock.fastMs
+  const before = steadyMs(clock, moment) - clock.fastMs
   return { fromMs: Math.min(now, before), toMs: Math.max(now, before) }
 }
 

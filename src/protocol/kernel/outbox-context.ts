@@ -11,14 +11,11 @@ import { type CausalContext, emptyContext, joinContexts, subtractContexts } from
 import { getOf } from '../../clocks/replica-map'
 import { type Delta, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { DataClass } from '../base/data-class'
-import { classes } from '../base/data-class'
-import type { Ledger } from '../base/ledger'
-import { commonDots, hasDots, withVoids } from '../base/ledger'
+import { classes, type DataClass } from '../base/data-class'
+import { commonDots, hasDots, type Ledger, withVoids } from '../base/ledger'
 import { votersOf } from '../base/members'
 import { type Link, type LinkNotes, linkWith } from '../state/link'
 import type { NodeState } from '../state/node-state'
-import type { ServerCoordination } from '../state/outbox-state'
 import {
   type ClassOutbox,
   type Contact,
@@ -27,6 +24,7 @@ import {
   type Follower,
   type OutboxDisk,
   type OutboxState,
+  type ServerCoordination,
   type TimerName,
 } from '../state/outbox-state'
 import { pageEntries, withEntry } from '../state/pages'
@@ -71,7 +69,8 @@ export function confirmedOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
  * this.
  */
 export function baseOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
-  const [confirmed, table] = [confirmedOf(node, of), node.rows?.[of].table]
+  const confirmed = confirmedOf(node, of)
+  const table = node.rows?.[of].table
   return table?.length
     ? { ...confirmed, state: confirmed.state.map((part: unknown, at: number) => table[at] ?? part) }
     : confirmed

@@ -208,7 +208,8 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
     return 2 + 3 * (event.writable ?? 0) + (isAuthorityPeer(contact) ? 2 : Number(reaches))
   }
-  let [upstream, best]: [string | undefined, number] = [undefined, 0]
+  let upstream: string | undefined
+  let best: number = 0
   for (const [name, contact] of contacts) {
     const rank = mayFollow(context, name) ? rankOf(contact) : 0
     if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]

@@ -232,7 +232,8 @@ function mergeEntries(
     const theirs = namedSeen(delta.seen)
     for (const map of draft.maps)
       eachCell(delta.state, map, (edit, key) => {
-        const [id, cell] = [rowId(map, key), cellIn(draft, map, key)]
+        const id = rowId(map, key)
+        const cell = cellIn(draft, map, key)
         if (!lacks(id, cell !== undefined)) return
         setCell(draft, map, key, map.cell.join(cell ?? map.cell.bottom, edit, seen, theirs, null))
         if (cell === undefined) drop(draft, map, key)

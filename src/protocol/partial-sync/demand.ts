@@ -147,7 +147,8 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
     )
   const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {
     const maps = mapsOf(settings, of)
-    const [pinned, { state }] = [pinnedRows({ context, settings, of, maps }), baseOf(context, of)]
+    const pinned = pinnedRows({ context, settings, of, maps })
+    const { state } = baseOf(context, of)
     return unionOf(pinned.values(), ([map, key]) => {
       const cell = champGet(cellsIn(state, map), key)
       return cell === undefined ? emptyContext() : dotsIn(map.cell, cell).dots
@@ -180,7 +181,8 @@ export function requestRows(
     for (const resume of resumesFor(context, upstream, round)) sendFirst(context, upstream, resume)
     sendFirst(context, upstream, wantOf(context, settings, round, filters))
   } else if (asked?.round === round) {
-    const [added, removed] = [onlyIn(filters, asked.filters), onlyIn(asked.filters, filters)]
+    const added = onlyIn(filters, asked.filters)
+    const removed = onlyIn(asked.filters, filters)
     if (added.length + removed.length > 0) sendFirst(context, upstream, { kind: 'filters', added, removed })
   }
   const dots = asked?.round === round ? asked.dots : byClass(emptyContext)

@@ -125,7 +125,8 @@ export function versionOfCells(
   table: Table,
   more: Iterable<ReplicaId> = [],
 ): Delta<AnyCrdt> {
-  const [state, writers] = [stateOf(type, table), new Set(more)]
+  const state = stateOf(type, table)
+  const writers = new Set(more)
   addWriters(writers, type, state)
   const seen = dotsBy(version.seen, writers)
   const chains = mapReplicas(seen, (runs, id) =>

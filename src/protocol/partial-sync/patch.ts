@@ -89,7 +89,8 @@ export const haveChanged = (maps: readonly RowMap[], { before, now }: Pick<Step,
 
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
-  const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
+  const before = baseOf(earlier, of)
+  const now = baseOf(context, of)
   const hasChanged = type.children.some((_, at) => before.state[at] !== now.state[at])
   const gain = haveChanged(mapsOf(settings, of), { before, now }) ? gainOf(context, type, of, before, now) : undefined
   const version = once(() => versionOf(context, settings, of, now))
@@ -305,7 +306,9 @@ function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<Repl
 /** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
 function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
   const parts: PatchContent['parts'][number][] = []
-  let [table, edited, bytes]: [Table, Table, number] = [[], [], 0]
+  let table: Table = []
+  let edited: Table = []
+  let bytes: number = 0
   for (const { map, whole, edits } of updates) {
     let from = 0
     const endPart = (to: number): void => {

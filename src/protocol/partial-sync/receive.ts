@@ -36,7 +36,8 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
   const { type } = settings[of]
   const limits = { ...settings.decodeLimits, sizeMax: Infinity, schemas: schemasOf(context, from) }
   try {
-    const [version, edits] = [decode(type, rows, limits), end?.edits && decode(type, end.edits, limits)]
+    const version = decode(type, rows, limits)
+    const edits = end?.edits && decode(type, end.edits, limits)
     const { patches } = context.rows
     const begun = findLast(patches, each => each.from === from && each.of === of && each.round === round && !each.end)
     const isOutdated = countPart(context, from, part)

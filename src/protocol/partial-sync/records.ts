@@ -154,8 +154,12 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
   const maps = mapsOf(settings, of)
   const prefix = keyOf(of, '')
   const parts: Delta<AnyCrdt>[] = []
-  const [keys, damaged] = [new Set<string>(), [] as string[]]
-  let [loaded, position, digits, isExact] = [noFilters, 0, 1, true]
+  const keys = new Set<string>()
+  const damaged = [] as string[]
+  let loaded = noFilters
+  let position = 0
+  let digits = 1
+  let isExact = true
   for (const key of [...start.records.keys(), ...start.damaged]) {
     if (!key.startsWith(prefix)) continue
     const name = key.slice(prefix.length)

@@ -40,7 +40,8 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (hasChanged && selectors[of]) follow(selectors[of], changeSince(before).to)
   const isDeciding = classes.some(of => syncedOf(context, of) !== syncedOf(earlier, of))
   for (const peer of context.outbox.awaiting) {
-    const [contact, old] = [findContact(context, peer), findContact(earlier, peer)]
+    const contact = findContact(context, peer)
+    const old = findContact(earlier, peer)
     if (contact !== undefined && (contact !== old || isDeciding))
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }

@@ -127,7 +127,8 @@ export function serve(
       context[of] = { ...context[of], sync: withoutOutbox(sync) }
     }
     const { seen } = claims[of]
-    const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
+    const mode = isOffer ? 'offer' : 'first'
+    const unsent = want?.dots[of] ?? emptyContext()
     const stream: Stream = {
       round,
       maps,

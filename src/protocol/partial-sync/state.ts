@@ -33,8 +33,7 @@ import type {
   StaleRows,
   Want,
 } from '../wire/row-messages'
-import type { RowMap, RowsSettings, Table } from './fields'
-import { mapsOf } from './fields'
+import { mapsOf, type RowMap, type RowsSettings, type Table } from './fields'
 import type { Holding } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))

@@ -23,8 +23,7 @@ import { shownOf } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { HeldLimits } from '../state/node-state'
 import type { KnownVersion } from '../state/schema-state'
-import type { Room } from '../sync/core/item-size'
-import { bytesOf } from '../sync/core/item-size'
+import { bytesOf, type Room } from '../sync/core/item-size'
 import { carries, eachLeaf, fieldsAcross } from '../sync/core/leaf-fields'
 
 /** A change of eventual or causal data. */

@@ -5,8 +5,7 @@
 import { changeInScope } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import { reconcileIn } from '../../replica/reconcile'
-import type { Delta, Replica } from '../../replica/replica'
-import { deltaOf } from '../../replica/replica'
+import { type Delta, deltaOf, type Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { view } from '../../views/view'
 

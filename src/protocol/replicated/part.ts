@@ -7,8 +7,7 @@
 
 import { highestOf } from '../../clocks/causal-context'
 import { explained } from '../../core/base/error'
-import type { OperationId } from '../../core/base/outcome'
-import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { attest, change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'

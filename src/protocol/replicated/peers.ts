@@ -5,8 +5,7 @@
 
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { ClassSettings } from '../kernel/class-settings'
-import { filterDelta, reportRejection } from '../kernel/class-settings'
+import { type ClassSettings, filterDelta, reportRejection } from '../kernel/class-settings'
 import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
 import type { SyncExtensions } from '../sync/core/extensions'

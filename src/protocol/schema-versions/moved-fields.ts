@@ -5,8 +5,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { carriedIn } from '../../types/carried'
-import type { StructState } from '../../types/struct'
-import { declaredField } from '../../types/struct'
+import { declaredField, type StructState } from '../../types/struct'
 import type { DataClass } from '../base/data-class'
 import type { NodeStart } from '../kernel/node-event'
 import { shownOf } from '../kernel/outbox-context'

@@ -7,12 +7,19 @@
 
 import { once } from '../../core/base/memo'
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import type { Translator } from '../../types/versions/version-reader'
-import { schemasWith } from '../../types/versions/version-reader'
+import { schemasWith, type Translator } from '../../types/versions/version-reader'
 import { persist, send } from '../kernel/effects'
 import type { Part, StepContext } from '../kernel/part'
-import type { Description, KnownVersion, PeerVersion, SchemaState } from '../state/schema-state'
-import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from '../state/schema-state'
+import {
+  type Description,
+  descriptionMax,
+  type KnownVersion,
+  layoutOfAll,
+  type PeerVersion,
+  parseDescription,
+  type SchemaState,
+  withoutNames,
+} from '../state/schema-state'
 import { numbersOf } from '../storage/load'
 import { checked, opened, readFlag, tryDecode } from '../wire/blobs'
 import type { MessageCodec } from '../wire/node-message'
@@ -31,7 +38,8 @@ export const schemaCodec: MessageCodec<SchemaMessage> = {
   },
   read(from) {
     const { head } = from
-    const [isAsking, text] = [readFlag(from), head.value()]
+    const isAsking = readFlag(from)
+    const text = head.value()
     return typeof text === 'string' && text.length <= descriptionMax
       ? { to: 'schema', text, isAsking }
       : head.refuse('the description of a schema', text)
@@ -61,7 +69,8 @@ export function schemaPart(
     return { text, description: of, schemas: schemasWith([layoutOfAll(of)], translator, false) }
   }
   const own = known(JSON.stringify(description), description)
-  const [ofDisk, ofSilent] = [schemasWith([], translator), schemasWith([], translator, false)]
+  const ofDisk = schemasWith([], translator)
+  const ofSilent = schemasWith([], translator, false)
   const fresh: SchemaState = { own, stored: [], ofDisk, ofSilent, peers: emptyChamp(), translator }
   const firstRecord = once(() => schemaRecord(1, own.text))
   const shared = new Map<string, KnownVersion>()
@@ -118,7 +127,8 @@ export function schemaPart(
       if (!isRenewed) setPeer(context, peer, undefined)
     },
     message(context, from, { text, isAsking }) {
-      const [peer, version] = [peerIn(context, from), versionOf(text)]
+      const peer = peerIn(context, from)
+      const version = versionOf(text)
       if (version === undefined)
         context.effects.push({ kind: 'disconnect', peer: from, reason: 'The description of its schema is malformed.' })
       else if (peer !== undefined) setPeer(context, from, { hidden: peer.hidden, version })

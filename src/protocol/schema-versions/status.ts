@@ -4,12 +4,10 @@ import { memoByIdentity } from '../../core/base/memo'
 import { sortedEntries } from '../../core/collections/champ'
 import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
-import type { DataClass } from '../base/data-class'
-import { classes } from '../base/data-class'
+import { classes, type DataClass } from '../base/data-class'
 import { shownOf } from '../kernel/outbox-context'
 import type { NodeOptions, NodeState } from '../state/node-state'
-import type { PeerVersion, SchemaState } from '../state/schema-state'
-import { hasMoreFields, layoutOfAll, withoutNames } from '../state/schema-state'
+import { hasMoreFields, layoutOfAll, type PeerVersion, type SchemaState, withoutNames } from '../state/schema-state'
 
 /** The schema versions of a store and its peers. */
 export interface SchemaStatus {
@@ -36,10 +34,12 @@ interface Comparison {
 /** Orders versions by their number, then by when they first opened this storage, then by which has more fields. */
 function compare({ own, stored }: SchemaState, { hidden, version }: PeerVersion): Comparison {
   if (version === undefined) return { order: -own.description.version, conflicts: [] }
-  const [ours, theirs] = [withoutNames(own.description, hidden), withoutNames(version.description, hidden)]
+  const ours = withoutNames(own.description, hidden)
+  const theirs = withoutNames(version.description, hidden)
   const history = [...stored, own.text]
   const byStorage = history.includes(version.text) ? history.indexOf(version.text) - history.indexOf(own.text) : 0
-  const [a, b] = [layoutOfAll(ours), layoutOfAll(theirs)]
+  const a = layoutOfAll(ours)
+  const b = layoutOfAll(theirs)
   const byFields = hasMoreFields(a, b) ? -1 : Number(hasMoreFields(b, a))
   const conflicts = ours.fields.filter(([name, [outline], home]) =>
     theirs.fields.some(other => other[0] === name && (other[1][0] !== outline || other[2] !== home)),

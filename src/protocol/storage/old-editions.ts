@@ -8,13 +8,10 @@
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
-import type { ReplicaMap } from '../../clocks/replica-map'
-import { firstReplica, getOf, mapReplicas } from '../../clocks/replica-map'
-import type { Delta } from '../../replica/replica'
-import { deltaOf } from '../../replica/replica'
+import { firstReplica, getOf, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
+import { type Delta, deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { CounterState } from '../../types/counter-rows'
-import { isFoldable, wholeRow } from '../../types/counter-rows'
+import { type CounterState, isFoldable, wholeRow } from '../../types/counter-rows'
 import { hasDots } from '../base/ledger'
 import { leafFieldsOf, withLeafField } from '../sync/core/leaf-fields'
 
@@ -33,7 +30,8 @@ export function editionOf(seen: CausalContext): ReplicaId | '' {
  * retired there.
  */
 export function fitsEdition(replica: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): boolean {
-  const [here, there] = [editionOf(replica.seen), editionOf(seen)]
+  const here = editionOf(replica.seen)
+  const there = editionOf(seen)
   if (here === there || !hasDots(replica.seen)) return true
   // The summary writer has the timestamp of the last change that it replaces.
   const since = getOf(replica.chains, here as ReplicaId)?.at(-1)?.stamp ?? 0

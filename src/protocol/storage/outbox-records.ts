@@ -197,7 +197,8 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
   const numbers = numbersOf(outboxKey(of, ''), [...start.records.keys(), ...start.damaged])
   let records: OutboxDisk['records'][number][] = []
   let outbox = emptyOutbox()
-  let [isCut, isRepaged] = [false, false]
+  let isCut = false
+  let isRepaged = false
   for (const number of numbers) {
     const key = outboxKey(of, number)
     const next: Outbox | undefined = isCut
@@ -246,7 +247,8 @@ function readLedgerRecord(
 
 function withRecord(context: StepContext, type: AnyCrdt, outbox: Outbox, from: BlobReader): Outbox {
   const limits = { ...noLimits, schemas: schemasOf(context) }
-  const [count, bytes] = [from.head.uint(), from.blob()]
+  const count = from.head.uint()
+  const bytes = from.blob()
   if (count > 0)
     return withPage(outbox, { count, bytes, voids: readContext(from.head), delta: decode(type, from.blob(), limits) })
   return decodeEntries(type, bytes, limits).reduce((all, entry) => withEntry(type, all, entry), outbox)

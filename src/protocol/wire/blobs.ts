@@ -9,8 +9,7 @@ import { concatBytes, partOfBytes } from '../../codec/byte-values'
 import { type ByteWriter, byteWriter } from '../../codec/byte-writer'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
 import { checkInput } from '../../codec/envelope'
-import type { Limits } from '../../codec/format'
-import { DecodeError } from '../../codec/format'
+import { DecodeError, type Limits } from '../../codec/format'
 
 export interface BlobWriter {
   readonly head: ByteWriter

@@ -25,8 +25,7 @@ import type { Broadcast } from '../sync/core/sync'
 import type { SyncMessage, SyncSession } from '../sync/core/sync-message'
 import type { NodeMessage } from './node-message'
 import type { OutboxMessage } from './outbox-messages'
-import type { Codecs } from './wire'
-import { decodeMessage, encodeForEarlier, encodeMessage } from './wire'
+import { type Codecs, decodeMessage, encodeForEarlier, encodeMessage } from './wire'
 import { cutIds, readTable, type WriterTable, withIds, writeTable } from './writer-table'
 
 /** Encodes and decodes the messages of one connection, each direction in its order. */

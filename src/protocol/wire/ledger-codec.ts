@@ -3,8 +3,7 @@
 import type { ByteReader } from '../../codec/byte-reader'
 import type { ByteWriter } from '../../codec/byte-writer'
 import { readContext, writeContext } from '../../codec/replica-map'
-import type { Ledger } from '../base/ledger'
-import { emptyLedger, hasDots } from '../base/ledger'
+import { emptyLedger, hasDots, type Ledger } from '../base/ledger'
 import { readText } from './blobs'
 
 export function writeLedger(head: ByteWriter, { voids, missing, missingElsewhere }: Ledger): void {
@@ -17,7 +16,8 @@ export function writeLedger(head: ByteWriter, { voids, missing, missingElsewhere
 }
 
 export function readLedger(head: ByteReader): Ledger {
-  const [voids, missingElsewhere] = [readContext(head), readContext(head)]
+  const voids = readContext(head)
+  const missingElsewhere = readContext(head)
   const missing = new Map(head.list(() => [readText({ head }), readContext(head)] as const))
   return hasDots(voids) || hasDots(missingElsewhere) || missing.size > 0
     ? { voids, missing, missingElsewhere }

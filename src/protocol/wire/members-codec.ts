@@ -1,9 +1,7 @@
 /** Encodes the member list for messages and the disk, and loads it at the start. */
 
-import type { Members } from '../base/members'
-import { membersOf } from '../base/members'
-import type { BlobReader, BlobWriter } from './blobs'
-import { checked, opened, readFlag } from './blobs'
+import { type Members, membersOf } from '../base/members'
+import { type BlobReader, type BlobWriter, checked, opened, readFlag } from './blobs'
 import { flag, texts } from './formats'
 
 const namesMax = 1024

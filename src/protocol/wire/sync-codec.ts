@@ -2,15 +2,12 @@
  * The messages of replicated data as bytes. `wire.ts` writes the number of their kind.
  */
 
-import type { CausalContext } from '../../clocks/causal-context'
-import { versionOf } from '../../clocks/causal-context'
-import type { VersionVector } from '../../clocks/version-vector'
-import { compareVersions } from '../../clocks/version-vector'
+import { type CausalContext, versionOf } from '../../clocks/causal-context'
+import { compareVersions, type VersionVector } from '../../clocks/version-vector'
 import { readContext, readVector, writeContext, writeVector } from '../../codec/replica-map'
 import { classes } from '../base/data-class'
 import type { MessageOf, SyncMessage } from '../sync/core/sync-message'
-import type { BlobReader, BlobWriter } from './blobs'
-import { readFlag } from './blobs'
+import { type BlobReader, type BlobWriter, readFlag } from './blobs'
 import { bytes, type Format, flag, number, oneOf, optional, orNone, recordOf, text, texts } from './formats'
 import type { ClassMessage } from './node-message'
 
@@ -52,7 +49,9 @@ const formats: { readonly [Kind in PlainMessage['kind']]: Format<Omit<MessageOf<
       to.blob(message.bytes)
     },
     read({ head, blob }) {
-      const [session, to, from] = [head.uint(), head.uint(), head.uint()]
+      const session = head.uint()
+      const to = head.uint()
+      const from = head.uint()
       return { session, to, from, upTo: head.after(from), bytes: blob() }
     },
   },

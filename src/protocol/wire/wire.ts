@@ -9,8 +9,7 @@
 
 import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
-import type { BlobReader, BlobWriter } from './blobs'
-import { readBlobs, readText, tryDecode, withBlobs, writeText } from './blobs'
+import { type BlobReader, type BlobWriter, readBlobs, readText, tryDecode, withBlobs, writeText } from './blobs'
 import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
 import type { ClassMessage, MembersMessage, MessageCodec, NodeMessage } from './node-message'

@@ -49,7 +49,10 @@ export function readTable(from: ByteReader): WriterTable {
 export function cutIds(to: ByteWriter, bytes: Uint8Array, table: WriterTable): Uint8Array {
   const rest = new Uint8Array(bytes.length)
   const cuts: (readonly [cut: number, index: number])[] = []
-  let [done, before, length, next] = [0, 0, 0, 0]
+  let done = 0
+  let before = 0
+  let length = 0
+  let next = 0
   for (let at = bytes.indexOf(0); at >= 0; at = bytes.indexOf(0, Math.max(at + 1, done))) {
     const index = indexAt(bytes, at, table, next)
     if (index < 0) continue
@@ -75,7 +78,8 @@ export function cutIds(to: ByteWriter, bytes: Uint8Array, table: WriterTable): U
 function indexAt(bytes: Uint8Array, at: number, table: WriterTable, guess: number): number {
   const size = bytes[at + 1] ?? 0
   if (size < 4 || size > 127 || at + 2 + size > bytes.length) return -1
-  let [low, high] = [0, table.length - 1]
+  let low = 0
+  let high = table.length - 1
   for (let index = Math.min(guess, high); low <= high; index = (low + high) >> 1) {
     const id = table[index] as ReplicaId
     let order = 0
@@ -91,7 +95,9 @@ function indexAt(bytes: Uint8Array, at: number, table: WriterTable, guess: numbe
 
 /** Reads the cuts, and returns the original bytes. `from` reads `bytes`. */
 export function withIds(from: ByteReader, bytes: Uint8Array, table: WriterTable, sizeMax: number): Uint8Array {
-  let [next, kept, added] = [0, 0, 0]
+  let next = 0
+  let kept = 0
+  let added = 0
   const cuts: number[] = []
   const ids = from.list(() => {
     const cut = from.uint()
@@ -106,9 +112,12 @@ export function withIds(from: ByteReader, bytes: Uint8Array, table: WriterTable,
   if (kept > rest.length) from.refuse(`${kept} more bytes`, rest.length, 'truncated')
   if (rest.length + added > sizeMax) from.refuse(`at most ${sizeMax} bytes`, rest.length + added, 'limit')
   const whole = new Uint8Array(rest.length + added)
-  let [done, before, at] = [0, 0, 0]
+  let done = 0
+  let before = 0
+  let at = 0
   ids.forEach((id, i) => {
-    const [cut, start] = [cuts[i] as number, at]
+    const cut = cuts[i] as number
+    const start = at
     if ((cut & isRepeat) !== 0) while (at < start + repeatBytes) whole[at++] = whole[before++] as number
     before = start
     for (const end = done + Math.floor(cut / 4); done < end; ) whole[at++] = rest[done++] as number

@@ -159,7 +159,9 @@ export function staleness(
   const draw = latencySampler(options.seed)
   for (let i = 0; i < trials; i++) {
     const replicas = latencies.map(of => {
-      const [write, ack, request] = [draw(of.write), draw(of.ack), draw(of.request)]
+      const write = draw(of.write)
+      const ack = draw(of.ack)
+      const request = draw(of.request)
       return { write, request, acked: write + ack, read: request + draw(of.response) }
     })
     const committed = replicas.map(each => each.acked).sort((a, b) => a - b)[options.w - 1] as number

@@ -5,8 +5,7 @@
  * servers that count, or else every server. "Healing" restores the key on an emptied server.
  */
 import { operationId } from '../../core/base/outcome'
-import type { AcceptorAnswer, AcceptorAsk } from '../protocols/acceptor'
-import { type Ballot, ballotOf } from '../protocols/acceptor'
+import { type AcceptorAnswer, type AcceptorAsk, type Ballot, ballotOf } from '../protocols/acceptor'
 import { casPrepared } from '../protocols/cas-paxos'
 import { type AbortSignalLike, runOperation } from '../protocols/run-operation'
 import { counts } from '../systems/standard'

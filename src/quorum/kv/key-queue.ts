@@ -269,7 +269,8 @@ export function keyQueue(
 
     const [decided, decide] = deferred()
     const asked = [...answers]
-    let [written, settled] = [0, 0]
+    let written = 0
+    let settled = 0
     for (const [server, seen] of asked) {
       const backend = current.backendOf(server)
       const claim = claimTurn(backend, turnKey(key), seen.ticket, ticket)

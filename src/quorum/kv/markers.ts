@@ -76,7 +76,8 @@ export function markersOf(cluster: Cluster): Markers {
   /** Exchanges lists with enough servers on behalf of one. */
   async function exchange(server: string): Promise<void> {
     const [decided, decide] = deferred<boolean>()
-    let [done, failed] = [0, 0]
+    let done = 0
+    let failed = 0
     const updates = [...backends.keys()].map(other =>
       update(other).then(
         () => ++done === needed && decide(true),

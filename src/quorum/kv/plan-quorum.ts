@@ -154,7 +154,8 @@ function planOf(
 ): PlannedQuorum | undefined {
   const needed = Math.max(read, write)
   const trials = (servers[0] as Server).record.length
-  const [readMs, writeMs] = [new Float64Array(trials), new Float64Array(trials)]
+  const readMs = new Float64Array(trials)
+  const writeMs = new Float64Array(trials)
   const freeMs = new Float64Array(servers.length)
   const phase = (request: 'record' | 'prepare' | 'accept', trial: number, startMs: number, answers: number): number => {
     servers.forEach((server, at) => {

@@ -7,8 +7,7 @@
  */
 
 import type { OperationId } from '../../core/base/outcome'
-import type { AcceptorAnswer } from './acceptor'
-import { noBallot } from './acceptor'
+import { type AcceptorAnswer, noBallot } from './acceptor'
 import type { CasHint, CasOperation, CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { proposer } from './cas-proposal'
 import type { CasChange, CasState } from './cas-state'

@@ -1,7 +1,14 @@
 /** The steps of a CASPaxos proposer: prepare, accept, and retries after refusals and timeouts. */
 
-import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
-import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './acceptor'
+import {
+  type AcceptorAnswer,
+  type AcceptorAsk,
+  type Ballot,
+  ballotOf,
+  isBelow,
+  isSameBallot,
+  noBallot,
+} from './acceptor'
 import { type CasAnswer, type CasOperationState, type CasRun, casStateWith } from './cas-operation'
 import { applyOnce, type CasState, emptyCasState } from './cas-state'
 import {

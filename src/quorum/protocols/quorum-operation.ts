@@ -4,8 +4,7 @@
  *
  * There is no consensus. Concurrent operations may miss each other, and versions decide which value remains.
  */
-import type { OperationId } from '../../core/base/outcome'
-import { type Answers, failed, type Outcome, unknown } from '../../core/base/outcome'
+import { type Answers, failed, type OperationId, type Outcome, unknown } from '../../core/base/outcome'
 import type { QuorumPlan } from './quorum-plan'
 import { countResponse, quorumsOfPhase, requestEnough, retryRequests, setRetryTimer, standIn } from './quorum-requests'
 import {

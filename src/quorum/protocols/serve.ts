@@ -5,8 +5,7 @@
  * resumes them by id, at any node.
  */
 
-import type { OperationId } from '../../core/base/outcome'
-import { unknown } from '../../core/base/outcome'
+import { type OperationId, unknown } from '../../core/base/outcome'
 import type { Protocol, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import type { BareEvent, Operation, OperationEvent, ReplicaFunction } from './operation'
 

@@ -34,7 +34,8 @@ export function residualKey(rule: Residual): string {
 function simplified(rule: QuorumThreshold, parts: readonly Residual[]): Residual {
   const of: QuorumRule[] = []
   const votes: number[] = []
-  let [needed, total] = [rule.needed, 0]
+  let needed = rule.needed
+  let total = 0
   parts.forEach((part, at) => {
     const vote = votesOf(rule, at)
     if (part === true) needed -= vote

@@ -127,7 +127,8 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
 function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
   return [...new Set([...snapshot.rooms.keys(), ...rooms.keys()])].sort().flatMap(key => {
     const room = rooms.get(key)
-    const [own, listed] = [room?.unsent(), room?.hasLoaded() ? undefined : snapshot.rooms.get(key)]
+    const own = room?.unsent()
+    const listed = room?.hasLoaded() ? undefined : snapshot.rooms.get(key)
     const count = Math.max(own?.count ?? 0, listed?.count ?? 0)
     return count === 0 ? [] : [{ ...addressOf(key), count, refusal: (own ?? listed)?.refusal }]
   })

@@ -188,7 +188,8 @@ function refuseWhilePaused(context: OpenStore, tab: Tab): void {
     invariant(tab.pausedFor === undefined, 'closed', () => {
       return 'The user is signing out, so this store accepts no changes. Retry if the sign-out fails.'
     })
-  const [change, take] = [context.change.bind(context), context.take.bind(context)]
+  const change = context.change.bind(context)
+  const take = context.take.bind(context)
   context.beforeQueuedCall = assertWritable
   const { ownership } = context
   // Every call, and every strong or quorum change, starts with this check.

@@ -167,7 +167,8 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
     read: (address, role) => ended ?? slotOf(address, role).state,
     hold(address, role, listener) {
       if (ended) return nothing
-      const [slot, holder] = [slotOf(address, role), { role, listener }]
+      const slot = slotOf(address, role)
+      const holder = { role, listener }
       slot.holders.add(holder)
       slot.cancelTimer()
       return () => void (slot.holders.delete(holder) && expireLater(slot))

@@ -88,7 +88,8 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
   /** Offline, the room stays open unless other rooms are waiting, so its transport decides when to reconnect. */
   function sendRoom(key: string): void {
     const address = addressOf(key)
-    let [cancelTick, unfollow] = [nothing, nothing]
+    let cancelTick = nothing
+    let unfollow = nothing
     const release = pool.hold(address, 'sender', follow)
 
     function finish(ms: number): void {
@@ -114,7 +115,8 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
       }
       const room = state.kind === 'open' ? pool.rooms.get(key) : undefined
       if (room === undefined) return
-      let [last, stalledTicks] = [room.unsent().count, 0]
+      let last = room.unsent().count
+      let stalledTicks = 0
       const checkDone = (): void => {
         if (room.unsent().count === 0 || !room.hasLoaded()) finish(tickMs)
         else if (room.store.status().isRefusedForGood) finish(restMs)

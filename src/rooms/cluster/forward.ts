@@ -22,7 +22,9 @@ import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from 
 /** The ids of the two processes, the permissions, and the signature. */
 const header = 'meldkit-forward'
 /** HTTP statuses: the process does not own the room, is not the addressed one, or cannot accept the connection now. */
-export const [notOwner, otherProcess, later] = [409, 421, 503]
+export const notOwner = 409
+export const otherProcess = 421
+export const later = 503
 /** A process that is alive, but does not answer on its port, is awaited for 20 s. */
 const ticksMax = 40
 /** Reading from one side stops while the other has this much to send. */

@@ -118,8 +118,13 @@ export function notices(host: NoticesHost): Notices {
   const { engine, stream, clock, self } = host
   const deadline = { deadlineMs: answerMs }
   const queue: { readonly notice: Notice; readonly done: ((failure: string | undefined) => void) | undefined }[] = []
-  let [unfollow, number, hasHistory] = [ignore, 0, false]
-  let [isFollowing, isSending, isStopped, needsHello] = [false, false, false, false]
+  let unfollow = ignore
+  let number = 0
+  let hasHistory = false
+  let isFollowing = false
+  let isSending = false
+  let isStopped = false
+  let needsHello = false
   let readBack: Signal<true> | undefined
   let failure: string | undefined = 'There is no connection yet.'
   let disconnected: string | undefined
@@ -128,7 +133,8 @@ export function notices(host: NoticesHost): Notices {
     const snapshot = await engine.loadSnapshot(stream, deadline)
     if (snapshot.kind !== 'ok') return snapshot.reason
     const first = number + 1
-    let [isLive, kilobytes] = [false, 0]
+    let isLive = false
+    let kilobytes = 0
     unfollow = await engine.follow(stream, snapshot.value?.upTo, {
       message(bytes, upTo) {
         kilobytes += Math.ceil(bytes.length / 1024)

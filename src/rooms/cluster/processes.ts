@@ -186,7 +186,8 @@ export function processes(notices: () => Notices, clock: Clock, keys: ECDH): Pro
     verify(id, text, signature) {
       const process = all.get(id)
       if (process?.profile === undefined) return undefined
-      const [right, given] = [Buffer.from(sign(process, text)), Buffer.from(signature)]
+      const right = Buffer.from(sign(process, text))
+      const given = Buffer.from(signature)
       return right.length === given.length && timingSafeEqual(right, given)
     },
   }

@@ -223,7 +223,8 @@ export function changedKeys(context: StoreContext, field: Field, before: Content
     const type = context.plan[field.of]
     if (!isKeyed(fieldView(type, type.bottom, field.at))) return [wholeKey]
   }
-  const [old, now] = [fieldValue(context, field, before), fieldValue(context, field, after)]
+  const old = fieldValue(context, field, before)
+  const now = fieldValue(context, field, after)
   const [a, b] = [old, now].map(view => (isKeyed(view) ? behindView(view) : undefined))
   const keys = new Set<Scalar>(a && a.show === b?.show ? [] : [...keysIn(old), ...keysIn(now)])
   if (a && a.show === b?.show) eachDifference(a.map, b.map, key => keys.add(key))

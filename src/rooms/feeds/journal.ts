@@ -92,7 +92,8 @@ export function openJournal(
    */
   function mergeOld(): Entry | undefined {
     const end = entries.length - separateMax
-    let [start, size] = [end - 1, entries[end - 1]?.size ?? 0]
+    let start = end - 1
+    let size = entries[end - 1]?.size ?? 0
     for (; start > 0 && (entries[start - 1] as Entry).size <= 2 * size; start--)
       size += (entries[start - 1] as Entry).size
     if (start < 0 || start === end - 1) return undefined
@@ -113,7 +114,8 @@ export function openJournal(
       return number >= head.floor && number <= head.number && position === positionOf(number) ? number : undefined
     },
     append(keys, acknowledged = 0) {
-      const [number, floor] = [head.number + 1, Math.max(head.floor, acknowledged)]
+      const number = head.number + 1
+      const floor = Math.max(head.floor, acknowledged)
       const all: Head['lives'] =
         head.lives.at(-1)?.[1] === instanceId ? head.lives : [...head.lives, [number, instanceId]]
       head = { shape, number, floor, lives: all.filter((_, i) => (all[i + 1]?.[0] ?? Infinity) > floor) }

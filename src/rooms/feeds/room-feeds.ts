@@ -102,7 +102,8 @@ function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal, first:
     const position = await positionIn(named, room)
     const number = journal.numberOf(position)
     if (number === undefined && !isStopped) {
-      const [changes, last] = [journal.append(new Map(), undefined), journal.last()]
+      const changes = journal.append(new Map(), undefined)
+      const last = journal.last()
       const content = await host.save(changes)
       if (last.number > saved.number) saved = { ...last, content }
     }
@@ -171,7 +172,8 @@ function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal, first:
       const changed = named.fields.map(field => [field.label, new Set(keysOf(field, before, after))] as const)
       const keys = new Map(changed.filter(([, { size }]) => size > 0))
       if (keys.size === 0) return undefined
-      const [changes, last] = [journal.append(keys, at?.number), journal.last()]
+      const changes = journal.append(keys, at?.number)
+      const last = journal.last()
       return {
         changes,
         saved() {

@@ -49,7 +49,8 @@ export function testNetwork(time: Time): Network {
   const online = new Map<unknown, boolean>()
   const dialers = new Set<Dialer>()
   let lobby: Lobby | undefined
-  let [isNewOnline, ports] = [true, 0]
+  let isNewOnline = true
+  let ports = 0
   const reached = (transport: Transport) => (online.get(transport) && !lobby?.isClosing ? lobby : undefined)
 
   function throttled(connection: Connection, { transport, throttles }: Dialer, direction: keyof Bandwidth): Connection {
@@ -66,7 +67,8 @@ export function testNetwork(time: Time): Network {
   function start(transport: Transport, host: TransportHost, room: string, headers: IncomingHttpHeaders) {
     let open: { readonly route: Route; readonly close: (reason: string) => void } | undefined
     let cancelRetry = ignore
-    let [failures, isFinal] = [0, false]
+    let failures = 0
+    let isFinal = false
 
     function retry(isEnded: boolean): void {
       const isBrief = ++failures <= briefMax && isEnded

@@ -287,7 +287,8 @@ interface Client<S> {
 async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Promise<TestRooms<S>> {
   const errors: unknown[] = []
   const clients = new Map<Store<S>, Client<S>>()
-  const [time, hooks] = [testTime(onError), hookCalls()]
+  const time = testTime(onError)
+  const hooks = hookCalls()
   const { clock } = time
   const network = testNetwork(time)
   const serverOptions = hooks.follow(withDefaults(given, clock, onError))

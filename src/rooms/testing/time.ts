@@ -65,12 +65,16 @@ export function testTime(onError: (error: unknown) => void): Time {
   let sourceMs = fake?.now ?? realMs()
   let alarm: { readonly of: FakeClock; readonly dueMs: number; readonly timer: unknown } | undefined
   /** `aheadMs` is what timers that ran early have added to the monotonic time. */
-  let [passedMs, skippedMs, aheadMs, touchedMs] = [0, 0, 0, 0]
+  let passedMs = 0
+  let skippedMs = 0
+  let aheadMs = 0
+  let touchedMs = 0
   let isStopped = false
 
   /** Returns the time by which timers are due. It also notices that fake timers were switched on or off. */
   function now(): number {
-    const [before, current] = [fake, fakeBehind(setTimeout)]
+    const before = fake
+    const current = fakeBehind(setTimeout)
     const ms = (current === before ? current : before)?.now ?? realMs()
     passedMs += Math.max(0, ms - sourceMs)
     sourceMs = ms
@@ -111,7 +115,8 @@ export function testTime(onError: (error: unknown) => void): Time {
   }
 
   function fireDue(): boolean {
-    const [nowMs, nowRealMs] = [now(), realMs()]
+    const nowMs = now()
+    const nowRealMs = realMs()
     return fire(first(({ dueMs, realDueMs }) => dueMs <= nowMs || realDueMs <= nowRealMs))
   }
 

@@ -122,7 +122,8 @@ export class Refusals {
       quietly(() => onRejected?.(Object.assign(rejection, { reason })), this.#host.onError)()
       return
     }
-    const [by, fields] = [escapeControls(rejection.by), escapeControls(rejection.data.join(', '))]
+    const by = escapeControls(rejection.by)
+    const fields = escapeControls(rejection.data.join(', '))
     this.#loggedRejections ??= new FewSet()
     logOnce(
       this.#loggedRejections,

@@ -13,8 +13,7 @@ import { encodeLedgerRecord, ledgerKey, outboxRecords } from '../../protocol/sto
 import { recordKey } from '../../protocol/storage/record-log'
 import { encode } from '../../replica/encode'
 import { deltaOf } from '../../replica/replica'
-import type { RecordChange, Storage } from '../adapter'
-import { StorageError } from '../adapter'
+import { type RecordChange, type Storage, StorageError } from '../adapter'
 import type { Plan } from '../plan'
 
 /**

@@ -101,7 +101,9 @@ export const quorumFacts = {
  */
 export function quorumLevel(field: Quorum<AnyCrdt>, members: readonly string[]): Level {
   const { type, repair } = field
-  const [read, write, count] = [sizeAmong(field.read, members), sizeAmong(field.write, members), members.length]
+  const read = sizeAmong(field.read, members)
+  const write = sizeAmong(field.write, members)
+  const count = members.length
   if (read > count || write > count) {
     const [name, size] = read > count ? ['read', read] : ['write', write]
     return {

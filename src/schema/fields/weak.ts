@@ -82,7 +82,8 @@ export function weak<T extends WeakType>(type: T, options: WeakOptions = {}): We
       `Weak: expected presence(), lwwRegister() or register(), got ${show(type?.tag ?? type)}. ` +
       'Other types cannot recover from a lost message. Use eventual() for them.',
   )
-  const [expireMs, gatherMs] = [duration(expire), duration(gather)]
+  const expireMs = duration(expire)
+  const gatherMs = duration(gather)
   invariant(expireMs > gatherMs, 'argument', () => {
     return `Weak: expire must be longer than gather, got expire ${expireMs} ms and gather ${gatherMs} ms.`
   })

@@ -243,7 +243,8 @@ export function retypedType(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConvers
 
 /** Rejects a `retyped` step that cannot work. */
 export function checkRetyped(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConversion | undefined): void {
-  const [before, after] = [tagsIn(old), tagsIn(shape)]
+  const before = tagsIn(old)
+  const after = tagsIn(shape)
   const bound = [...before, ...after].find(tag => ['boundedCounter', 'presence', 'tree'].includes(tag))
   if (bound !== undefined) impossible(`a ${bound} cannot be rebuilt from a plain value. ${copyInstead}`)
   const growing = before.find(tag => /^(gCounter|growOnlySet|m(ax|in)Register)$/.test(tag) && !after.includes(tag))

@@ -111,7 +111,8 @@ function slotsIn(schema: Schema): readonly Slot[] {
  * stored.
  */
 function declarationOf(slot: Slot): Guaranteed {
-  const [latest, over] = [slot.declarations?.[0] as Guaranteed, homeOf(slot)]
+  const latest = slot.declarations?.[0] as Guaranteed
+  const over = homeOf(slot)
   return over === classOf(latest) ? latest : ({ ...latest, over } as Guaranteed)
 }
 

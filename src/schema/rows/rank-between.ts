@@ -65,7 +65,8 @@ function between(low: string, high: string): string {
   let at = 0
   while (low[at] === high[at]) at++
   if (at === low.length) return low + below(high.slice(at))
-  const [from, to] = [digitAt(low, at), digitAt(high, at)]
+  const from = digitAt(low, at)
+  const to = digitAt(high, at)
   if (to - from > 1) return low.slice(0, at) + ((from + to) >> 1).toString(36)
   return low.slice(0, at + 1) + above(low.slice(at + 1))
 }

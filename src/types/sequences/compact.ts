@@ -32,8 +32,7 @@ import type { Run } from './run'
 import { findRun } from './run-index'
 import type { Content } from './span'
 import { eachSpan } from './span-tree'
-import type { SequenceState } from './state'
-import { parentDot, writerLogOf } from './state'
+import { parentDot, type SequenceState, writerLogOf } from './state'
 
 /** Compacts a sequence, but keeps the `needed` elements. Returns `state` itself if nothing is dropped. O(n). */
 export function compactSequence<C extends Content>(

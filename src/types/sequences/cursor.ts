@@ -6,8 +6,7 @@ import { type Dot, dot, dotText } from '../../clocks/dot'
 import { invariant, show } from '../../core/base/error'
 import type { Content } from './span'
 import { dotAtIndex, indexAtPath, spanAt } from './span-tree'
-import type { SequenceState } from './state'
-import { pathTo } from './state'
+import { pathTo, type SequenceState } from './state'
 
 // A type, not an interface, so that it is assignable to `Json`.
 /**

@@ -8,8 +8,7 @@
  * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
-import type { CollectedDots, Runs } from '../../clocks/causal-context'
-import { collectDot } from '../../clocks/causal-context'
+import { type CollectedDots, collectDot, type Runs } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { withShapeKept } from '../../core/base/objects'
 import {

@@ -4,17 +4,20 @@
  * A *context* is a set of dots. A *span* is a stretch of consecutively inserted elements, all visible or all deleted.
  */
 
-import type { CausalContext, CollectedDots } from '../../clocks/causal-context'
-import { collectDot, contextOfDots, hasSeen, runReaching } from '../../clocks/causal-context'
-import type { Dot } from '../../clocks/dot'
-import { compareDots } from '../../clocks/dot'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  hasSeen,
+  runReaching,
+} from '../../clocks/causal-context'
+import { compareDots, type Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
-import type { Sorted } from '../../core/collections/sorted'
-import { itemsOf } from '../../core/collections/sorted'
+import { itemsOf, type Sorted } from '../../core/collections/sorted'
 import type { Horizon } from '../contract'
-import type { DotEntry, DotFun } from '../dot-fun'
-import { isLive, liveEntries } from '../dot-fun'
+import { type DotEntry, type DotFun, isLive, liveEntries } from '../dot-fun'
 import type { Span } from './span'
 
 /** Consecutive elements of one writer. */

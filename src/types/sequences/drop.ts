@@ -9,8 +9,7 @@
  */
 
 import { type CausalContext, joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
-import type { Dot } from '../../clocks/dot'
-import { compareDots } from '../../clocks/dot'
+import { compareDots, type Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { mapReplicas } from '../../clocks/replica-map'
 import type { Seen } from '../contract'

@@ -33,8 +33,7 @@ import {
   partOfDeletion,
   withoutDeletions,
 } from './delete-log'
-import type { Elements } from './dots'
-import { dotsOfPieces, dotsOfSpans } from './dots'
+import { dotsOfPieces, dotsOfSpans, type Elements } from './dots'
 import { dropElements, hasParentIn, unseenParts, unseenPieces } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, logIn, putSpan, updateDeletes, withPending } from './editor'
 import { placePiece, seekInsertionPoint } from './integrate'

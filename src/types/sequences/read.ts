@@ -95,7 +95,8 @@ function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>): Read
   // Implied parents always match the document order, so only exceptions can violate it.
   if (exceptions > 0)
     for (let i = 1; i < spans.length; i++) {
-      const [a, b] = [spans[i - 1] as Span<C>, spans[i] as Span<C>]
+      const a = spans[i - 1] as Span<C>
+      const b = spans[i] as Span<C>
       if (comparePositions(a.run, a.offset + a.length - 1, b.run, b.offset) >= 0)
         reader.refuse('elements in their order', i)
     }
@@ -233,7 +234,8 @@ function writerLogsOf(
     if (own.length === 0) reader.refuse('at least one run for each writer', 0, 'non-canonical')
     own.sort((a, b) => a.start - b.start)
     for (let i = 1; i < own.length; i++) {
-      const [before, run] = [own[i - 1] as Run, own[i] as Run]
+      const before = own[i - 1] as Run
+      const run = own[i] as Run
       if (before.start + (lengths.get(before) as number) > run.start)
         reader.refuse('runs that do not overlap', run.start)
     }

@@ -8,8 +8,7 @@
 import { compareDots, counterMax, type Dot } from '../../clocks/dot'
 import type { Reader, Writer } from '../../codec/format'
 import { sameItems } from './arrays'
-import type { ContentKind } from './content'
-import { writeTuples } from './content'
+import { type ContentKind, writeTuples } from './content'
 import { dotsOfPieces } from './dots'
 import {
   joinRevivals,
@@ -64,7 +63,9 @@ export function readRevivals<C extends Content>(
   let total = 0
   const ranges = readRows(reader, id => {
     const end = before?.id === id ? lastOf(before) : 0
-    const [counter, length, mode] = [reader.after(end), reader.uint(), reader.uint()]
+    const counter = reader.after(end)
+    const length = reader.uint()
+    const mode = reader.uint()
     const previous = before?.revocations ?? []
     const repeats = mode >= flags.repeats
     const revocations = repeats ? previous : readRows(reader, id => readRevocation<C>(reader, id))
@@ -103,8 +104,11 @@ export function readRevivals<C extends Content>(
 }
 
 function readRevocation<C>(reader: Reader, id: Dot['id']): Revocation<C> {
-  const [counter, by, first] = [reader.uint(), reader.id(), reader.uint()]
-  const [last, ended] = [reader.after(first), reader.uint()]
+  const counter = reader.uint()
+  const by = reader.id()
+  const first = reader.uint()
+  const last = reader.after(first)
+  const ended = reader.uint()
   if (last < first || last > (first === 0 ? 0 : counterMax) || ended > 1)
     reader.refuse('a revocation within bounds', [first, last, ended])
   const awaited = readRows(reader, id => ({ id, counter: reader.uint() }))

@@ -161,7 +161,8 @@ export function joinRevivals<C extends Content>(
   floor: VersionVector,
   joinChild: JoinChild<C> = ours => ours,
 ): Revivals<C> {
-  const [first, last] = [b[0], b.at(-1)]
+  const first = b[0]
+  const last = b.at(-1)
   if (first === undefined || last === undefined) return a
   const start = indexReaching(a, first.id, first.counter - 1)
   const old = a.slice(start, indexReaching(a, last.id, lastOf(last) + 1) + 1)

@@ -13,8 +13,7 @@ import type { Dot } from '../../clocks/dot'
 import { spliced } from '../../core/collections/arrays'
 import { dotIn } from './dots'
 import { comparePositions, type Run, rootRun } from './run'
-import type { Content, Span } from './span'
-import { partOf } from './span'
+import { type Content, partOf, type Span } from './span'
 
 /** A leaf (height 0, with spans) or an inner node (with child nodes). */
 export interface Node<C> {

@@ -39,8 +39,7 @@ import type { Revivals } from './revival'
 import { makeRun, type Run, right, rootRun, type Side } from './run'
 import { addRun, countRuns, emptyRunIndex, findRun, type RunIndex } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
-import type { Path } from './span-tree'
-import { emptyTree, type Node, pathIn, seekElement, spanAt, treeOf } from './span-tree'
+import { emptyTree, type Node, type Path, pathIn, seekElement, spanAt, treeOf } from './span-tree'
 
 /** The log of one writer: its placed runs (series of consecutive insertions) and its deletions. */
 export interface WriterLog {

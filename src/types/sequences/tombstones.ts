@@ -107,7 +107,8 @@ export function patchesWithin(
   to: number,
 ): readonly [within: readonly Patch[], others: readonly Patch[]] {
   const before = (counter: number): number => countLeading(patches, patch => compareDots(patch, { id, counter }) < 0)
-  const [start, end] = [before(from), before(to + 1)]
+  const start = before(from)
+  const end = before(to + 1)
   return [patches.slice(start, end), start === end ? patches : spliced(patches, start, end, [])]
 }
 

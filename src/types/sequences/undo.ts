@@ -195,7 +195,8 @@ function eachTombstone<C extends Content>(
   elements: CausalContext,
   visit: (old: Span<C>, isBare: boolean, known: Revival<C> | undefined) => void,
 ): void {
-  const [then, now] = [edit(before, null), edit(state, null)]
+  const then = edit(before, null)
+  const now = edit(state, null)
   eachDotRange(elements, (id, low, high) =>
     splitByRevivals(state.revivals, id, low, high, (known, from, to) =>
       eachPart(now, id, from, to, (count, counter) => {

@@ -13,8 +13,7 @@ import { comparePositions, makeRun, type Run, rootRun } from './run'
 import { findRun } from './run-index'
 import { type Content, makeSpan, type Span } from './span'
 import { isEmptyTree, type Node } from './span-tree'
-import type { SequenceState } from './state'
-import { writerLogOf } from './state'
+import { type SequenceState, writerLogOf } from './state'
 
 /** The callbacks of a diff. Ranges are offsets in the span. */
 export interface PairVisitor<C> {

@@ -20,7 +20,8 @@ export function rebaseCounter(
 ): CounterState | undefined {
   let isPossible = true
   const rows = mapReplicas(delta, (row, id) => {
-    const [old, next] = [getOf(was, id) ?? noRow, getOf(now, id) ?? noRow]
+    const old = getOf(was, id) ?? noRow
+    const next = getOf(now, id) ?? noRow
     const shift = next.sum - old.sum
     const sum = row.at === 0 ? 0 : row.sum + shift
     const base = hasSeen(seen, id, row.baseAt) ? ([row.baseAt, row.baseSum + shift] as const) : baseline(row, old, next)
@@ -35,7 +36,8 @@ export function rebaseCounter(
   // A reset with nothing left to clear must stay a reset: the one that has cleared those rows may still be rejected.
   const more = isReset(rows) || isReset(returned) ? returned : baselinesOf(now)
   return more.ids.reduce((all, id, i) => {
-    const [row, { baseAt, baseSum }] = [getOf(all, id) ?? noRow, more.values[i] as CounterRow]
+    const row = getOf(all, id) ?? noRow
+    const { baseAt, baseSum } = more.values[i] as CounterRow
     return row.baseAt >= baseAt ? all : setOf(all, id, makeRow(row.at, row.sum, baseAt, baseSum))
   }, rows)
 }
@@ -89,7 +91,9 @@ export function rebaseBounded(
     return JSON.stringify([writer === id ? 0 : at, granted, used, given.ids, given.values])
   }
   if (everyReplica(delta, (_, writer) => totals(was, writer) === totals(now, writer))) return delta
-  const [row, old, next] = [rowIn(delta, id), rowIn(was, id), rowIn(now, id)]
+  const row = rowIn(delta, id)
+  const old = rowIn(was, id)
+  const next = rowIn(now, id)
   const state = setOf(now, id, {
     at: row.at,
     granted: row.granted - old.granted + next.granted,

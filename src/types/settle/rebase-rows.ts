@@ -267,7 +267,8 @@ export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now:
     typeof node === 'string' && isNodeCreated(champGet(was, node)) && !isNodeCreated(champGet(now, node))
   return mapParts(type, delta, [was, now], (slot, part, others, step) => {
     const [edit, old, next] = [part, ...others] as [TreeSlot, TreeSlot, TreeSlot]
-    const [node, moves] = [step as string, movesIn(edit)]
+    const node = step as string
+    const moves = movesIn(edit)
     const isCleared = !hasLive(moves) && hasLive(movesIn(old)) && without(liveEntries(movesIn(old)), moves).length === 0
     const isDeleting = moves.some(isDeletion)
     if (moves.some(({ value }) => value !== undefined && isRejected(value.parent))) return undefined
@@ -311,7 +312,8 @@ function isDeletedConcurrently(path: readonly string[], was: TreeState, now: Tre
 /** Returns a function that finds the parent of a node by its latest move, once a delta is merged. */
 function parentAfter(state: TreeState, delta: TreeState): (node: string) => ParentRef {
   return node => {
-    const [old, added] = [movesIn(champGet(state, node)), movesIn(champGet(delta, node))]
+    const old = movesIn(champGet(state, node))
+    const added = movesIn(champGet(delta, node))
     const moves = added.length === 0 ? old : joinDotFuns(old, added, emptyContext(), emptyContext())
     const move = latestEntry(countingMoves(moves))?.value
     return move === undefined ? false : move.parent

@@ -91,7 +91,8 @@ export function hasTotals(type: AnyCrdt, delta: unknown): boolean {
   const block = blockOf(type, delta)
   if (type.rebase || block === 'counter' || block === 'boundedCounter' || block === 'causalLength') return true
   if (!isSequence(type)) return somePart(type, delta, [], hasTotals)
-  const [item, { pending, revivals }] = [itemTypeOf(type), delta as SequenceState]
+  const item = itemTypeOf(type)
+  const { pending, revivals } = delta as SequenceState
   return item !== undefined && (revivals.length > 0 || pending.patches.some(patch => hasTotals(item, patch.delta)))
 }
 

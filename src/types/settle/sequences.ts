@@ -90,7 +90,8 @@ function byPosition(type: AnyCrdt, delta: unknown, states: readonly unknown[]): 
   const pieces = piecesOf(pending).map(piece => atSamePosition(piece, copy, original))
   const waiting = makePending(null, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
   const moved = pieces.length === 0 ? delta : stateWith(delta as SequenceState, revivals, waiting)
-  const [after, targets] = [joinDeltas(type, copy, delta) as ListState, shownDots(original)]
+  const after = joinDeltas(type, copy, delta) as ListState
+  const targets = shownDots(original)
   let deleted: CollectedDots
   for (const [at, dot] of shownDots(copy).entries()) {
     const target = targets[at]
@@ -199,7 +200,8 @@ export function rebaseSequence(
   /** Splits a revival where those of `now` begin or end. Leaves out the elements that have content only in `was`. */
   function partsNotRejected(revival: Revival<Content>): Revival<Content>[] {
     const parts: Revival<Content>[] = []
-    const [before, after] = [edit(was, null), edit(now, null)]
+    const before = edit(was, null)
+    const after = edit(now, null)
     const { id } = revival
     splitByRevivals(now.revivals, id, revival.counter, lastOf(revival), (known, first, last) => {
       const keep = (from: number, to: number): void => void parts.push(partOfRevival(revival, from, to))

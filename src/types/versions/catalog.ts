@@ -51,7 +51,8 @@ export const commonShapes: readonly string[] = [
 /** Makes the type of one of `commonShapes`. Returns undefined for other shapes. */
 export function commonLeaf(code: TypeCode, shape: string): AnyCrdt | undefined {
   if (!commonShapes.includes(shape)) return undefined
-  const [plain, register] = [tagOf(plainTags, shape), tagOf(registerTags, shape)]
+  const plain = tagOf(plainTags, shape)
+  const register = tagOf(registerTags, shape)
   if (plain !== undefined) return make(code, plain)
   if (register !== undefined) return withoutDefault(make(code, register, null))
   if (shape.startsWith('richText')) return make(code, 'richText')

@@ -73,7 +73,8 @@ export function forwardsRequest(
   if (passed !== undefined) {
     // A client that must reread keeps its relay (the record of its forwarded request), so that its next request joins
     // the shared queue.
-    const [isRead, isAnswered] = [message.ask.ballot.counter === 0, passed === 'outdated']
+    const isRead = message.ask.ballot.counter === 0
+    const isAnswered = passed === 'outdated'
     relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: now, looks: 0, given: before?.given })
     capSize(relays, relaysMax)
   }

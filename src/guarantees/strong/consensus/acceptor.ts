@@ -22,8 +22,7 @@ import { logOf } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
 import { conflictIn, rowTypeOf, versionsKnownTo } from '../register/field-data'
 import { answerMessage, type StrongMessage, signal } from '../register/messages'
-import type { RegisterValue } from '../register/register-value'
-import { entryIn, isBytesOrLog } from '../register/register-value'
+import { entryIn, isBytesOrLog, type RegisterValue } from '../register/register-value'
 import {
   acceptorOf,
   type StrongAcceptor,

@@ -121,7 +121,8 @@ export function readRegister(records: RegisterRecords): readonly [StrongAcceptor
   if (whole === undefined) throw missing('the whole record of a register')
   const first = decodeAcceptor(whole)
   const votes: Vote[] = []
-  let [count, diffBytes] = [0, 0]
+  let count = 0
+  let diffBytes = 0
   // Number 0 comes last.
   for (const [number, bytes] of [...diffs].sort(([a], [b]) => (a || Infinity) - (b || Infinity))) {
     const vote = decodeVote(bytes)

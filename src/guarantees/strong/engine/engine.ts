@@ -3,10 +3,8 @@
  * and caches registers. `operation.ts` runs each one.
  */
 
-import type { InvariantError } from '../../../core/base/error'
-import { messageOf } from '../../../core/base/error'
-import type { Outcome } from '../../../core/base/outcome'
-import { type OperationId, operationId } from '../../../core/base/outcome'
+import { type InvariantError, messageOf } from '../../../core/base/error'
+import { type OperationId, type Outcome, operationId } from '../../../core/base/outcome'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
 import type { Attempt, Reply, Started } from '../../../runtime/calls/round'
 import {
@@ -88,7 +86,8 @@ function engineTiming(clock: Clock): EngineTiming {
   const waitMs = (): number => Math.max(answerMsMin, doubledMs, 2 * usualMs())
   return {
     async call(run, endMs = Infinity) {
-      const [startMs, givenMs] = [clock.monotonicMs(), waitMs()]
+      const startMs = clock.monotonicMs()
+      const givenMs = waitMs()
       const outcome = await run({ deadlineMs: Math.max(1, Math.min(givenMs, endMs - startMs)) })
       const tookMs = Math.min(givenMs, clock.monotonicMs() - startMs)
       if (outcome.kind === 'ok') {
@@ -158,7 +157,8 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const left = new Map<string, string>()
   const unresolved = new Map<OperationId, Running['since']>()
   const updates = new Map<string, number>()
-  let [asked, unknowns] = [0, 0]
+  let asked = 0
+  let unknowns = 0
   let problem: string | undefined
 
   function registersOf(run: Running, keys: readonly string[], endMs: number): Registers {

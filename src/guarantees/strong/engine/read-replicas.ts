@@ -30,7 +30,8 @@ export function copyReader({ copies, waiters, nameOf }: CopyParts): {
   readonly moved: () => void
 } {
   /** The number of calls of `moved`, and how many of them `seen` covers. */
-  let [moves, placed] = [0, 0]
+  let moves = 0
+  let placed = 0
   /** These positions cover all that this store has seen. Only the engine can compare them. */
   let seen: readonly EnginePosition[] = []
 
@@ -40,7 +41,8 @@ export function copyReader({ copies, waiters, nameOf }: CopyParts): {
     deadlineMs: number,
   ): Promise<Outcome<CopyRead<RegisterValue>>> {
     if (placed < moves) {
-      const [move, before] = [moves, seen]
+      const move = moves
+      const before = seen
       const position = await copies.position({ deadlineMs })
       if (position.kind === 'failed') return position
       placed = Math.max(placed, move)

@@ -12,8 +12,7 @@ import type { Field } from '../../../runtime/plan'
 import { type Rows, type RowsHandle, type RowWindow, reused, sharedRows } from '../../../runtime/row-handles'
 import type { AnyCrdt, Value } from '../../../types/contract'
 import type { RowOf } from '../../eventual/handle'
-import type { Saveable } from '../../live/handle'
-import { type LiveHandle, type LiveValue, withLive } from '../../live/handle'
+import { type LiveHandle, type LiveValue, type Saveable, withLive } from '../../live/handle'
 import { isVoter } from '../../membership/operations'
 import { cutEntry, entryIn, type RegisterValue } from '../register/register-value'
 import { rowServer } from '../rows/row-server'
@@ -98,7 +97,8 @@ export function strongRows<F extends Field>(
       keptSelection(context, loadedMap(context, source), filter)
     // A member has all rows anyway.
     const chosen = (): KnownRowsSource => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
-    let [used, count] = [whole, 0]
+    let used = whole
+    let count = 0
     let last: LiveRows<AnyRows> | undefined
     let lastInput: LoadedRows | undefined
     const current = (): LiveRows<AnyRows> => {

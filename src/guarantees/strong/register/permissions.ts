@@ -35,7 +35,8 @@ export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
  * - `outdated`: another operation came in between.
  */
 export function classifyProposal(asked: State, name: AskName, found: State): 'same' | 'made' | 'next' | 'outdated' {
-  const [proposed, recorded] = [rowOf(asked, name), rowOf(found, name)]
+  const proposed = rowOf(asked, name)
+  const recorded = rowOf(found, name)
   if (proposed && recorded) return valuesEqual(recorded.result, proposed.result) ? 'made' : 'outdated'
   if (asked.places !== found.places + (proposed ? 1 : 0) || !comesFrom(asked, found, proposed?.writer))
     return 'outdated'

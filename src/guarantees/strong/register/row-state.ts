@@ -128,7 +128,8 @@ export function answeredFields(
   let data: RegisterValue = {}
   for (const field of fields) {
     const { name } = field
-    const [entry, own] = [entryIn(entries, name), entryIn(asked, name)]
+    const entry = entryIn(entries, name)
+    const own = entryIn(asked, name)
     if (entry === undefined) continue
     const content = completed(entry, own)
     if (content === undefined) return undefined

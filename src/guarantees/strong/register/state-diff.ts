@@ -57,7 +57,8 @@ export function diffOf(before: State | undefined, after: State, ids: readonly nu
   const { value, version, places, dropped } = after
   const names = Object.keys(value ?? {}).filter(name => !isSameEntry(entryIn(old, name), value?.[name]))
   const entries = names.map(name => {
-    const [from, to] = [entryIn(old, name), value?.[name] as RegisterEntry]
+    const from = entryIn(old, name)
+    const to = value?.[name] as RegisterEntry
     if (!(to instanceof RowLog && isBytesOrLog(from))) return shortened(to, ids)
     // A state that was never agreed on may be replaced by another branch.
     const log = logOf(from)

@@ -124,7 +124,8 @@ function attemptOf(
 ): Attempt {
   const entries: Record<string, Entries[string]> = {}
   for (const [at, { name, keys, layout }] of uses.entries()) {
-    const [entry, recorded] = [entryIn(after, name), entryIn(after, layoutEntry(name))]
+    const entry = entryIn(after, name)
+    const recorded = entryIn(after, layoutEntry(name))
     if (entry === undefined || entry === entryIn(before, name)) continue
     if (layout === 0 || !(entry instanceof RowLog)) {
       entries[name] = entry

@@ -6,8 +6,7 @@
  * release 0.1 do not know these messages, so their clients take turns with whole values (`consensus/proposer.ts`).
  */
 
-import type { OperationId } from '../../../core/base/outcome'
-import { failed, type Outcome, ok, unknown } from '../../../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, unknown } from '../../../core/base/outcome'
 import { orderedMap } from '../../../core/collections/ordered-map'
 import { votersOf } from '../../../protocol/base/members'
 import { cancelTimer, reply, setTimer } from '../../../protocol/kernel/effects'
@@ -34,8 +33,14 @@ import { isEarlierRelease } from '../consensus/short-votes'
 import { versionsKnownTo, withShortLogs } from '../register/field-data'
 import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, signal } from '../register/messages'
 import { bytesOfAll, entryIn, type RegisterValue } from '../register/register-value'
-import type { RowCall, RowCopy, RowsOperation } from '../register/row-state'
-import { answeredFields, noCopy, replacing } from '../register/row-state'
+import {
+  answeredFields,
+  noCopy,
+  type RowCall,
+  type RowCopy,
+  type RowsOperation,
+  replacing,
+} from '../register/row-state'
 import { type StrongContext, type StrongSettings, setRows, workOn } from '../register/state'
 import type { Entries } from '../register/state-diff'
 import { nextAttempt } from './row-attempt'

@@ -113,7 +113,8 @@ function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields
   eachChange(before.lastValues, context.lastValues, name => {
     const declared = isRuled(context, name) ? mapNamed(fields, mapOf(name)) : undefined
     const data = lastValueOf(context, name)
-    const [old, now] = [entryIn(lastValueOf(before, name) ?? {}, name), data && entryIn(data, name)]
+    const old = entryIn(lastValueOf(before, name) ?? {}, name)
+    const now = data && entryIn(data, name)
     if (declared === undefined || data === undefined || !isBytesOrLog(now)) return
     const field = { ...declared, name }
     const versions = versionsKnownTo(context)

@@ -110,7 +110,8 @@ export function watchFilter(
   if (key === undefined) return
   const name = selectionName(filter)
   const before = clientOf(context, key, peer)
-  const [filters, selections] = [new Map(before.filters), new Map(before.selections)]
+  const filters = new Map(before.filters)
+  const selections = new Map(before.selections)
   if (!isOn) for (const map of [filters, selections]) map.delete(name)
   else if (!filters.has(name) && refusalsInRegister([...filters.values(), filter]).size === 0) filters.set(name, filter)
   setClient(context, key, peer, { filters, selections })

@@ -5,21 +5,18 @@
  */
 
 import { checkValue } from '../../../codec/check-value'
-import type { Json } from '../../../codec/value'
-import { frozenMap } from '../../../codec/value'
+import { frozenMap, type Json } from '../../../codec/value'
 import { InvariantError, show } from '../../../core/base/error'
 import { escapeControls } from '../../../core/base/log-text'
 import { isError, isProgramError } from '../../../core/base/realms'
 import { withItem } from '../../../core/collections/arrays'
-import type { Delta, Replica } from '../../../replica/replica'
-import { seedingOf } from '../../../replica/replica'
+import { type Delta, type Replica, seedingOf } from '../../../replica/replica'
 import { changeInScope, merge, replica } from '../../../replica/verbs'
 import { refusePromise } from '../../../runtime/context'
 import type { AnyCrdt, Scope } from '../../../types/contract'
 import { view } from '../../../views/view'
 import { unique } from '../../check/collections'
-import type { Field, Model } from './model'
-import { type ByField, type InvariantContext, type Operation, reject } from './model'
+import { type ByField, type Field, type InvariantContext, type Model, type Operation, reject } from './model'
 
 /** The latest weak value of one writer. `content` is undefined after `leave` or expiry. */
 export interface Slot {
@@ -106,7 +103,8 @@ export function execute(
 
   // Each field has a change of its own, so the changes nest and the operation runs in the innermost one.
   const openFrom = (at: number): void => {
-    const [field, copy] = [model.fields[at], copies[at]]
+    const field = model.fields[at]
+    const copy = copies[at]
     if (field === undefined || copy === undefined) {
       result = operation.run(Object.fromEntries(edits), input, values, { ...names, newId })
     } else if ('id' in copy) {

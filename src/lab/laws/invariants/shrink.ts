@@ -114,7 +114,8 @@ function compare(a: readonly Step[], b: readonly Step[]): number {
     steps.filter(step => isRun(step) && step.pause !== undefined).length,
     steps.filter((step, i) => step.replica !== steps[i - 1]?.replica).length,
   ]
-  const [ofA, ofB] = [sizes(a), sizes(b)]
+  const ofA = sizes(a)
+  const ofB = sizes(b)
   return ofA.map((size, i) => size - (ofB[i] as number)).find(difference => difference !== 0) ?? 0
 }
 

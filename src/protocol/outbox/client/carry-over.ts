@@ -58,8 +58,10 @@ const isEmptyLedger = (ledger: Ledger): boolean => !hasDots(ledger.voids) && !ha
  */
 export function takeOverFrom(context: StepContext, settings: OutboxSettings, of: DataClass, previous: NodeState): void {
   const { type } = settings[of]
-  const [stored, memory] = [confirmedOf(context, of), confirmedOf(previous, of)]
-  const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
+  const stored = confirmedOf(context, of)
+  const memory = confirmedOf(previous, of)
+  const ours = followerOf(context, of)
+  const theirs = followerOf(previous, of)
   keepReasons(context, of, previous.outbox[of].reasons)
   addIrreversible(context, of, previous.outbox[of].irreversible)
   const isPlain =

@@ -8,8 +8,8 @@
  * state again. A *link* is the state of the sync with one peer.
  */
 
-import type { CausalContext } from '../../../clocks/causal-context'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,

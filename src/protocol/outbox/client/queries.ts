@@ -18,8 +18,15 @@ import type { Dot } from '../../../clocks/dot'
 import { findLast } from '../../../core/collections/arrays'
 import { classes, type DataClass } from '../../base/data-class'
 import { hasDots, missingAnywhere, unionOf } from '../../base/ledger'
-import type { OfNode } from '../../kernel/outbox-context'
-import { allContacts, confirmedOf, hasUpstream, isFollower, shownOf, unknownReason } from '../../kernel/outbox-context'
+import {
+  allContacts,
+  confirmedOf,
+  hasUpstream,
+  isFollower,
+  type OfNode,
+  shownOf,
+  unknownReason,
+} from '../../kernel/outbox-context'
 import type { NodeOptions, NodeState } from '../../state/node-state'
 import { endOf } from '../../state/pages'
 import { pendingDots, pendingOf } from './shown'

@@ -78,7 +78,8 @@ export type Message = ClassMessage | OutboxMessage
 /** Returns a function that rolls the step back to this point. */
 export function checkpoint(context: StepContext): () => void {
   const { eventual, causal, outbox, partial, token } = context
-  const [effects, gained] = [context.effects.length, context.gained.length]
+  const effects = context.effects.length
+  const gained = context.gained.length
   return () => {
     Object.assign(context, { eventual, causal, outbox, partial, token })
     context.effects.length = effects

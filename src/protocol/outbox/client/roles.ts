@@ -12,7 +12,6 @@ import { logItems } from '../../../core/collections/log'
 import { classes } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
 import { hasDots } from '../../base/ledger'
-import type { OfNode } from '../../kernel/outbox-context'
 import {
   allContacts,
   findContact,
@@ -21,6 +20,7 @@ import {
   isFollower,
   isUpstream,
   isVoter,
+  type OfNode,
   post,
   setContact,
   setOutbox,

@@ -16,8 +16,7 @@ import {
 import { encode, encodeQuickly } from '../../../replica/encode'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
-import type { PartOfTransfer } from '../../base/traffic'
-import { knowsTransfers } from '../../base/traffic'
+import { knowsTransfers, type PartOfTransfer } from '../../base/traffic'
 import { send } from '../../kernel/effects'
 import {
   confirmedOf,

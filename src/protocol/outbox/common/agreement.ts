@@ -164,7 +164,8 @@ export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
  * yet.
  */
 export function canCombine(a: Version, b: Version, lacks: FieldSet): boolean {
-  const [x, y] = [withMissingDots(a), withMissingDots(b)]
+  const x = withMissingDots(a)
+  const y = withMissingDots(b)
   return haveSameDecisions(x, y) && missSameDots(x, y, lacks)
 }
 

@@ -6,8 +6,8 @@
  * whose content a server has lost (*missing*).
  */
 
-import type { CausalContext } from '../../../clocks/causal-context'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -17,19 +17,23 @@ import {
 import { isInitialWriter } from '../../../clocks/initial-writer'
 import { hashOfState } from '../../../codec/hash-writer'
 import { joinChains, latestStamp, marksWithin } from '../../../replica/chain'
-import type { Delta, Replica } from '../../../replica/replica'
-import { emptyDeltaLog, makeDelta, replicaOf } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
-import { namedSeen } from '../../../types/contract'
+import { type Delta, emptyDeltaLog, makeDelta, type Replica, replicaOf } from '../../../replica/replica'
+import { type AnyCrdt, namedSeen } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
-import type { FieldSet } from '../../base/field-set'
-import { hasField, noFields, unite } from '../../base/field-set'
+import { type FieldSet, hasField, noFields, unite } from '../../base/field-set'
 import { heldDots } from '../../base/held-dots'
-import type { Ledger } from '../../base/ledger'
-import { commonDots, filterWriters, hasDots, ledgerOf, missingAnywhere, missingIn, unionOf } from '../../base/ledger'
+import {
+  commonDots,
+  filterWriters,
+  hasDots,
+  type Ledger,
+  ledgerOf,
+  missingAnywhere,
+  missingIn,
+  unionOf,
+} from '../../base/ledger'
 import { ledgerIn, type OfNode, syncedOf } from '../../kernel/outbox-context'
-import type { FieldParts } from '../../sync/core/leaf-fields'
-import { fieldsAcross, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
+import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
 import { knownIn, lostIn, returnedIn, withReturned } from './returned-dots'
 
 /** Confirmed state with its ledger. */

@@ -8,8 +8,7 @@
 import { contextsDisjoint } from '../../../clocks/causal-context'
 import type { Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import type { DataClass } from '../../base/data-class'
-import { classes } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { isEmpty, noFields, sameFields } from '../../base/field-set'
 import type { NodeEffect } from '../../kernel/node-event'
 import {

@@ -10,8 +10,8 @@
  * server that is the client of another.
  */
 
-import type { CausalContext } from '../../../clocks/causal-context'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -21,14 +21,19 @@ import {
   subtractContexts,
 } from '../../../clocks/causal-context'
 import { replicaId } from '../../../clocks/replica-id'
-import type { Delta } from '../../../replica/replica'
-import { deltaOf } from '../../../replica/replica'
+import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import type { DataClass } from '../../base/data-class'
-import { classes } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { isEmpty, noFields } from '../../base/field-set'
-import type { Ledger } from '../../base/ledger'
-import { commonDots, emptyLedger, hasDots, missingAnywhere, voidsOnlyIn, withVoids } from '../../base/ledger'
+import {
+  commonDots,
+  emptyLedger,
+  hasDots,
+  type Ledger,
+  missingAnywhere,
+  voidsOnlyIn,
+  withVoids,
+} from '../../base/ledger'
 import { newInstanceId } from '../../kernel/effects'
 import {
   contactOf,
@@ -58,8 +63,7 @@ import {
   haveSameVerdicts,
   isSameLedger,
 } from '../common/agreement'
-import type { Confirmed } from '../common/field-join'
-import { confirmedWithLedger, forcedGains, withGains } from '../common/field-join'
+import { type Confirmed, confirmedWithLedger, forcedGains, withGains } from '../common/field-join'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { addAndPublishVoids, lacksFor } from '../server/answer-follow'
 import { forgetsRemoval, problemOf } from '../server/checks'
@@ -186,7 +190,8 @@ function joinedState(
   const ours = confirmedWithLedger(context, of)
   const offer = { delta: version, ledger: theirs, lacks: noFields }
   // Both servers must keep the same content, so the last dispute that only one of them knows decides.
-  const [onlyOurs, onlyTheirs] = [disputesOnlyIn(ours.ledger, theirs), disputesOnlyIn(theirs, ours.ledger)]
+  const onlyOurs = disputesOnlyIn(ours.ledger, theirs)
+  const onlyTheirs = disputesOnlyIn(theirs, ours.ledger)
   const [gains, hasConflict] = forcedGains(type, ours, offer, (onlyTheirs.at(-1) ?? '') > (onlyOurs.at(-1) ?? ''))
   const { replica, ledger } = withGains(type, ours, offer, gains, noFields)
   const versions = [
@@ -216,7 +221,8 @@ function adoptState(
   from: string,
 ): boolean {
   const { replica, ledger, reports } = next
-  const [old, before] = [syncedOf(context, of), ledgerIn(context, of)]
+  const old = syncedOf(context, of)
+  const before = ledgerIn(context, of)
   const isSame = replica.state === old.state && sameContexts(replica.seen, old.seen)
   if (isSame && isSameLedger(ledger, before)) return false
   // Clients of earlier releases cannot replace their data.

@@ -8,8 +8,8 @@
  * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change.
  */
 
-import type { CausalContext } from '../../../clocks/causal-context'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -20,8 +20,7 @@ import { authoredDots } from '../../../clocks/initial-writer'
 import { countReplicas } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
 import { neighborsOf } from '../../../replica/settle'
-import type { DataClass } from '../../base/data-class'
-import { classes } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { commonDots, unionOf } from '../../base/ledger'
 import { nowMs } from '../../kernel/effects'
 import {
@@ -40,8 +39,7 @@ import {
   warn,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import type { Entry } from '../../state/entry'
-import { dotsOf } from '../../state/entry'
+import { dotsOf, type Entry } from '../../state/entry'
 import type { HoldRound } from '../../state/outbox-state'
 import type { Held, Hold } from '../../wire/outbox-messages'
 import { awaitingHolds } from '../common/link-receiving'

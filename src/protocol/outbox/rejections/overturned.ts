@@ -69,7 +69,8 @@ function dependentInOrder(
   const seen = joinContexts(old.seen, next.seen)
   let was = makeDelta<AnyCrdt>(false, seen, next.ahead, next.chains, next.stamp, state)
   // The next state with the entries as they are, and with their rebased forms.
-  let [actual, ideal] = [next, next]
+  let actual = next
+  let ideal = next
   // The later totals of these writers hide their overturned amounts in both versions.
   const continued = overturned.ids.filter(id => highestOf(next.seen, id) > highestOf(old.seen, id))
   /** Returns `ideal` with the rebased form of an entry, or undefined if that is impossible or differs in its effect. */

@@ -19,12 +19,10 @@ import {
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { type Champ, champEntries, champGet } from '../../../core/collections/champ'
 import { merge } from '../../../replica/merge'
-import type { Delta } from '../../../replica/replica'
-import { emptyDelta, makeDelta } from '../../../replica/replica'
+import { type Delta, emptyDelta, makeDelta } from '../../../replica/replica'
 import { authorOf, blankDelta, rebaseDelta, removesMissing } from '../../../replica/settle'
 import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../../replica/undo-after-void'
-import type { AnyCrdt } from '../../../types/contract'
-import { namedSeen } from '../../../types/contract'
+import { type AnyCrdt, namedSeen } from '../../../types/contract'
 import { hasProperties, isCreated, type Row } from '../../../types/row-marks'
 import { hasDots, hasMissing, type Ledger } from '../../base/ledger'
 import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
@@ -222,7 +220,8 @@ function sharing(
   const isPlain = [was, made, next].every(({ state }) => state.length === type.children.length)
   if (!isPlain || !made.names || next === now || was.seen !== now.seen || made.seen !== settled.seen) return undefined
   const state = type.children.map(([, child], at): unknown => {
-    const [old, part] = [was.state[at], made.state[at]]
+    const old = was.state[at]
+    const part = made.state[at]
     if (old === now.state[at] && part === settled.state[at]) return next.state[at]
     return part === child.bottom ? old : child.join(old, part, was.seen, namedSeen(made.seen), null)
   })

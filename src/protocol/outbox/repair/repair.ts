@@ -59,8 +59,17 @@ import {
   markersOf,
   withoutHidden,
 } from '../common/agreement'
-import type { Confirmed, Gain, Offer } from '../common/field-join'
-import { confirmedWithLedger, contextIn, gainsOf, hasNewDots, withAllGains, withGains } from '../common/field-join'
+import {
+  type Confirmed,
+  confirmedWithLedger,
+  contextIn,
+  type Gain,
+  gainsOf,
+  hasNewDots,
+  type Offer,
+  withAllGains,
+  withGains,
+} from '../common/field-join'
 import type { Inbound, OutboxSettings, Problem } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
 import { answerFollow, awaitsRepair, canAnswer, lacksFor } from '../server/answer-follow'

@@ -103,7 +103,8 @@ export function compareTakenOver(
   const base = currentBase(previous, settings[of])
   const memory = { ...base, seen: base.version.seen }
   const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
-  const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
+  const ours = followerOf(context, of)
+  const theirs = followerOf(previous, of)
   // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
   // on disk until it can be merged.
   const isQuarantined =

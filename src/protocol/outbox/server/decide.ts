@@ -19,8 +19,7 @@ import {
   joinContexts,
 } from '../../../clocks/causal-context'
 import { countReplicas } from '../../../clocks/replica-map'
-import type { Limits } from '../../../codec/format'
-import { DecodeError } from '../../../codec/format'
+import { DecodeError, type Limits } from '../../../codec/format'
 import { decode } from '../../../replica/encode'
 import { merge } from '../../../replica/merge'
 import { type Delta, emptyDelta, type Replica } from '../../../replica/replica'
@@ -325,7 +324,8 @@ function acceptRun(
   const type = typeOf(inbound)
   const steps = stepsOf(inbound, decisions, entries)
   if (typeof steps === 'string') return [0, { reason: steps, data: [] }]
-  let [count, end] = [0, steps.length]
+  let count = 0
+  let end = steps.length
   let isSingly = false
   for (let upTo = end; count < end; upTo = isSingly ? count + 1 : (count + end + 1) >> 1) {
     const run = steps.slice(count, upTo).map(({ entry }) => entry)

@@ -1,7 +1,6 @@
 /** Finds the other servers that may decide about the same changes. A single server has none, and skips `peers/`. */
 
-import type { DataClass } from '../../base/data-class'
-import { classes } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { contactOf, isEqualServer, peerNames } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { OutboxSettings } from '../common/settings'

@@ -41,7 +41,9 @@ export function runLengths({ children }: AnyCrdt, entries: readonly Entry[]): Ru
 
 /** Returns the length of a run from `at` on, given the positions of earlier rejections. */
 function lengthAfter(voids: readonly number[], at: number): number {
-  const [last = -1, second = -1, third] = [voids.at(-1), voids.at(-2), voids.at(-3)]
+  const last = voids.at(-1) ?? -1
+  const second = voids.at(-2) ?? -1
+  const third = voids.at(-3)
   // A loop that makes one forbidden change in each pass will probably go on doing so.
   const expected = third !== undefined && last - second === second - third ? 2 * last - second : -1
   if (expected >= at) return Math.max(1, expected - at)

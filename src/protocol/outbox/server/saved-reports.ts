@@ -4,8 +4,8 @@
  * writer id and counter.
  */
 
-import type { CausalContext } from '../../../clocks/causal-context'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -15,8 +15,7 @@ import {
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { emptyReplicaMap, getOf, mapReplicas } from '../../../clocks/replica-map'
 import type { AnyCrdt } from '../../../types/contract'
-import type { DataClass } from '../../base/data-class'
-import { classes } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { commonDots, hasDots } from '../../base/ledger'
 import { votersOf } from '../../base/members'
 import {
@@ -138,7 +137,8 @@ function canReportAtOnce(context: StepContext, before: OfNode): boolean {
 }
 
 function hasSavedMore(now: OfNode, before: OfNode, of: DataClass): boolean {
-  const [next, last] = [now.outbox[of], before.outbox[of]]
+  const next = now.outbox[of]
+  const last = before.outbox[of]
   if (next.follower !== undefined)
     return next.follower.durable !== last.follower?.durable || next.follower.savedBy !== last.follower.savedBy
   return (

@@ -94,7 +94,8 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   const { ledger, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
   let { shown, outbox, hasPending } = before
-  let [received, provisional] = [emptyContext(), emptyContext()]
+  let received = emptyContext()
+  let provisional = emptyContext()
   // Block a sender whose entries still build on a change that is rejected here.
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
   let needs = decides && hasDots(vetoed) ? vetoed : undefined
@@ -264,7 +265,8 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
  */
 export function passRepair(inbound: Inbound, repair: Repair): void {
   const { context, from, of } = inbound
-  const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
+  const { seen } = confirmedOf(context, of)
+  const { unverified, reset } = followerOf(context, of)
   const delta = decodeDelta(inbound, repair.bytes)
   if (reset === undefined && mergeRepair(inbound, repair, delta)) {
     // The neighbor's ledger vouches for the other new dots.

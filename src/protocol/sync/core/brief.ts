@@ -13,8 +13,7 @@ import type { Limits } from '../../../codec/format'
 import { findLast } from '../../../core/collections/arrays'
 import { type Mark, replacementStamp } from '../../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../../replica/next-change'
-import type { Delta } from '../../../replica/replica'
-import { deltaOf } from '../../../replica/replica'
+import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 
 /** The compact encoding of one change. The writer's id is separate, so that a connection sends it only once. */

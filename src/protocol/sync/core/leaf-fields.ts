@@ -6,8 +6,14 @@
 
 import { memoByIdentity } from '../../../core/base/memo'
 import { countLeading, withItem } from '../../../core/collections/arrays'
-import type { CarriedField, FieldKey } from '../../../types/carried'
-import { carriedIn, combineCarried, compareFields, withCarried } from '../../../types/carried'
+import {
+  type CarriedField,
+  carriedIn,
+  combineCarried,
+  compareFields,
+  type FieldKey,
+  withCarried,
+} from '../../../types/carried'
 import { carriedField } from '../../../types/carried-field'
 import type { AnyCrdt } from '../../../types/contract'
 import type { ProductState } from '../../../types/product'

@@ -18,8 +18,7 @@ import { fingerprintOf, isFieldName, outlineOf, recordDepthMax, recordOutline, s
 import { type LeafField, leafAlong, leafFieldsOf } from '../core/leaf-fields'
 import type { Fingerprint, Prefix } from '../core/transfer-state'
 import { sealFor, unsealFor } from '../fragments/fragment'
-import type { Children } from './fingerprint'
-import { formOf, writePrint } from './fingerprint'
+import { type Children, formOf, writePrint } from './fingerprint'
 
 /** The fingerprints of a range's entries, in hash order. A state that is not a map has one, or none if it is empty. */
 export interface Listed {
@@ -93,7 +92,8 @@ export function decodeQuery(
 ): RangeQuery {
   return unsealFor(type, bytes, limits, reader => {
     const flags = reader.uint()
-    const [isFirst, isNamed] = [flags % 2 === 1, flags >= 2]
+    const isFirst = flags % 2 === 1
+    const isNamed = flags >= 2
     const leaves = leafFieldsOf(type, isNamed ? state : type.bottom)
     const ranges = reader.list((): QueriedRange | UnknownRange => {
       const { names, leaf, typeId } = readField(leaves, reader, isNamed)
@@ -268,7 +268,8 @@ function carriedLeaf(type: AnyCrdt, reader: Reader, names: readonly string[], ou
   if (names.length === 0 || names.length > recordDepthMax || !names.every(isFieldName) || outline === recordOutline)
     reader.refuse('the path to a field', names)
   const { carrierOf } = (reader.schemas as Schemas)()
-  const [record, leaf] = [carrierOf(recordOutline), carrierOf(outline)]
+  const record = carrierOf(recordOutline)
+  const leaf = carrierOf(outline)
   return (
     record &&
     leaf &&

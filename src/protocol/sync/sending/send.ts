@@ -72,7 +72,8 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (peer?.out === undefined || peer.isLost) return false
   const { isStopped, isSlow, flights, retries, next, singlyUpTo, sentMs } = peer.out
   if (isStopped || isSlow || next >= outboxEnd(state.outbox)) return false
-  const [idleMs, spacing] = [step.nowMs - sentMs, spacingMs(step)]
+  const idleMs = step.nowMs - sentMs
+  const spacing = spacingMs(step)
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
   if (peer.transfer?.kind === 'fragments' && next < outboxFirst(state.outbox)) return false

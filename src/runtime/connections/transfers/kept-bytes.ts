@@ -3,8 +3,7 @@
 import { concatBytes } from '../../../codec/byte-values'
 import { putUint32, uint32At } from '../../../codec/checksum'
 import { memoByIdentity } from '../../../core/base/memo'
-import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
-import { longBytesOf } from '../framed-link'
+import { type FramedLink, type FramingSetup, longBytesOf, type TransferHost } from '../framed-link'
 import { blockEnd, blockHash, hashBytes, offerHeaderBytes } from './blocks'
 import { budgetOf, type Holder, overheadBytes } from './resume-budget'
 

@@ -14,8 +14,7 @@ import { hiddenIn, mayCarry, sourceOf } from '../../carried'
 import type { AnyCrdt, KeyOf } from '../../contract'
 import { longestIncreasing, pushTo } from '../arrays'
 import { replacements } from '../myers'
-import type { PieceHint, Trace } from './list-pieces'
-import { flattened, type Range } from './list-pieces'
+import { flattened, type PieceHint, type Range, type Trace } from './list-pieces'
 import { type Items, idsOf } from './list-view'
 
 // Recognizes a changed row in plain data by its labels: the values that no other row of the list has.
@@ -152,7 +151,8 @@ export function matchRows(
   whole: readonly Range[],
   keyOf: KeyOf & PieceHint,
 ): readonly [readonly Range[], ...Sides] {
-  const [old, wanted]: [Entry[], Entry[]] = [[], []]
+  const old: Entry[] = []
+  const wanted: Entry[] = []
   const draft = keyOf.tracesOf?.(now, next)
   const ids = idsOf(next)
   const ranges = whole.map(range => {
@@ -257,7 +257,9 @@ function trimmed(
   { at, from, old, wanted }: Range,
   isSame: (a: unknown, b: unknown, i: number, j: number) => boolean,
 ): Range {
-  let [start, i, j] = [0, old.length, wanted.length]
+  let start = 0
+  let i = old.length
+  let j = wanted.length
   while (start < i && start < j && isSame(old[start], wanted[start], at + start, from + start)) start++
   while (start < i && start < j && isSame(old[i - 1], wanted[j - 1], at + i - 1, from + j - 1)) [i, j] = [i - 1, j - 1]
   return { at: at + start, from: from + start, old: old.slice(start, i), wanted: wanted.slice(start, j) }
@@ -290,7 +292,8 @@ function pairBy([old, wanted]: Sides, ofOld: NameOf, ofWanted = ofOld): void {
 
 /** Pairs as many equal entries as keep their order. */
 function pairInOrder(old: readonly Entry[], wanted: readonly Entry[], isEqual: (a: Entry, b: Entry) => boolean): void {
-  let [i, j] = [0, 0]
+  let i = 0
+  let j = 0
   const edits = replacements(old.length, wanted.length, (a, b) => isEqual(old[a] as Entry, wanted[b] as Entry))
   for (const { at, removed, to } of [...edits, { at: old.length, removed: 0, to: 0 }]) {
     while (i < at) pair(old[i++], wanted[j++])

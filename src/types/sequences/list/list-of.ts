@@ -12,11 +12,10 @@ import { sequenceWithoutHistory } from '../history'
 import { sequenceParts } from '../sequence-parts'
 import { dotAtIndex } from '../span-tree'
 import type { Patch } from '../state'
-import type { Extending } from './list-edit'
-import { checkIndex, elementScope, insertItems, type ListState, listMethods } from './list-edit'
+import { checkIndex, type Extending, elementScope, insertItems, type ListState, listMethods } from './list-edit'
 import { listOfFacets } from './list-of-facets'
-import type { ChildRules } from './list-patches'
 import {
+  type ChildRules,
   joinEdits,
   joinedAbsent,
   joinedBoth,

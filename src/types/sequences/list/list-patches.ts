@@ -20,12 +20,10 @@ import { type ElementRules, mayLose, type PatchCollector } from '../content'
 import { dotIn, dotsOfPieces, hasDot } from '../dots'
 import { type Editor, edit, finish, flush, seekDot, withPending } from '../editor'
 import { indexPendingDeletes } from '../pending'
-import type { Revivals } from '../revival'
-import { joinRevivals, revivalAt, revocationIn, sameRevivals } from '../revival'
+import { joinRevivals, type Revivals, revivalAt, revocationIn, sameRevivals } from '../revival'
 import { revive } from '../revive'
 import { type Span, withContent } from '../span'
-import type { Path } from '../span-tree'
-import { eachLiveSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
+import { eachLiveSpan, isEmptyTree, type Path, seekElement, spanAt, splice } from '../span-tree'
 import { goneOf, type Patch, type Pending, pathTo } from '../state'
 import { patchesWithin } from '../tombstones'
 import type { ListState } from './list-edit'
@@ -250,7 +248,8 @@ export function mapStates(state: ListState, change: (child: unknown) => unknown)
 export function patchesSince(this: ChildRules, newer: ListState, older: ListState, gap: Gap): PatchCollector<Items> {
   const patches: Patch[] = []
   const { child } = this
-  const [deletedInNewer, deletedInOlder] = [goneOf(newer), goneOf(older)]
+  const deletedInNewer = goneOf(newer)
+  const deletedInOlder = goneOf(older)
   const pendingIn = ({ pending }: ListState, dot: Dot): unknown => {
     const patch = findPatch(pending.patches, dot)
     return patch ? patch.delta : child.bottom

@@ -67,7 +67,8 @@ function editedRanges(now: Items, next: Items, keyOf: KeyOf & PieceHint): readon
 
 /** Returns the ranges between the untouched stretches of at least `least` items. */
 function rangesBetween(now: Items, next: Items, { pieces, cells, assigned }: PieceTable, least: number): Replacement[] {
-  const [oldLength, length] = [now.length, next.length]
+  const oldLength = now.length
+  const length = next.length
   const touched: number[] = []
   cells.forEach((item, slot) => {
     // All empty rows share one value, so only `assigned` reveals that one has replaced another.
@@ -75,7 +76,9 @@ function rangesBetween(now: Items, next: Items, { pieces, cells, assigned }: Pie
   })
   touched.sort((a, b) => a - b)
   const ranges: Replacement[] = []
-  let [at, from, passed] = [0, 0, 0]
+  let at = 0
+  let from = 0
+  let passed = 0
   const endRange = (slot: number, index: number): void => {
     if (slot > at || index > from) ranges.push({ at, removed: slot - at, from, to: index })
   }

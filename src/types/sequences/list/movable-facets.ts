@@ -117,7 +117,8 @@ function undoMovable(
 
   function undoContent(key: string, old: Row, next: Row): void {
     if (old[2] === next[2]) return
-    const [facets, held] = [facetsOf(child), elementContentScope(list, key)]
+    const facets = facetsOf(child)
+    const held = elementContentScope(list, key)
     const isByValue = isRewritten(key, next)
     const inside = insideRow(restored, () => isPresent(rowNow(key)))
     facets.inverse(held, old[2], next[2], inside)

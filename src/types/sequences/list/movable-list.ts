@@ -105,7 +105,8 @@ function patchedItems(
   const keys = new Set<string>()
   eachDifference(elementsOf(last.state), elementsOf(state), key => keys.add(key))
   // An element that has not changed appears when the parent of its slot arrives.
-  const [waited, waiting] = [slotsOf(last.state).pending.pieces, slotsOf(state).pending.pieces]
+  const waited = slotsOf(last.state).pending.pieces
+  const waiting = slotsOf(state).pending.pieces
   for (const { id, counter, content } of [...unsharedItems(waited, waiting), ...unsharedItems(waiting, waited)])
     content?.forEach((held, i) => keys.add(keyOfSlot(held, { id, counter: counter + i })))
   if (!isWorthPatching(slotsOf(state).root.visible, keys.size)) return undefined

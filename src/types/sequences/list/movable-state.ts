@@ -21,8 +21,7 @@ import type { AnyCausalCrdt, Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, emptyDotFun, isLive, latestEntry } from '../../dot-fun'
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-map'
 import { type ProductParts, type ProductState, productParts } from '../../product'
-import type { ConflictRule } from '../../row-marks'
-import { isCreated, isExpired, isPresent, marksType } from '../../row-marks'
+import { type ConflictRule, isCreated, isExpired, isPresent, marksType } from '../../row-marks'
 import { sameItems } from '../arrays'
 import { valueContent } from '../content'
 import { isSettled } from '../dots'
@@ -241,7 +240,8 @@ export function elementIndex(state: MovableListState, slot: Dot): number {
 /** Returns the slot index of the element at an index; for the length, the number of slots. */
 export function slotIndexAt(state: MovableListState, index: number): number {
   const hidden = hiddenSlots(state)
-  let [low, high] = [0, bTreeSize(hidden)]
+  let low = 0
+  let high = bTreeSize(hidden)
   while (low < high) {
     const middle = (low + high) >> 1
     if (slotIndex(state, bTreeGet(hidden, middle) as Dot) - middle <= index) low = middle + 1

@@ -188,7 +188,8 @@ function updateLayout({ state: older, value: layout }: Cached<Layout>, state: Ri
     const isEnded = !isInForce(marks, referrers, entry)
     // Only a faulty peer ends a non-overlapping mark. Finding the marks that it hid needs a rebuild.
     if (budget < 0 || (isEnded && !overlaps)) return undefined
-    const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
+    const from = probeOf(text, start)
+    const to = end && probeOf(text, end)
     if (from === undefined || to === undefined) {
       const item = waiting(text, entry)
       pending = replaceItems(pending, other => compareWaiting(other, item), isEnded ? [] : [item])

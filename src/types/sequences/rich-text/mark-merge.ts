@@ -114,7 +114,8 @@ export function mergeMark(
   const { scope, kind } = edit
   const [text] = scope.peek()
   const rule = ruleFor(kind, name) as Rule
-  const [isBlock, isSet] = [name === 'block', merging === 'set']
+  const isBlock = name === 'block'
+  const isSet = merging === 'set'
   const adopted = Array.isArray(merging) ? (merging as Origin) : undefined
   const value = isBlock ? checkBlock(edit, given) : (checkValue(given) as Json)
   const write = ({ start, end }: MarkRange, part: Json, path: string[]): MarkEntry =>

@@ -37,14 +37,17 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
   const ranges = steps === undefined || older[0].root.visible === 0 ? everywhere : restyledRanges(older, newer)
   const out: RichChange[] = []
   // The index in the newer text, how far the older one is ahead of it, and the first range that is not done.
-  let [at, shift, next] = [0, 0, 0]
+  let at = 0
+  let shift = 0
+  let next = 0
   const retain = (end: number, marks: Marks): void => {
     if (end <= at) return
     append(out, { retain: end - at }, marks)
     at = end
   }
   const compare = (end: number): void => {
-    const [before, after] = [formatsIn(older, at + shift, end + shift), formatsIn(newer, at, end)]
+    const before = formatsIn(older, at + shift, end + shift)
+    const after = formatsIn(newer, at, end)
     for (let i = 0, j = 0; at < end; ) {
       const was = before[i] as Format
       const is = after[j] as Format
@@ -83,7 +86,8 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
 export function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
   if (isBulk(older, newer)) return everywhere
   // An operation that both have differs if it is pending in just one.
-  const [was, is] = [layoutOf(older).pending, layoutOf(newer).pending]
+  const was = layoutOf(older).pending
+  const is = layoutOf(newer).pending
   const waiting = was === is ? [] : [...unsharedItems(was, is), ...unsharedItems(is, was)]
   const differing = new Set<MarkEntry | undefined>(waiting.map(({ entry }) => entry))
   eachDifference(older[1], newer[1], (_, old = [], now = []) => {

@@ -58,7 +58,8 @@ function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap | unde
   const state = scope.read()
   const edge = index > 0 ? (edgeBefore(state, index) ?? dotAtIndex(state[0], index - 1)) : undefined
   const behind = (dot: Dot | undefined): readonly MarkEntry[] => winnersAfter(state, dot ? anchorAt(dot, true) : null)
-  const [near, far] = [behind(edge), behind(last)]
+  const near = behind(edge)
+  const far = behind(last)
   if (near === far) return undefined
   return {
     edge,

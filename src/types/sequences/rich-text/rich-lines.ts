@@ -41,7 +41,8 @@ function markDeletedLines(
   const mark = (to: number, start: Anchor | null, end: Anchor | null): unknown =>
     writeOp(scope, markOp(deletedName, marksAt(before, to - 1).block ?? true, start, end, null))
   const cuts: Cut[] = []
-  let [from, at] = [0, 0]
+  let from = 0
+  let at = 0
   for (const step of changes) {
     const { retain = 0, insert = '', delete: count = 0 } = step as AnyStep
     const to = from + count
@@ -93,7 +94,8 @@ function veryStart(state: RichTextState, index: number): Anchor | null {
 function unmarkDeleted(scope: Scope<RichTextState>, changes: readonly Repair[], isUndo?: boolean): void {
   const state = scope.read()
   const [text] = state
-  let [start, end] = [0, 0]
+  let start = 0
+  let end = 0
   changes.forEach((step, i) => {
     const { retain = 0, insert = '' } = step as AnyStep
     end += retain + insert.length
@@ -167,7 +169,8 @@ function setLine(edit: OpenRich, index: number, line?: string, base?: Json, mark
 function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]): void {
   const [old] = before
   const [text] = edit.scope.read()
-  let [oldEnd, newEnd] = [-1, -1]
+  let oldEnd = -1
+  let newEnd = -1
   for (const [from, at, { line: repaired }] of cuts) {
     if (repaired) {
       setLine(edit, at, repaired)

@@ -53,7 +53,8 @@ export function inverseRich(
   const written: MarkEntry[] = []
   const removed = new Set<string>()
   eachDifference(before[1], after[1], (key, old, now) => {
-    const [was, is] = [old?.find(isLive), now?.find(isLive)]
+    const was = old?.find(isLive)
+    const is = now?.find(isLive)
     if (was !== undefined && is === undefined) removed.add(key)
     if (was !== undefined || is === undefined) return
     const ended = endedBy(is)
@@ -79,7 +80,8 @@ export function inverseRich(
     const near = new Set(dropped)
     for (const entry of [...written, ...dropped.filter(entry => dots.has(dotText(entry)))]) {
       const { start, end, overlaps } = opOf(entry)
-      const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
+      const from = probeOf(text, start)
+      const to = end && probeOf(text, end)
       if (!overlaps && from !== undefined && to !== undefined) opsBetween(state, from, to, near)
     }
     const rivals = groupByConflict(near)
@@ -135,7 +137,8 @@ function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Res
     return dot && anchorAt(dot, anchor.isAfter)
   }
   const op = opOf(entry)
-  const [start, end] = [move(op.start, true), move(op.end, false)]
+  const start = move(op.start, true)
+  const end = move(op.end, false)
   return start === undefined || end === undefined ? [] : [{ ...entry, value: { ...op, start, end } }]
 }
 
@@ -175,7 +178,8 @@ function uncover(
       const above = stack[i + 1]
       // The new operation must rank between `over` and `above`. It is skipped if it would also override `above`.
       if (above !== undefined && compareRanks({ ...over, id, stamp, counter: Infinity }, above) > 0) return
-      const [beneath, last] = [beneathLabel.get(label), latest.get(over)]
+      const beneath = beneathLabel.get(label)
+      const last = latest.get(over)
       if (last?.end === start && last.beneath === beneath) last.end = end
       else {
         const patch = { over, beneath, stamp, start, end }
@@ -197,7 +201,8 @@ function eachStack(
   // An operation that reaches the end of the text needs no end event.
   const events = entries.flatMap(entry => {
     const { start, end } = opOf(entry)
-    const [from, to] = [probeOf(text, start), probeOf(text, end)]
+    const from = probeOf(text, start)
+    const to = probeOf(text, end)
     if (!from || !to || (end && from(end) <= 0)) return []
     return [{ probe: from, anchor: start, entry }, ...(end ? [{ probe: to, anchor: end, entry }] : [])]
   })

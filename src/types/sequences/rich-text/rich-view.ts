@@ -13,8 +13,7 @@ import { textBetween } from '../text/text-value'
 import { formatsIn, type Marks, marksFrom, marksOf, noMarks } from './mark-lookup'
 import type { MarkRules } from './mark-op'
 import { type RichChange, richChanges } from './rich-changes'
-import type { RichTextState } from './rich-state'
-import { type Cached, cached } from './rich-state'
+import { type Cached, cached, type RichTextState } from './rich-state'
 
 /** A piece of text with one formatting. */
 export interface RichSpan<Marks = Readonly<Record<string, Json>>> {
@@ -133,7 +132,8 @@ function patched(old: SpanTree, changes: readonly RichChange[], state: RichTextS
       else keep(at + step.retain, step.marks)
     }
     // 3. It ends with the span of the first unit after them.
-    const [end, last] = [at, find(at)]
+    const end = at
+    const last = find(at)
     keep(last.before + (last.item?.text.length ?? 0))
     at = end
     const spans = withTexts(parts, state, first.before + root.sum - sum)

@@ -23,7 +23,9 @@ export function textChanges(older: TextState, newer: TextState): readonly TextCh
 /** Steps that retain exactly the elements that show in both; undefined if they would cut a surrogate pair. */
 export function elementChanges(older: TextState, newer: TextState): readonly TextChange[] | undefined {
   const changes: TextChange[] = []
-  let [kept, inserted, deleted] = [0, '', 0]
+  let kept = 0
+  let inserted = ''
+  let deleted = 0
   const retain = (count: number): void => {
     if (count > 0 && (inserted || deleted)) {
       changes.push(...stepsOf(kept, inserted, deleted))
@@ -57,7 +59,8 @@ function stepsOf(retain: number, insert: string, count: number): TextChange[] {
 
 /** Returns true if the steps keep surrogate pairs whole. Only a faulty peer's edits split one. */
 function cutsNoPair(changes: readonly TextChange[], older: TextState, newer: TextState): boolean {
-  let [from, at] = [0, 0]
+  let from = 0
+  let at = 0
   return changes.every(step => {
     const { retain = 0, insert = '', delete: count = 0 } = step as AnyStep
     from += retain + count

@@ -56,7 +56,8 @@ export function textBetween(state: SequenceState<string>, from: number, to: numb
 
 function sliceBelow(node: Node<string>, from: number, to: number): string | undefined {
   if (from <= 0 && to >= node.visible) return textBelow(node)
-  let [shown, at] = ['', 0]
+  let shown = ''
+  let at = 0
   for (const { isLive, content, length } of node.spans) {
     if (isLive && at < to && at + length > from) shown += (content as string).slice(Math.max(0, from - at), to - at)
     if (isLive) at += length

@@ -5,8 +5,7 @@
 
 import { compareDots, counterMax, type Dot, dotText } from '../../../clocks/dot'
 import { isReplicaId, type ReplicaId } from '../../../clocks/replica-id'
-import type { Reader, Writer } from '../../../codec/format'
-import { goneStamp } from '../../../codec/format'
+import { goneStamp, type Reader, type Writer } from '../../../codec/format'
 import type { Scalar } from '../../../core/collections/key'
 import { buildingBlock } from '../../block'
 import type { Crdt } from '../../contract'

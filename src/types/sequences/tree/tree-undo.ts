@@ -40,7 +40,8 @@ export function undoTree(
   after: TreeState,
   history: Restored,
 ): void {
-  const [was, is] = [kind.shapes.of(before), kind.shapes.of(after)]
+  const was = kind.shapes.of(before)
+  const is = kind.shapes.of(after)
   const restored = keepingNames(history)
   const rebuilt = new Set<NodeId>()
   const current = (): Shape => kind.shapes.of(scope.read())
@@ -48,7 +49,8 @@ export function undoTree(
   const returning: Op[] = []
   const leaving: Op[] = []
   eachDifference(before, after, node => {
-    const [old, made] = [moveOf(was, node), moveOf(is, node)]
+    const old = moveOf(was, node)
+    const made = moveOf(is, node)
     if (made && made.parent !== false && (old === undefined || old.parent === false)) leaving.push(made)
     else if (old && (made || isVisible(was, node))) returning.push(old)
   })
@@ -71,7 +73,8 @@ export function undoTree(
   }
 
   function undoContent(node: NodeId): void {
-    const [old, next] = [contentIn(was, node), contentIn(is, node)]
+    const old = contentIn(was, node)
+    const next = contentIn(is, node)
     if (!child || old === next) return
     const inside = insideRow(restored, () => isVisible(current(), node))
     facetsOf(child).inverse(contentScope(kind, scope, node), old, next, inside)
