@@ -10,7 +10,7 @@ export default defineConfig({
   // Found only while the tests run, they would make the browser load its page again.
   optimizeDeps: { include: ['react', 'react/jsx-dev-runtime', 'react-dom/client'] },
   test: {
-    include: ['test/browser/**/*.test.ts'],
+    include: ['test/system/browser/**/*.test.ts'],
     setupFiles: [],
     testTimeout: 30_000,
     browser: {

@@ -12,14 +12,14 @@ import { sampledMutants } from './test/support/sampled-mutants.ts'
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
-/** These folders of test/ need servers, processes or a browser. Each has its own run: `npm test -- --servers`. */
+/** These folders of test/system/ need servers, processes or a browser. Each has a run: `npm test -- --servers`. */
 const suites = ['servers', 'processes', 'browser', 'editors', 'starter', 'webrtc']
 const suite = process.env.MELDKIT_TESTS
 
 const cache = process.env.MELDKIT_CACHE
 
 /** This file starts first. If it started last, it would keep one core busy while the rest are idle. */
-const longest = 'test/outbox/model.test.ts'
+const longest = 'test/system/outbox-model/model.test.ts'
 
 /** Files of one kind follow each other, since each change of the project or of the environment costs a new process. */
 class Grouped extends BaseSequencer {
@@ -49,7 +49,7 @@ const react = modules === undefined ? {} : { react: `${modules}/react`, 'react-d
 
 /** Packages of examples/expo/ that need a device. */
 const native = Object.fromEntries(
-  ['expo-crypto', 'expo-sqlite', 'react-native'].map(name => [name, here('./test/expo/native.ts')]),
+  ['expo-crypto', 'expo-sqlite', 'react-native'].map(name => [name, here('./test/system/expo/native.ts')]),
 )
 
 /** False if the tag filter would skip all tests of a file. Vitest would still compile and load it. */
@@ -62,9 +62,10 @@ function hasTestsToRun(path: string): boolean {
   return depth !== 'slow' || tag !== undefined || /\bslow\b/.test(code)
 }
 
+const isInSuite = (path: string) => suites.some(name => path.startsWith(`test/system/${name}/`))
 const files = readdirSync(here('./test'), { recursive: true, encoding: 'utf8' })
   .map(name => `test/${name.replaceAll('\\', '/')}`)
-  .filter(path => /\.test\.tsx?$/.test(path) && !suites.includes(path.split('/')[1]!) && hasTestsToRun(path))
+  .filter(path => /\.test\.tsx?$/.test(path) && !isInSuite(path) && hasTestsToRun(path))
 const isCost = (path: string) => path.endsWith('.cost.test.ts')
 
 /** Not for the cost tests, whose counts include the getters that `plainExports` removes. */
@@ -73,10 +74,10 @@ const plugins = [sampledMutants(), plainExports(here('./src/'))]
 const projectOf = (name: string, options = {}) => ({
   extends: true as const,
   plugins,
-  test: { name, include: [`test/${name}/**/*.test.ts`], ...options },
+  test: { name, include: [`test/system/${name}/**/*.test.ts`], ...options },
 })
 
-/** Each file of test/editors runs in both browsers, except those named `headless`. */
+/** Each file of test/system/editors runs in both browsers, except those named `headless`. */
 const inFirefox = { name: 'firefox', env: { MELDKIT_BROWSER: 'firefox' }, exclude: ['**/*headless*'] }
 const editors = [projectOf('editors', { name: 'chromium' }), ...(firefox ? [projectOf('editors', inFirefox)] : [])]
 
@@ -86,7 +87,7 @@ const usual = projectOf('usual', {
   typecheck: {
     enabled: depth !== 'slow' && process.env.MELDKIT_MUTANTS === undefined,
     include: ['test/**/*.test-d.ts'],
-    tsconfig: 'test/types/tsconfig.json',
+    tsconfig: 'test/system/types/tsconfig.json',
     ignoreSourceErrors: true,
     // Windows cannot start the native compiler's script as a program.
     checker: process.platform === 'win32' ? 'tsc' : here('./node_modules/typescript-native/bin/tsc'),

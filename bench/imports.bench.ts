@@ -26,7 +26,7 @@ import {
   shapes,
   sourceOf,
   versions,
-} from '../test/document/shapes'
+} from '../test/edit/document/shapes'
 
 type Format = keyof Source
 type Costs = Record<string, number>

@@ -10,7 +10,7 @@ import {
 } from 'meldkit/check'
 import { randomFrom, randomInt } from 'meldkit/quorum'
 import { type AnyScenario, gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'
-import { abdScenario } from '../test/protocols/abd'
+import { abdScenario } from '../test/lab/simulate/fixtures/abd'
 
 const rounds = 5
 

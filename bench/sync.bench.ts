@@ -3,7 +3,7 @@
  * with every message encoded and decoded.
  */
 import { change, type Delta, pnCounter, type Replica, replica, sync, view } from 'meldkit'
-import { network } from '../test/sync/support/by-hand'
+import { network } from '../test/protocol/sync/support/by-hand'
 
 const rounds = 9
 const Likes = pnCounter()

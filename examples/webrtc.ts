@@ -1,4 +1,4 @@
-// The code of docs/webrtc.md. test/webrtc/ runs these transports in Chromium.
+// The code of docs/webrtc.md. test/system/webrtc/ runs these transports in Chromium.
 
 import { causal, presence, text, weak } from 'meldkit'
 import { rooms } from 'meldkit/rooms'

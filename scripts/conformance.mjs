@@ -1,12 +1,12 @@
 // Records which properties each engine has. `npm test -- --servers --write` saves the test results in
-// test/engine/conformance.json, and scripts/tables.mjs turns them into a table in docs/internals/engine.md.
+// test/adapters/engine/conformance.json, and scripts/tables.mjs turns them into a table in docs/internals/engine.md.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { importTs } from './run-ts.mjs'
 
-export const conformanceFile = 'test/engine/conformance.json'
+export const conformanceFile = 'test/adapters/engine/conformance.json'
 
 /** The engines in the order of the table, by entry point; `files` are the tests that try them on real servers. */
 export const triedEngines = {
@@ -83,7 +83,7 @@ export function withReport(before, report, versionOf) {
   const after = {}
   for (const [engine, { files, program }] of Object.entries(triedEngines)) {
     const ran = report.testResults
-      .filter(({ name }) => files.some(file => name.endsWith(`/test/servers/${file}.test.ts`)))
+      .filter(({ name }) => files.some(file => name.endsWith(`/test/system/servers/${file}.test.ts`)))
       .flatMap(({ assertionResults }) => assertionResults)
       .filter(({ title, status }) => known.has(title) && (status === 'passed' || status === 'failed'))
     const old = before[engine]

@@ -3,7 +3,7 @@
 //     <!-- example: examples/counter.ts#merge -->
 //
 // and holds what the file has between `// #region merge` and `// #endregion`, or the whole file without `#merge`.
-// scripts/docs-sync.mjs writes the fences, test/docs.test.ts checks them. Tables that are made from the code:
+// scripts/docs-sync.mjs writes the fences, test/system/docs.test.ts checks them. Tables that are made from the code:
 // scripts/tables.mjs.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'

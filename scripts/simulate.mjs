@@ -4,10 +4,10 @@ import { runTs } from './run-ts.mjs'
 
 const programs = new Map([
   ['protocols', 'test/quorum/check-protocols.ts'],
-  ['nodes', 'test/node/check-nodes.ts'],
-  ['outbox', 'test/outbox/soak.ts'],
-  ['types', 'test/simulate/soak.ts'],
-  ['processes', 'test/processes/support/soak.ts'],
+  ['nodes', 'test/system/nodes/check-nodes.ts'],
+  ['outbox', 'test/system/outbox-model/soak.ts'],
+  ['types', 'test/lab/simulate/soak.ts'],
+  ['processes', 'test/system/processes/support/soak.ts'],
 ])
 
 const [name, ...args] = process.argv.slice(2)

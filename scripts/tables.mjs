@@ -1,5 +1,5 @@
 // Generates the tables of the documentation. Each follows a comment such as `<!-- table: guarantees -->`.
-// scripts/docs-sync.mjs writes them, and test/docs.test.ts checks them.
+// scripts/docs-sync.mjs writes them, and test/system/docs.test.ts checks them.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -90,9 +90,11 @@ export function tableMaker(root, meldkit) {
     const link = guarantee => linkTo(`\`${guarantee}\``, `docs/guarantees/${guarantee}.md`)
     if (Object.hasOwn(makers, name)) return linesOf(makers[name](link))
     if (name === 'matrix-combined')
-      return linesOf(combinedTable(JSON.parse(readFileSync(join(root, 'test/outbox/combined.json'), 'utf8'))))
+      return linesOf(
+        combinedTable(JSON.parse(readFileSync(join(root, 'test/system/outbox-model/combined.json'), 'utf8'))),
+      )
     if (!name.startsWith('matrix')) return undefined
-    const matrix = JSON.parse(readFileSync(join(root, 'test/guarantees/matrix.json'), 'utf8'))
+    const matrix = JSON.parse(readFileSync(join(root, 'test/system/nodes/matrix.json'), 'utf8'))
     const checker = text => (text.startsWith('check') ? linkTo(`\`${text}\``, 'docs/check.md') : `\`${text}\``)
     const rows = matrixTables(matrix, { guarantee: link, checker })[name]
     return rows && linesOf(rows)

@@ -43,7 +43,7 @@ if (depth === 'slow') args.push('--tags-filter=slow || deep')
 if (suite === 'react18') {
   env.MELDKIT_REACT = installApart('react', ['react@18.3.1', 'react-dom@18.3.1'])
   if (env.MELDKIT_REACT === undefined) exit(1, 'React 18 could not be installed. Is the package registry reachable?')
-  args.unshift('test/react')
+  args.unshift('test/frameworks/react')
 } else if (suite !== undefined) env.MELDKIT_TESTS = suite
 
 if (suite === 'built') {

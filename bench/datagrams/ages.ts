@@ -1,7 +1,7 @@
 // Chromium sends twenty values a second through a room server to a second store. Both transports run at the same time.
 
-import { countedPackets, filterPackets, launch, roomServer } from '../../test/webrtc/support/network'
-import type { TestPage } from '../../test/webrtc/support/page'
+import { countedPackets, filterPackets, launch, roomServer } from '../../test/system/webrtc/support/network'
+import type { TestPage } from '../../test/system/webrtc/support/page'
 
 const seconds = 60
 const runs = 3

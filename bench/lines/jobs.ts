@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ThrottlingProxy, throttlingProxy } from '../../test/processes/support/throttling-proxy'
+import { type ThrottlingProxy, throttlingProxy } from '../../test/system/processes/support/throttling-proxy'
 import type { LineLibrary, Replica, Rows } from './peer'
 
 export interface Job {

@@ -1,4 +1,4 @@
-// The store of an Expo app. test/expo/ runs it with stand-ins for the native modules.
+// The store of an Expo app. test/system/expo/ runs it with stand-ins for the native modules.
 
 // #region shop
 // shop.ts

@@ -1,4 +1,4 @@
-// The code of docs/recipes/editor-in-a-row.md. test/edit/recipe-editor-in-a-row.test.ts runs it.
+// The code of docs/recipes/editor-in-a-row.md. test/edit/bindings/recipe-editor-in-a-row.test.ts runs it.
 
 // #region editor
 import { defaultKeymap } from '@codemirror/commands'

@@ -1,4 +1,5 @@
-// The code of docs/recipes/postgres-table.md. test/servers/recipe-postgres-table.test.ts runs it against PostgreSQL.
+// The code of docs/recipes/postgres-table.md. test/system/servers/recipe-postgres-table.test.ts runs it against
+// PostgreSQL.
 
 // #region hooks
 import { eventual, lwwMap } from 'meldkit'

@@ -1,4 +1,4 @@
-// The code of docs/recipes/webhook.md. test/servers/recipe-webhook.test.ts runs it against PostgreSQL.
+// The code of docs/recipes/webhook.md. test/system/servers/recipe-webhook.test.ts runs it against PostgreSQL.
 
 // #region feed
 import { eventual, lwwMap } from 'meldkit'

@@ -1,4 +1,4 @@
-// The client of docs/room-client.md. test/processes/room-client.test.ts runs it in Chromium.
+// The client of docs/room-client.md. test/system/processes/room-client.test.ts runs it in Chromium.
 
 import { schema } from './schema'
 

@@ -1,4 +1,4 @@
-// The feed of docs/feeds.md. test/servers/rooms-feed.test.ts runs it against PostgreSQL.
+// The feed of docs/feeds.md. test/system/servers/rooms-feed.test.ts runs it against PostgreSQL.
 
 // #region tables
 import { eventual, lwwMap } from 'meldkit'

@@ -1,4 +1,4 @@
-// The hooks of docs/deployment.md. test/servers/rooms-operations.test.ts runs them against PostgreSQL.
+// The hooks of docs/deployment.md. test/system/servers/rooms-operations.test.ts runs them against PostgreSQL.
 
 // #region hooks
 import type { Pool } from 'pg'

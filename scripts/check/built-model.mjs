@@ -19,7 +19,7 @@ export async function checkBuiltModel({ fileOf, lazy }, schedules) {
   // Below the project, so that other packages are found.
   const outfile = join(root, '.generated', 'model.mjs')
   await build({
-    entryPoints: [join(root, 'test', 'outbox', 'soak.ts')],
+    entryPoints: [join(root, 'test', 'system', 'outbox-model', 'soak.ts')],
     outfile,
     bundle: true,
     format: 'esm',

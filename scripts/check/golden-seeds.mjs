@@ -10,7 +10,7 @@ import { installApart } from '../install-apart.mjs'
 
 ensureInstall()
 
-const golden = join(root, 'test/simulate/golden-seeds.json')
+const golden = join(root, 'test/lab/simulate/golden-seeds.json')
 const folder = join(root, '.generated', 'engines')
 const program = join(folder, 'golden-seeds.mjs')
 mkdirSync(folder, { recursive: true })
@@ -18,7 +18,7 @@ mkdirSync(folder, { recursive: true })
 const { build } = await import('esbuild')
 await build({
   absWorkingDir: root,
-  entryPoints: [join(root, 'test/simulate/golden-program.ts')],
+  entryPoints: [join(root, 'test/lab/simulate/golden-program.ts')],
   outfile: program,
   bundle: true,
   // The seeds use neither package, and a browser could not load them.

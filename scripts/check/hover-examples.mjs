@@ -1,5 +1,5 @@
 // Part of `npm run check:package`: compiles each `@example` of src/ in strict TypeScript against the installed package.
-// test/docstrings.test.ts runs the same examples.
+// test/system/docstrings.test.ts runs the same examples.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'

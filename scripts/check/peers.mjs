@@ -104,7 +104,7 @@ function isExplanation(error, entry) {
   return new RegExp(`^InvariantError: .* ${name} ${version.replace(/(\.0)+$/, '')} `, 'i').test(error)
 }
 
-/** Runs the files of test/editors that match `name` in a copy of the project, which `adapt` may change first. */
+/** Runs the files of test/system/editors that match `name` in a copy of the project, which `adapt` may change first. */
 function checkEditor(name, peers, adapt = () => {}) {
   const cwd = folderWith(peers)
   const configs = readdirSync(root).filter(name => name.startsWith('tsconfig'))
@@ -127,7 +127,7 @@ function checkLexical(version) {
 function checkMonaco() {
   checkEditor('monaco', monaco, cwd => {
     // This version has the editor and its features under other paths.
-    const driver = join(cwd, 'test', 'editors', 'drivers', 'monaco.ts')
+    const driver = join(cwd, 'test', 'system', 'editors', 'drivers', 'monaco.ts')
     const code = readFileSync(driver, 'utf8')
       .replace('monaco-editor/editor', 'monaco-editor/esm/vs/editor/editor.api.js')
       .replace('features/find/register', 'esm/vs/editor/contrib/find/browser/findController.js')

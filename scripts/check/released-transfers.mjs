@@ -9,7 +9,7 @@ import { WebSocket } from 'ws'
 import { importTs } from '../run-ts.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
 
-const { throttlingProxy } = await importTs('test/processes/support/throttling-proxy.ts')
+const { throttlingProxy } = await importTs('test/system/processes/support/throttling-proxy.ts')
 
 /** The entry points that this scenario needs besides the common ones. Every release has them. */
 export const socketEntries = ['meldkit/transport/websocket', 'meldkit/transport/websocket-server']

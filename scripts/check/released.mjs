@@ -101,7 +101,7 @@ function compile(folder, options) {
   }
   const project = join(folder, 'tsconfig.dist.json')
   // The Expo packages are not installed.
-  const include = ['names.ts', 'examples', join(root, 'test', 'expo', 'modules.d.ts')]
+  const include = ['names.ts', 'examples', join(root, 'test', 'system', 'expo', 'modules.d.ts')]
   writeFileSync(project, JSON.stringify({ compilerOptions, include }))
   const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
   return run(process.execPath, [compiler, '-p', project], root, 'Released programs no longer compile.')

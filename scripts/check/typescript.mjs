@@ -1,4 +1,4 @@
-// `node scripts/check/typescript.mjs`: the type tests of test/types, as a user's project that has installed the
+// `node scripts/check/typescript.mjs`: the type tests of test/system/types, as a user's project that has installed the
 // package, under each TypeScript that we promise and the settings that change what types mean. Compilers other than the
 // project's own come from npm, into .generated/.
 
@@ -70,9 +70,9 @@ function writeProject() {
   const write = (path, text) => writeFileSync(join(folder, path), text)
   const names = mapEntries((name, source) => [source, name])
   write('package.json', '{ "type": "module" }\n')
-  for (const file of readdirSync(join(root, 'test', 'types')).filter(file => file.endsWith('.test-d.ts'))) {
-    const text = readFileSync(join(root, 'test', 'types', file), 'utf8')
-    const published = text.replaceAll(/'\.\.\/\.\.\/(src\/.+)'/g, (_, path) => `'${names[`${path}.ts`] ?? path}'`)
+  for (const file of readdirSync(join(root, 'test', 'system', 'types')).filter(file => file.endsWith('.test-d.ts'))) {
+    const text = readFileSync(join(root, 'test', 'system', 'types', file), 'utf8')
+    const published = text.replaceAll(/'\.\.\/\.\.\/\.\.\/(src\/.+)'/g, (_, path) => `'${names[`${path}.ts`] ?? path}'`)
     write(file, published)
   }
   const importing = ids => ids.map((id, i) => `export * as entry${i} from '${id}'\n`).join('')

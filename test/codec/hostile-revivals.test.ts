@@ -2,9 +2,9 @@
 
 import { type AnyCrdt, DecodeError, type Delta, fromJson, merge, toJson, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { subjects } from '../sequence/undo-subjects'
-import { dieOf, undoWorld } from '../sequence/undo-world'
 import { byDepth } from '../support/depth'
+import { subjects } from '../types/sequences/undo-subjects'
+import { dieOf, undoWorld } from '../types/sequences/undo-world'
 
 test.each(['text', 'list', 'list of records'] as const)('%s', name => {
   const { type } = subjects[name]

@@ -35,7 +35,7 @@ import { allTypes } from '../../src/types/versions/all-types'
 import { commonLeaf, commonShapes, containerTags, rebuild } from '../../src/types/versions/catalog'
 import { knownLayouts, translatorOf } from '../../src/types/versions/translator'
 import { schemasWith } from '../../src/types/versions/version-reader'
-import { fixtures } from '../arbitraries'
+import { fixtures } from '../support/arbitraries'
 import { byDepth, slow } from '../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Doc } from 'yjs'
 import { z } from 'zod'
 import { didYouMean } from '../../src/core/base/nearest-name'
-import { network } from '../rows/support'
+import { network } from '../protocol/partial-sync/support'
 
 const schema = { cards: causal(lwwMap()), stock: strong(register(0)) }
 const makeActions = () =>

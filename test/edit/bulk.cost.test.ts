@@ -9,11 +9,11 @@ import Quill from 'quill'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { editOf } from '../../src/edit/blocks-edit'
 import { lineOf } from '../../src/edit/blocks-lines'
-import { richEditor } from '../editors/support/lexical-editor'
-import { listSchema } from '../prosemirror/editors'
-import { client, tick } from '../prosemirror/support'
 import { growth, stepsOf, stepsOfAsync } from '../support/steps'
-import { mounted } from './dom-support'
+import { richEditor } from '../system/editors/support/lexical-editor'
+import { mounted } from './bindings/dom-support'
+import { listSchema } from './bindings/prosemirror-editors'
+import { client, tick } from './bindings/prosemirror-support'
 
 async function costsPerLine(length: number): Promise<number[]> {
   const a = await client('a')

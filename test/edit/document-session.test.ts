@@ -5,7 +5,7 @@ import { causal, richDocument } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { withVersions } from '../schema/support'
+import { withVersions } from '../protocol/schema-versions/support'
 import { byDepth, slow } from '../support/depth'
 import { modelEditor } from './model-editor'
 

@@ -5,7 +5,7 @@ import { causal, eventual, orMap, pnCounter, richDocument, richText, struct, tex
 import { type Changes, carets } from 'meldkit/edit'
 import { expect, test } from 'vitest'
 import { transformed } from '../../src/edit/changes'
-import { withVersions } from '../schema/support'
+import { withVersions } from '../protocol/schema-versions/support'
 import { byDepth, slow } from '../support/depth'
 import { after, modelEditor } from './model-editor'
 

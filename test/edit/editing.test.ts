@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 import { editing } from 'meldkit/edit'
 import { expect, test } from 'vitest'
-import { withVersions } from '../schema/support'
+import { withVersions } from '../protocol/schema-versions/support'
 
 const row = { title: text(), likes: pnCounter() }
 const schema = {

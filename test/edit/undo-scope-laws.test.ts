@@ -3,8 +3,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as undoRevert from '../../src/edit/undo-revert'
-import { replacing } from '../outbox/model/mutants'
 import { byDepth, slow } from '../support/depth'
+import { replacing } from '../system/outbox-model/mutants'
 import { type Container, containers, type Part, tracker } from './undo-scope-world'
 import { inWorld, type World } from './undo-support'
 

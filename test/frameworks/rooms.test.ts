@@ -6,7 +6,7 @@ import { readableRoom, readableStatus } from 'meldkit/svelte'
 import { useRoom, useStatus } from 'meldkit/vue'
 import { describe, expect, test } from 'vitest'
 import { effectScope, ref } from 'vue'
-import { type AloneClient, aloneClient } from '../room-client/alone'
+import { type AloneClient, aloneClient } from '../rooms/client/alone'
 import { bundle } from './support'
 
 type State = ReturnType<AloneClient['events']['watch']>['value']

@@ -9,7 +9,7 @@ import { useView } from 'meldkit/vue'
 import { createElement } from 'react'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { effectScope, reactive, ref, watchSyncEffect } from 'vue'
-import { doing, show } from '../react/support'
+import { doing, show } from './react/support'
 import { bundle, counting } from './support'
 
 async function openTeam() {

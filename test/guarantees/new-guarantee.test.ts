@@ -23,13 +23,15 @@ import { planOf } from '../../src/store/make-plan'
 import type { Store } from '../../src/store/store'
 import { pnCounter } from '../../src/types/pn-counter'
 import { until } from '../store/support'
-import { highest, highestFacts } from './highest/declaration'
-import { runtime } from './highest/handle'
-import type { RaiseRequest, WithScores } from './highest/part'
+import { highest, highestFacts } from './fixtures/highest/declaration'
+import { runtime } from './fixtures/highest/handle'
+import type { RaiseRequest, WithScores } from './fixtures/highest/part'
 
 beforeEach(() => {
   Object.assign(guarantees, { highest: highestFacts })
-  Object.assign(runtimes, { highest: { code: lazy('high scores', () => import('./highest/handle')), part: 'highest' } })
+  Object.assign(runtimes, {
+    highest: { code: lazy('high scores', () => import('./fixtures/highest/handle')), part: 'highest' },
+  })
 })
 
 afterEach(() => {

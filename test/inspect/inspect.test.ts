@@ -5,7 +5,7 @@ import { inspect, isOffline, setOffline, snapshotOf, subscribeLog } from 'meldki
 import { callsOf, open, pendingChanges } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { silence } from '../testing/support'
+import { silence } from '../rooms/testing/support'
 import type { actions } from './shop'
 import { fieldOf, linesOf, shop } from './support'
 

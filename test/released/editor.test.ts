@@ -4,7 +4,7 @@
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { users } from '../intent/run'
+import { users } from '../edit/bindings/intent-run'
 
 const stored = JSON.parse(readFileSync('test/released/0ea9a66/editor.json', 'utf8'))
 

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { encode, openStruct } from 'meldkit'
 import { expect, test } from 'vitest'
 import { seeding } from '../../src/schema/initial/seeding'
-import { templates } from '../initial/support'
+import { templates } from '../schema/initial/support'
 
 test('seeds keep their writers and bytes', () => {
   const type = openStruct(templates)

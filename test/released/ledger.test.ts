@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { addWinsSet, eventual } from 'meldkit'
 import { expect, test } from 'vitest'
-import { story } from '../outbox/stories'
+import { story } from '../protocol/outbox/stories'
 
 const schema = { tags: eventual(addWinsSet<string>()) }
 

@@ -20,8 +20,8 @@ import { load } from '../../src/protocol/storage/load'
 import { deltaOf, emptyDeltaLog, replicaOf } from '../../src/replica/replica'
 import { planOf } from '../../src/store/make-plan'
 import { loadAllTypes } from '../../src/store/type-code'
-import { type AnyEdit, type Story, story, transports } from '../outbox/stories'
-import { disk } from '../outbox/world/disk'
+import { type AnyEdit, type Story, story, transports } from '../protocol/outbox/stories'
+import { disk } from '../support/world/disk'
 import { deferredRecord, recordsOf, retire, withReturned } from './old-records'
 
 // A storage without a record of its schema needs them, and an import takes real time.

@@ -27,7 +27,7 @@ import {
   versionVector,
   view,
 } from '../../src/index'
-import { removeWinsFlag } from '../arbitraries/remove-wins-flag'
+import { removeWinsFlag } from '../support/arbitraries/remove-wins-flag'
 import { hexOf, Tags, Title } from './support'
 
 const Flag = removeWinsFlag

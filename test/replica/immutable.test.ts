@@ -1,4 +1,4 @@
-// No view, draft or argument lets an application change a version. test/laws/laws.test.ts has the laws for this.
+// No view, draft or argument lets an application change a version. test/lab/laws/laws.test.ts has the laws for this.
 
 import { current, original } from 'immer'
 import {

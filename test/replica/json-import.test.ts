@@ -35,7 +35,7 @@ import { editing } from 'meldkit/edit'
 import { histories, interpret, plainOf } from 'meldkit/laws'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { fixtures } from '../arbitraries'
+import { fixtures } from '../support/arbitraries'
 import { byDepth } from '../support/depth'
 
 const throughJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value) ?? 'null')

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { addWinsSet, change, type Delta, encode, merge, orMap, overhead, pnCounter, replica, why } from 'meldkit'
 import { histories, interpret } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
-import { fixtures } from '../arbitraries'
+import { fixtures } from '../support/arbitraries'
 import { byDepth } from '../support/depth'
 import { Board, Tags, Title } from './support'
 

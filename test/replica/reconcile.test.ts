@@ -32,7 +32,7 @@ import {
   struct,
   view,
 } from '../../src/index'
-import { fixtures } from '../arbitraries'
+import { fixtures } from '../support/arbitraries'
 import { byDepth, slow } from '../support/depth'
 import { Board, hexOf, runsOf } from './support'
 

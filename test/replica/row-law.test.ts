@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { type AnyCrdt, branch, type Facets, facetsOf, record, redo, undo } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { fixtures } from '../arbitraries'
+import { fixtures } from '../support/arbitraries'
 import { byDepth } from '../support/depth'
 import { containers, type Rows, rowLaw } from './row-histories'
 import { walks } from './undo-properties'

@@ -41,9 +41,9 @@ import {
 } from 'meldkit'
 import { histories, interpret } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
-import { fixtures } from '../arbitraries'
-import { setFixture } from '../arbitraries/add-wins-set'
-import type { Fixture } from '../arbitraries/model'
+import { fixtures } from '../support/arbitraries'
+import { setFixture } from '../support/arbitraries/add-wins-set'
+import type { Fixture } from '../support/arbitraries/model'
 import { byDepth, slow } from '../support/depth'
 import { hexOf, line, runsOf, Tags, tagsOf } from './support'
 

@@ -19,7 +19,7 @@ import {
   view,
 } from 'meldkit'
 import { plainOf } from 'meldkit/laws'
-import type { Fixture } from '../arbitraries/model'
+import type { Fixture } from '../support/arbitraries/model'
 
 type AnyFixture = Fixture<AnyCrdt, unknown>
 

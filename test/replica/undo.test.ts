@@ -30,9 +30,9 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { fixtures } from '../arbitraries'
-import { countedBack, undoMutants } from '../mutants/undo'
+import { fixtures } from '../support/arbitraries'
 import { byDepth, slow } from '../support/depth'
+import { countedBack, undoMutants } from '../support/mutants/undo'
 import { Board, Likes, Tags, Title, tagsOf } from './support'
 import { settles, spares, undoVerbs, walks } from './undo-properties'
 

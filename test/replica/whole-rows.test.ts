@@ -38,7 +38,7 @@ import { removesOnly } from '../../src/codec/size-writer'
 import { treeWith } from '../../src/types/sequences/tree/tree'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
 import { replay } from '../../src/types/sequences/tree/tree-shape'
-import { withVersions } from '../schema/support'
+import { withVersions } from '../protocol/schema-versions/support'
 import { containers, Row, type Rows, undoReloaded, write } from './row-histories'
 
 type Any = Replica<AnyCrdt>

@@ -2,7 +2,7 @@
 
 import type { Clock } from 'meldkit/store'
 import { vi } from 'vitest'
-import { fakeTimers } from '../testing/support'
+import { fakeTimers } from './testing/support'
 
 /** Fakes the timers until the test ends. The time starts at 0. */
 export function fakeClock(): Clock {

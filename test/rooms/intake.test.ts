@@ -1,4 +1,4 @@
-// Measuring the heap, and pausing writes. `test/processes/small-heap.test.ts` has both with a real heap.
+// Measuring the heap, and pausing writes. `test/system/processes/small-heap.test.ts` has both with a real heap.
 
 import { expect, test, vi } from 'vitest'
 import { heapGauge, oldSpaceBytes } from '../../src/rooms/heap'

@@ -1,5 +1,5 @@
-// Rooms are listed, deleted, copied, backed up and restored. `test/servers/rooms-operations.test.ts` does it in real
-// engines.
+// Rooms are listed, deleted, copied, backed up and restored. `test/system/servers/rooms-operations.test.ts` does it in
+// real engines.
 
 import fc from 'fast-check'
 import { DecodeError, eventual, pnCounter } from 'meldkit'

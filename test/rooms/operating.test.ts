@@ -8,10 +8,10 @@ import { checkedFilter } from '../../src/rooms/options'
 import { limiter, Throttle } from '../../src/rooms/rate-limits'
 import { forwardedTicket } from '../../src/rooms/visit'
 import { planOf } from '../../src/store/make-plan'
-import { actions, silence } from '../testing/support'
 import { fakeClock, pass } from './fake-time'
 import { two } from './members'
 import { deadline, hurried, items, type Options, refusalOf, schema, serve } from './support'
+import { actions, silence } from './testing/support'
 
 async function start(options: Options = {}) {
   const app = await testRooms(schema, options)

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import { lwwMap, quorum } from 'meldkit'
 import { readRoom, rooms } from 'meldkit/rooms'
 import { expect, onTestFinished, test } from 'vitest'
-import { feedTable } from './feed-table'
+import { feedTable } from './feeds/feed-table'
 import { revisionTable, until } from './support'
 
 const schema = { seats: quorum(lwwMap<number>()) }

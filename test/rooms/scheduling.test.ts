@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { endsWithin, lanes, retryPauseMs, signal } from '../../src/rooms/scheduling'
-import { manualClock } from '../room-client/clock'
+import { manualClock } from './client/clock'
 
 test('the pause before a retry doubles from 250 ms up to 10 s', () => {
   expect([0, 1, 5, 6, 2000].map(retryPauseMs)).toEqual([250, 500, 8000, 10_000, 10_000])

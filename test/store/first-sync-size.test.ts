@@ -5,8 +5,8 @@ import { eventual, pnCounter, text } from 'meldkit'
 import { open, type Store } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { fragments } from '../../src/protocol/sync/fragments/fragments'
-import { address } from '../schema/servers'
-import { withVersions } from '../schema/support'
+import { address } from '../protocol/schema-versions/servers'
+import { withVersions } from '../protocol/schema-versions/support'
 
 const schema = { visits: eventual(pnCounter()), notes: eventual(text()) }
 type Page = Store<typeof schema>

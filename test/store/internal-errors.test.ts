@@ -4,7 +4,7 @@ import type { StorageSession } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { storeContexts } from '../../src/runtime/context'
 import { NotLoadedError } from '../../src/runtime/lazy'
-import { A1, callsTo, contentOf, holdMs, oneSale, queue, type Shop, withShop } from '../actions/shop'
+import { A1, callsTo, contentOf, holdMs, oneSale, queue, type Shop, withShop } from '../guarantees/actions/shop'
 import { slow } from '../support/depth'
 
 const contextOf = (store: Shop) => storeContexts.get(store.status)!

@@ -7,7 +7,7 @@ import { storeContexts } from '../../src/runtime/context'
 import { afterTurn, type PageEvent } from '../../src/runtime/platform'
 import { open } from '../../src/store/index'
 import type { OpenStore } from '../../src/store/open-store'
-import { fakeClock } from './fake-clock'
+import { fakeClock } from '../runtime/fake-clock'
 
 async function turns() {
   for (let i = 0; i < 3; i++) await new Promise<void>(afterTurn)

@@ -1,8 +1,8 @@
-// The rules about files and imports, as functions from sources to complaints; test/architecture.test.ts runs them on
-// src/ and on small bad sources.
+// The rules about files and imports, as functions from sources to complaints; test/system/architecture.test.ts runs
+// them on src/ and on small bad sources.
 
 import ts from 'typescript'
-import type { Folder } from '../architecture-table'
+import type { Folder } from '../system/architecture-table'
 import { place, type Source, walk } from './source'
 
 export interface Table {
@@ -45,7 +45,7 @@ export function importProblems(file: Source, { folders, entries }: Table): strin
   const own = rowOf(file.path, folders)
   const row = folders[own]
   const allowed = entries[file.path] ?? row?.mayImport
-  if (allowed === undefined) return [`src/${file.path}: the folder is not in test/architecture-table.ts`]
+  if (allowed === undefined) return [`src/${file.path}: the folder is not in test/system/architecture-table.ts`]
   const problems: string[] = []
   for (const { name, node } of importsOf(file)) {
     const target = resolve(file.path, name)

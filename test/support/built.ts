@@ -6,7 +6,31 @@ import { distName, entries } from '../../scripts/entries.mjs'
 
 const inRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 
-const folders = /^test\/(sync|rows|actions|store|guards)\//
+/** The tests whose paths in test/ start with one of these run on dist/. */
+const included = [
+  'guarantees/',
+  'protocol/outbox/repair/returned-rows',
+  'protocol/partial-sync/',
+  'protocol/selection/',
+  'protocol/sync/',
+  'runtime/',
+  'schema/rows/',
+  'store/',
+  'system/overload-model/',
+]
+
+/** Exceptions, which have only been run on src/. */
+const excluded = [
+  'guarantees/eventual/engine-gap.test.ts',
+  'guarantees/live/last-values.test.ts',
+  'guarantees/planner/',
+  'guarantees/strong/clients/client-queue.test.ts',
+  'guarantees/strong/engine/stores.test.ts',
+  'guarantees/weak/engine.test.ts',
+  'runtime/receipt.test.ts',
+]
+
+const startsWithAny = (path: string, starts: readonly string[]) => starts.some(each => path.startsWith(`test/${each}`))
 
 /** An import of code from src/, except for the system's clock and the names of records. */
 const internalImport = /^import (?!type)[^']*'[./]*\/src\/(?!runtime\/platform|core\/base\/protocol)/m
@@ -33,7 +57,7 @@ export const builtProject = (files: readonly string[]) => ({
   plugins: [withoutSourceStores],
   test: {
     name: 'built',
-    include: files.filter(path => folders.test(path) && isPublic(path)),
+    include: files.filter(path => startsWithAny(path, included) && !startsWithAny(path, excluded) && isPublic(path)),
     setupFiles: ['test/support/built-setup.ts'],
     // Node loads the files as they are published.
     server: { deps: { external: [/\/dist\//] } },

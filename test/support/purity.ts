@@ -1,5 +1,5 @@
-// Finds impure code, for test/purity.test.ts. Values that depend on the time, the machine or the locale would make
-// replicas diverge, so they must be arguments.
+// Finds impure code, for test/system/purity.test.ts. Values that depend on the time, the machine or the locale would
+// make replicas diverge, so they must be arguments.
 
 import ts from 'typescript'
 import { place, type Source, walk } from './source'

@@ -9,7 +9,7 @@ import {
   settledConfiguration,
   standingOf,
 } from 'meldkit'
-import type { Dice } from '../../check/support/dice'
+import type { Dice } from '../../lab/check/support/dice'
 
 export const movingBugs = [
   'acknowledges asks of an earlier epoch',

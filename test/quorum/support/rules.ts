@@ -1,7 +1,7 @@
 // Small random quorum rules, and brute-force checks over all subsets.
 
 import { type QuorumRule, type QuorumSystem, type Quorums, quorumsOf } from 'meldkit'
-import type { Dice } from '../../check/support/dice'
+import type { Dice } from '../../lab/check/support/dice'
 
 const names: readonly string[] = ['__proto__', 'constructor', 'a', 'b', 'c', 'd']
 

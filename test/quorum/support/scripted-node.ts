@@ -5,7 +5,7 @@ import { expect } from 'vitest'
 import { agreedPart } from '../../../src/guarantees/strong/part'
 import { rowServer } from '../../../src/guarantees/strong/rows/row-server'
 import { membersOf } from '../../../src/protocol/base/members'
-import { type NodeEffect, type NodeMessage, type NodeOptions, node } from '../../node/support/full-node'
+import { type NodeEffect, type NodeMessage, type NodeOptions, node } from '../../protocol/support/full-node'
 
 const observedParts = ['strong', 'quorum', 'recovery', 'live', 'strong rows']
 const nothing = struct({})

@@ -1,0 +1,209 @@
+// @vitest-environment happy-dom
+// The DOM code that the bindings share: undo keys, the Edit menu, compositions and remote carets.
+
+import type { Editable } from 'meldkit/edit'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { caretElement } from '../../../src/edit/bindings/caret-element'
+import { caretOverlay } from '../../../src/edit/bindings/caret-overlay'
+import { forwardEvents, listenToEditContext } from '../../../src/edit/bindings/dom-events'
+import { caretMirror } from '../../../src/edit/bindings/textarea-carets'
+import { inVirtualTime } from '../../support/virtual-time'
+import { fakeEditMenu, manualFrames, mounted } from './dom-support'
+
+function forwarded(element = mounted('textarea')) {
+  const calls: string[] = []
+  const core = {
+    undo: () => calls.push('undo'),
+    redo: () => calls.push('redo'),
+    compose: (isComposing: boolean) => calls.push(isComposing ? 'start' : 'end'),
+    can: () => true,
+  }
+  const stop = forwardEvents(element, core as unknown as Editable, listenToEditContext)
+  onTestFinished(stop)
+  return { element, calls, stop }
+}
+
+/** Returns false if a listener cancels the event. */
+const fire = (target: EventTarget, type: string, properties = {}) =>
+  target.dispatchEvent(Object.assign(new Event(type, { cancelable: true }), properties))
+
+test.each([
+  [{ key: 'z', ctrlKey: true }, 'undo'],
+  [{ key: 'Z', metaKey: true, shiftKey: true }, 'redo'],
+  [{ key: 'y', ctrlKey: true }, 'redo'],
+  [{ key: 'я', code: 'KeyZ', ctrlKey: true }, 'undo'],
+  [{ key: '~', code: 'KeyZ', ctrlKey: true }, undefined],
+  [{ key: 'y', metaKey: true }, undefined],
+  [{ key: 'z' }, undefined],
+  [{ key: 'z', ctrlKey: true, altKey: true }, undefined],
+  [{ key: 'z', ctrlKey: true, isComposing: true }, undefined],
+])('the key %j runs %s', (key, command) => {
+  const { element, calls } = forwarded()
+  element.addEventListener('keydown', () => calls.push('editor'))
+  expect([fire(element, 'keydown', key), calls]).toEqual(command ? [false, ['end', command]] : [true, ['editor']])
+})
+
+test('a command of the menu is ignored while another field has the focus', () => {
+  const { element, calls } = forwarded()
+  mounted('input').focus()
+  fire(element, 'beforeinput', { inputType: 'historyUndo' })
+  element.focus()
+  for (const inputType of ['insertText', 'historyRedo']) fire(element, 'beforeinput', { inputType })
+  expect(calls).toEqual(['end', 'redo'])
+})
+
+test(
+  'a composition ends a task after its event or a blur, unless another one starts',
+  inVirtualTime(async ({ pass }) => {
+    const editContext = new EventTarget()
+    const { element, calls, stop } = forwarded(Object.assign(mounted('textarea'), { editContext }))
+    for (const type of ['start', 'end', 'end', 'start']) fire(editContext, `composition${type}`)
+    await pass(1)
+    fire(element, 'blur')
+    expect(calls).toEqual(['start', 'start'])
+    await pass(1)
+    stop()
+    fire(element, 'focus')
+    for (const target of [element, editContext]) fire(target, 'compositionstart')
+    expect(calls).toEqual(['start', 'start', 'end'])
+  }),
+)
+
+test(
+  'a hidden element enables the Edit menu without events, and forwards its commands',
+  inVirtualTime(async ({ pass }) => {
+    const [{ element, calls }, commands] = [forwarded(), fakeEditMenu()]
+    fire(element, 'contextmenu')
+    expect(commands).toEqual([])
+    element.focus()
+    fire(element, 'beforeinput')
+    await pass(2)
+    const decoy = document.body.lastElementChild as HTMLElement
+    expect([commands, calls, decoy.style.display, decoy.contentEditable]).toEqual([
+      ['insertText', 'selectAll', 'insertText', 'undo'],
+      [],
+      'none',
+      'true',
+    ])
+    expect(document.activeElement).toBe(element)
+    fire(decoy, 'beforeinput', { inputType: 'historyUndo' })
+    await pass(1)
+    element.blur()
+    expect([commands.length, calls, decoy.isConnected]).toEqual([4, ['end', 'undo'], false])
+  }),
+)
+
+const bob = (anchor: number, head: number) => ({ id: 'b', name: '<b>', color: 'red', anchor, head })
+
+test('a caret shows the name as text, or the element of the application', () => {
+  const [usual, own] = [caretElement(document, bob(0, 0), undefined), document.createElement('i')]
+  expect([usual.textContent, usual.ariaHidden, usual.style.position]).toEqual(['<b>', 'true', 'relative'])
+  expect(usual.outerHTML.match(/\bred\b/g)).toHaveLength(2)
+  expect(caretElement(document, bob(0, 0), () => own).innerHTML).toBe('<i style="position: absolute;"></i>')
+})
+
+test('the overlay draws once per frame, and clips carets to the editor', () => {
+  const [paint, root] = [manualFrames(), mounted('div')]
+  root.append('teapot')
+  root.getBoundingClientRect = () => new DOMRect(5, 4, 40, 100)
+  // Characters are 10 pixels wide. Browsers list a box twice: for an element and for its text.
+  const layout = vi.spyOn(Range.prototype, 'getClientRects').mockImplementation(function (this: Range) {
+    return Array(2).fill(new DOMRect(10 * this.startOffset, 0, 10 * (this.endOffset - this.startOffset), 20)) as never
+  })
+  onTestFinished(() => layout.mockRestore())
+  const overlay = caretOverlay(root, at => (at <= 6 ? [root.firstChild!, at] : undefined), undefined)
+  overlay.draw([])
+  expect(paint()).toBe(0)
+  for (const _ of [1, 2]) overlay.draw([bob(6, 2), bob(3, 3), bob(5, 5), bob(1, 9)])
+  expect(paint()).toBe(1)
+  const layer = root.nextElementSibling as HTMLElement
+  layer.getBoundingClientRect = () => new DOMRect(1, 1, 0, 0)
+  fire(root, 'scroll')
+  paint()
+  expect(
+    ([...layer.children] as HTMLElement[]).map(({ className, style }) =>
+      [className, style.left, style.top, style.width, style.height].join(' '),
+    ),
+  ).toEqual([
+    'meldkit-selection 19px 3px 25px 16px',
+    'meldkit-caret 19px 3px 0px 16px',
+    'meldkit-caret 29px 3px 0px 16px',
+  ])
+  overlay.draw([])
+  expect([paint(), layer.innerHTML, layer.style.position]).toEqual([1, '', 'absolute'])
+  overlay.draw([bob(1, 1)])
+  overlay.destroy()
+  expect([paint(), layer.isConnected]).toEqual([0, false])
+})
+
+test('the mirror of a textarea has its text up to the line of the last caret', () => {
+  const [paint, element] = [manualFrames(), mounted('textarea')]
+  element.value = 'teapot\nmilk'
+  vi.stubGlobal('getComputedStyle', () => Object.assign(['font-size', 'height'], { getPropertyValue: () => '9px' }))
+  element.getBoundingClientRect = () => new DOMRect(5, 4, 40, 100)
+  Object.defineProperties(element, { clientLeft: { value: 1 }, clientTop: { value: 3 } })
+  const mirror = caretMirror(element)
+  mirror.draw([])
+  expect(paint()).toBe(0)
+  mirror.draw([bob(3, 1)])
+  paint()
+  const frame = element.nextElementSibling as HTMLElement
+  const copy = frame.firstElementChild as HTMLElement
+  expect([...copy.children].map(piece => piece.textContent)).toEqual(['t', '<b>', 'ea', 'pot\n'])
+  expect([
+    frame.ariaHidden,
+    frame.style.position,
+    frame.style.translate,
+    copy.style.fontSize,
+    copy.style.height,
+  ]).toEqual(['true', 'absolute', '6px 7px', '9px', ''])
+  mirror.draw([])
+  expect([paint(), frame.isConnected]).toEqual([1, false])
+  mirror.draw([bob(1, 1)])
+  paint()
+  mirror.remove()
+  fire(element, 'scroll')
+  expect([paint(), frame.isConnected]).toEqual([0, false])
+})
+
+test.each([
+  ['left of', 9, 10, 0],
+  ['at the left edge of', 10, 10, 1],
+  ['at the right edge of', 20, 10, 1],
+  ['right of', 21, 10, 0],
+  ['above', 15, 5, 0],
+  ['partly above', 15, 6, 1],
+  ['below', 15, 20, 0],
+])('a caret %s the editor, at %i and %i, is drawn %i times', (_, x, y, count) => {
+  const [paint, root] = [manualFrames(), mounted('div')]
+  root.getBoundingClientRect = () => new DOMRect(10, 10, 10, 10)
+  const layout = vi.spyOn(Range.prototype, 'getClientRects').mockReturnValue([new DOMRect(x, y, 0, 5)] as never)
+  onTestFinished(() => layout.mockRestore())
+  const overlay = caretOverlay(root, () => [root, 0], undefined)
+  overlay.draw([bob(0, 0)])
+  paint()
+  expect(root.nextElementSibling?.children).toHaveLength(count)
+  overlay.destroy()
+  fire(root, 'scroll')
+  expect(paint()).toBe(0)
+})
+
+test('the overlay and the mirror observe sizes until they are removed', () => {
+  const [paint, element, observed] = [manualFrames(), mounted('textarea'), new Set<unknown>()]
+  vi.stubGlobal(
+    'ResizeObserver',
+    class {
+      observe = (target: unknown) => observed.add(target)
+      disconnect = () => observed.clear()
+    },
+  )
+  const overlay = () => caretOverlay(element, () => undefined, undefined)
+  for (const start of [overlay, () => caretMirror(element)]) {
+    const layer = start()
+    expect(observed.has(element)).toBe(true)
+    layer.draw([bob(0, 0)])
+    if ('remove' in layer) layer.remove()
+    else layer.destroy()
+    expect([observed.size, paint()]).toEqual([0, 0])
+  }
+})

@@ -1,0 +1,111 @@
+// The steps that turn one ProseMirror content into another, and the translation of single nodes.
+
+import { type Node, Schema } from 'prosemirror-model'
+import { Transform } from 'prosemirror-transform'
+import { expect, test, vi } from 'vitest'
+import { lineAround, positionIn, shownLines } from '../../../src/edit/bindings/prosemirror-lines'
+import { translator } from '../../../src/edit/bindings/prosemirror-schema'
+import { patchBlocks, rewrap } from '../../../src/edit/bindings/prosemirror-steps'
+import type { Values } from '../../../src/edit/blocks'
+
+const schema = new Schema({
+  nodes: {
+    doc: { content: 'block+' },
+    paragraph: { group: 'block', content: 'inline*' },
+    heading: { group: 'block', content: 'text*', marks: '', attrs: { level: { default: 1 } } },
+    quote: { group: 'block', content: 'block+' },
+    rule: { group: 'block' },
+    text: { group: 'inline' },
+    image: { group: 'inline', inline: true, attrs: { src: { default: '' }, url: { default: '' } } },
+    note: { group: 'inline', inline: true, content: 'text*' },
+  },
+  marks: {
+    strong: {},
+    link: { attrs: { title: { default: '' }, href: {} } },
+    comment: { attrs: { id: {} }, excludes: '' },
+  },
+})
+const maker =
+  (type: string, attrs = {}) =>
+  (...content: (Node | string)[]) =>
+    schema.node(
+      type,
+      attrs,
+      content.map(part => (typeof part === 'string' ? schema.text(part) : part)),
+    )
+const [doc, p, quote, note] = [maker('doc'), maker('paragraph'), maker('quote'), maker('note')]
+const [h1, h2, rule] = [maker('heading'), maker('heading', { level: 2 }), schema.node('rule')]
+const image = (src: string) => schema.node('image', { src })
+const bold = schema.text('b', [schema.mark('strong')])
+
+const stepsOf = (tr: Transform) =>
+  tr.steps
+    .map(step => {
+      const { stepType, pos, from, to } = step.toJSON()
+      return `${stepType} ${pos ?? `${from}-${to}`}`
+    })
+    .join()
+
+test.each<[string, Node[], Node[], string]>([
+  ['typing', [quote(p('ac'))], [quote(p('abc'))], 'replace 4-4'],
+  ['a new mark', [p('abc')], [p('a', bold, 'c')], 'addMark 3-4'],
+  ['a removed mark', [p('a', bold, 'c')], [p('abc')], 'removeMark 3-4'],
+  ['a level', [h1('a')], [h2('a')], 'attr 1'],
+  ['an address', [p('a', image('/a'))], [p('a', image('/b'))], 'attr 3'],
+  ['a block type', [p('a')], [h1('a')], 'replaceAround 1-4'],
+  ['a type that forbids the content', [p(bold)], [h1('b')], 'replace 1-4'],
+  ['a new leaf', [p()], [rule], 'replace 1-3'],
+  ['a former leaf', [rule], [p()], 'replace 1-2'],
+  ['a split', [p('ab')], [p('a'), p('b')], 'replace 3-3'],
+  ['a join', [p('a'), p('b')], [p('ab')], 'replace 3-5'],
+  ['a repeated character in an inline node', [p(note('aa'))], [p(note('aaa'))], 'replace 5-5'],
+])('%s takes the smallest step', (_, older, newer, steps) => {
+  const tr = new Transform(doc(rule, ...older))
+  patchBlocks(tr, [doc(...older).content, 1, () => 'old'], [doc(...newer).content, 1, () => 'new'])
+  expect([stepsOf(tr), tr.doc.toJSON()]).toEqual([steps, doc(rule, ...newer).toJSON()])
+})
+
+test.each<[string, Node, Node, number, number, boolean, string]>([
+  ['wraps', p('a'), quote(p('a')), 1, 2, true, 'replaceAround 1-4'],
+  ['lifts', quote(p('a')), p('a'), 2, 1, true, 'replaceAround 1-6'],
+  ['leaves equal content', p('a'), p('a'), 1, 1, true, ''],
+  ['declines a changed text', p('a'), quote(p('b')), 1, 2, false, ''],
+])('rewrap %s', (_, older, newer, was, now, ...expected) => {
+  const tr = new Transform(doc(rule, older))
+  const isDone = rewrap(tr, 1, doc(older).content, doc(newer).content, [was, was + 3], [now, now + 3])
+  expect([isDone, stepsOf(tr)]).toEqual(expected)
+})
+
+test('an inline node with content counts as one character', () => {
+  const lines = shownLines(translator(schema, {}, undefined, vi.fn()), [p('a', note('xy'), 'b'), p('c')], 0)
+  expect([0, 1, 2, 3, 4].map(offset => positionIn(lines[0]!, offset))).toEqual([1, 2, 6, 7, 7])
+  expect([0, 2, 3, 6, 7, 8, 99].map(at => lineAround(lines, at).join(':')).join(' ')).toBe(
+    '0:0 0:1 0:2 0:2 0:3 1:0 1:1',
+  )
+})
+
+const script = 'javascript:void 0'
+const embed = (type: string, attrs?: Values) => ({ embed: { type, ...(attrs && { attrs }) } })
+const span = { text: 'a', marks: {} }
+
+test.each<[Values, Values, string]>([
+  [{ bold: true, link: '/a' }, { bold: true, link: '/a' }, ''],
+  [{ link: { href: '/a', title: script } }, { link: { href: '/a', title: script } }, ''],
+  [{ link: { href: '/a', rel: 'x' } }, { link: '/a' }, 'attribute link.rel'],
+  [{ link: script }, {}, 'mark link'],
+  [{ comment: [2, 1] }, { comment: [{ id: 1 }, { id: 2 }] }, ''],
+  [{ comment: true }, {}, 'mark comment'],
+  [embed('image', { src: '/a', url: script }), embed('image', { src: '/a' }), ''],
+  [embed('image', { src: script, url: script }), embed('image'), ''],
+  [embed('rule'), {}, 'embed rule'],
+  [
+    embed('note', { $content: [span, { text: 'b' }, { ...span, text: 1 }, { ...span, text: '' }] }),
+    embed('note', { $content: [span] }),
+    '',
+  ],
+])('the marks %j are shown as %j', (marks, shown, reported) => {
+  const report = vi.fn()
+  const { inlineOf, spansOf } = translator(schema, {}, undefined, report)
+  expect(spansOf(inlineOf([{ text: '\ufffc', marks }], p().type))[0]?.marks).toEqual(shown)
+  expect(report.mock.calls.flat().join(' ')).toBe(reported)
+})

@@ -1,7 +1,0 @@
-// The schema of the page and the server in test/processes/pages.test.ts.
-
-import { addWinsSet, eventual, presence, weak } from 'meldkit'
-import type { Store } from 'meldkit/store'
-
-export const schema = { here: weak(presence<string>(), { expire: '10m' }), todos: eventual(addWinsSet<string>()) }
-export type PageStore = Store<typeof schema>

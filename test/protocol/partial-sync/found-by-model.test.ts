@@ -1,0 +1,221 @@
+// Regression tests for bugs in row sync that `test/system/outbox-model/model.test.ts` found. They do not depend on its
+// seeds.
+
+import { addWinsSet, causal, eventual, lwwMap } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+import { expect, test } from 'vitest'
+import { emptyContext } from '../../../src/clocks/causal-context'
+import { fieldSet } from '../../../src/protocol/base/field-set'
+import { emptyLedger } from '../../../src/protocol/base/ledger'
+import { rowsMarker } from '../../../src/protocol/base/row-markers'
+import { withoutHidden } from '../../../src/protocol/outbox/common/agreement'
+import { type Story, story } from '../outbox/stories'
+import { rowStory, rules, type Shop, schema } from './stories'
+
+const onDemand = ['cards', 'orders']
+const asAnn = { rules, authorize: () => ({ write: true, user: { id: 'ann' } }) }
+const order = (owner: string) => ({ owner, item: 'tea' })
+
+test(
+  'with a read list, rows are incomplete until they are loaded',
+  rowStory(
+    async w => {
+      const { store } = await w.client('ann', { onDemand })
+      expect(store.orders.rows({}).value.isComplete).toBe(false)
+    },
+    { authorize: () => ({ read: ['orders'], user: { id: 'ann' } }) },
+  ),
+)
+
+test('the ledger for a read list does not take a marker for a field with missing changes', () => {
+  const missingElsewhere = { ...emptyContext(), ids: ['ann#1'], values: [[1, 1]] } as never
+  const ledger = { ...emptyLedger, missing: new Map([['orders', emptyContext()]]), missingElsewhere }
+  const hidden = fieldSet(['orders', rowsMarker('eventual', 'orders')], true)
+  expect(withoutHidden(ledger, hidden).missing.size).toBe(0)
+})
+
+test(
+  'a tab still shares its pending changes with a tab that has loaded rows through it',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const [tabs, line] = [w.channel(), w.at.line()]
+    const outer = await w.open(schema, { onDemand, peers: [tabs, line] })
+    const inner = await w.open(schema, { onDemand, peers: [tabs] })
+    await w.pass(1000)
+    line.cut()
+    outer.tags.change(tags => tags.add('offline'))
+    await w.pass(1000)
+    expect([...inner.tags.value]).toEqual(['offline'])
+  }),
+)
+
+test(
+  'a tab learns at once that the server has accepted a hidden row from another tab',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const tabs = w.channel()
+    const start = () => w.open(schema, { peers: [tabs, w.at.line()] })
+    const [first, second] = [await start(), await start()]
+    await w.pass(1000)
+    first.orders.change(orders => orders.set('gift', order('bob')))
+    await w.pass(1000)
+    expect([second.status().server.pending, second.orders.value.size]).toEqual([0, 0])
+  }),
+)
+
+test(
+  'rows that stay readable for a changed user are still there after an offline reload',
+  rowStory(async w => {
+    const [ann, admin] = [await w.client('ann'), await w.client('admin')]
+    const give = ({ orders }: Shop, prefix: string) =>
+      orders.change(edit => {
+        for (let at = 0; at < 40; at++) edit.set(`${prefix}${at}`, order('ann'))
+      })
+    w.server.tags.change(tags => tags.add('new'))
+    await w.reached(give(admin.store, 'a'))
+    give(w.server, 'b')
+    await w.pass(1000)
+    w.server.permit('ann', { write: true, user: { id: 'ann', isAdmin: false } })
+    await w.pass(1000)
+    give(w.server, 'c')
+    await w.pass(1000)
+    ann.line.cut()
+    const { store } = await ann.reload()
+    expect([store.orders.value.size, store.status().damaged]).toEqual([120, []])
+  }),
+)
+
+test(
+  'a hidden row goes when the server refuses the pending change that has kept it',
+  story(true, async w => {
+    let permissions = { write: true, user: { id: 'ann' } }
+    const server = await w.serve(schema, { rules, authorize: () => permissions })
+    server.orders.change(orders => orders.set('mine', order('ann')))
+    const [tabs, line] = [w.channel(), w.at.line()]
+    const outer = await w.open(schema, { peers: [tabs, line] })
+    const inner = await w.open(schema, { peers: [tabs] })
+    await w.pass(1000)
+    line.cut()
+    inner.orders.change(orders => orders.set('mine', { owner: 'ann', item: 'milk' }))
+    permissions = { write: false, user: { id: 'nobody' } }
+    await w.pass(1000)
+    line.heal()
+    await w.pass(2000)
+    expect([outer.orders.value.size, inner.orders.value.size]).toEqual([0, 0])
+  }),
+)
+
+test(
+  'two users on one channel share no pending changes of a class without read rules',
+  story(true, async w => {
+    const mixed = { orders: eventual(lwwMap<string>()), tags: causal(addWinsSet<string>()) }
+    await w.serve(mixed, {
+      rules: rulesOf(mixed, { orders: { read: ({ user, row }) => row === user } }),
+      authorize: (_, { name }) => ({ write: true, user: name }),
+    })
+    const [hub, line] = [w.channel(), w.at.line()]
+    hub.cut('ann')
+    const ann = await w.open(mixed, { replica: 'ann', peers: [hub, line] })
+    const bob = await w.open(mixed, { replica: 'bob', peers: [hub, w.at.line()] })
+    await w.pass(1000)
+    hub.heal('ann')
+    line.cut()
+    ann.tags.change(tags => tags.add('offline'))
+    await w.pass(1000)
+    expect(bob.tags.value.size).toBe(0)
+  }),
+)
+
+/** Each of some new clients makes a transaction with a tag and an order. */
+async function buy(w: Story, ...names: string[]): Promise<void> {
+  for (const name of names) {
+    const store = await w.open(schema, { peers: [w.at.line()] })
+    const receipt = store.transaction('eventual', ({ tags, orders }) => {
+      tags.add(name)
+      orders.set(name, order('ann'))
+    })
+    await w.reached(receipt)
+  }
+}
+
+/** Returns a list that gains each value in which the tags and the orders differ. */
+function splitsIn(store: Shop): unknown[] {
+  const splits: unknown[] = []
+  store.subscribe(({ tags, orders }) => void (tags.size !== orders.size && splits.push([...tags])))
+  return splits
+}
+
+test.each(['online', 'offline'])('a new tab sees no transaction in part while it catches up with an %s tab', state =>
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const [tabs, line] = [w.channel(), w.at.line()]
+    await w.open(schema, { peers: [tabs, line] })
+    await w.open(schema, { peers: [tabs] })
+    await w.pass(1000)
+    await buy(w, 'a', 'b', 'c')
+    if (state === 'offline') line.cut()
+    await w.pass(1000)
+    const late = await w.open(schema, { peers: [tabs] })
+    const splits = splitsIn(late)
+    await w.pass(1000)
+    expect([splits, late.orders.value.size]).toEqual([[], 3])
+  })(),
+)
+
+test(
+  'a new client sees no transaction in part if the server has an earlier snapshot',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    await w.open(schema, { peers: [w.at.line()] })
+    await buy(w, ...'abcdefghijkl')
+    const late = await w.open(schema, { peers: [w.at.line()] })
+    const splits = splitsIn(late)
+    await w.pass(1000)
+    expect([splits, late.orders.value.size]).toEqual([[], 12])
+  }),
+)
+
+test(
+  'a client sees no transaction in part if the server accepts several in one step',
+  story(true, async w => {
+    await w.serve(schema, { ...asAnn, disk: w.disk(100) })
+    const start = () => w.open(schema, { peers: [w.at.line()] })
+    const [reader, ...writers] = [await start(), await start(), await start(), await start()]
+    await w.pass(1000)
+    const splits = splitsIn(reader)
+    writers.forEach((writer, at) => {
+      for (const item of ['forbidden', `tea ${at}`])
+        writer.transaction('eventual', ({ tags, orders }) => {
+          tags.add(item)
+          orders.set(item, { owner: 'ann', item })
+        })
+    })
+    await w.pass(1000)
+    expect([splits, reader.orders.value.size]).toEqual([[], 3])
+  }),
+)
+
+test(
+  'a tab with a late line sees no transaction in part when a tab that is ahead starts to follow it',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const [tabs, quick, late] = [w.channel(), w.at.line(), w.at.line()]
+    const first = await w.open(schema, { peers: [tabs, quick] })
+    const inner = await w.open(schema, { peers: [tabs] })
+    await buy(w, 'a')
+    await w.pass(1000)
+    const behind = await w.open(schema, { peers: [tabs, late] })
+    await w.pass(1000)
+    const splits = [behind, inner].map(splitsIn)
+    late.latencyMs = 3000
+    await buy(w, 'b')
+    await w.pass(200)
+    expect([inner.orders.value.size, behind.orders.value.size]).toEqual([2, 1])
+    await w.close(first)
+    await w.pass(1000)
+    expect([splits, behind.orders.value.size]).toEqual([[[], []], 2])
+    await buy(w, 'c')
+    await w.pass(30_000)
+    expect([splits, inner.orders.value.size, behind.orders.value.size]).toEqual([[[], []], 3, 3])
+  }),
+)

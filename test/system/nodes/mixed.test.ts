@@ -1,0 +1,27 @@
+// Members, edges, tabs and clients with hidden fields in one run, under crashes and broken connections.
+// @module-tag slow
+
+import { expect, test } from 'vitest'
+import type { NodeCode } from '../../../src/protocol/node'
+import { byDepth } from '../../support/depth'
+import { mixedRun } from './support/mixed-run'
+
+test('all nodes end with the same bytes, and each change counts once', () => {
+  for (let seed = 1; seed <= byDepth(10, 40, 2000); seed++)
+    expect(mixedRun(seed).problem, `seed ${seed}`).toBeUndefined()
+})
+
+test.each([
+  ['a server that is no member learns what the members have saved', 32],
+  ['a client tells a server that it follows another one now', 240],
+  ['a client tells a second server that has become a member', 462],
+  ['a store that becomes a follower again does not keep the records of its earlier outbox', 1424],
+])('%s', (_, seed) => {
+  expect(mixedRun(seed).problem).toBeUndefined()
+})
+
+test('also if each sync machine only receives until it has something to send', () => {
+  const code = (all: NodeCode): NodeCode => ({ ...all, sync: { ...all.sync, isLoaded: name => name !== 'sending' } })
+  for (let seed = 1; seed <= byDepth(10, 30, 2000); seed++)
+    expect(mixedRun(seed, {}, code).problem, `seed ${seed}`).toBeUndefined()
+})

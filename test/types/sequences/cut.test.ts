@@ -1,0 +1,63 @@
+// Long texts and lists are split into parts. Joining those in any order restores the same bytes.
+
+import { type AnyCrdt, type Delta, encode, list, reconcile, replica, richText } from 'meldkit'
+import { expect, test } from 'vitest'
+import { emptyContext } from '../../../src/clocks/causal-context'
+import { decodeState, encodeState } from '../../../src/protocol/sync/fragments/fragment'
+import { makeDelta } from '../../../src/replica/replica'
+import { history, typeOf } from '../../codec/golden'
+import { byDepth } from '../../support/depth'
+
+/** The parts of a state, each of `most` entries, as their bytes. */
+function partsOf(type: AnyCrdt, state: unknown, most: number): Uint8Array[] {
+  const parts: Uint8Array[] = []
+  let at: unknown
+  do {
+    const [part, next] = type.cutting?.next(state, at, most) ?? []
+    parts.push(encodeState(type, part))
+    at = next
+  } while (at !== undefined)
+  return parts
+}
+
+function together(
+  type: AnyCrdt,
+  { names, seen, ahead, chains, stamp }: Delta<AnyCrdt>,
+  parts: Uint8Array[],
+): Delta<AnyCrdt> {
+  const state = parts.reduce(
+    (all, part) => type.join(all, decodeState(type, part, seen)[0], emptyContext(), emptyContext(), null) as unknown,
+    type.bottom as unknown,
+  )
+  return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, state)
+}
+
+test.each(['text', 'list'])('%s: the parts of any version make the version, in any order', name => {
+  const type = typeOf(name)
+  for (let seed = 1; seed <= byDepth(4, 4, 500); seed++)
+    for (const version of history(name, 900 + seed, 30).slice(0, 3) as readonly Delta<AnyCrdt>[])
+      for (const most of [0, 1 / 16, 3]) {
+        const parts = partsOf(type, version.state, most)
+        const bytes = encode(type, version)
+        expect(encode(type, together(type, version, parts))).toEqual(bytes)
+        expect(encode(type, together(type, version, parts.reverse()))).toEqual(bytes)
+      }
+})
+
+test('a part of a list has at most the requested number of elements', () => {
+  const type = list<number>()
+  const [{ state, seen }] = reconcile(type, replica(type, 'a'), [1, 2, 3, 4, 5])
+  const sizes = partsOf(type, state, 2).map(part => type.cutting!.size(decodeState(type, part, seen)[0]))
+  expect(sizes).toEqual([2, 2, 1])
+})
+
+test.each([
+  [63, true],
+  [64, false],
+])('%i characters of one writer count as tangled: %s', (length, isTangled) => {
+  const type = richText()
+  const [{ state }] = reconcile(type, replica(type, 'a'), [{ text: 'x'.repeat(length), marks: { bold: true } }])
+  expect(type.cutting!.isTangled(state)).toBe(isTangled)
+  // A mark weighs as much as 64 characters.
+  expect(type.cutting!.size(state)).toBe(1 + length / 64)
+})
