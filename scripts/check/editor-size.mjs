@@ -44,7 +44,7 @@ async function bundle(contents, plugins) {
 }
 
 async function addedBy(name, type, plugins) {
-  const store = `export { causal, ${type} } from './src'; export { open } from './src/open'`
+  const store = `export { causal, ${type} } from './src'; export { open } from './src/store'`
   const before = await bundle(store, plugins)
   const after = await bundle(`${store}; export * from './src/edit/bindings/${name}'`, plugins)
   if (process.argv.includes('--files') && plugins.length > 0)

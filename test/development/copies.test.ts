@@ -15,7 +15,7 @@ afterAll(() => warn.mockRestore())
 /** Loads a bundled copy with the given `process` and the bundler's replacements. */
 async function copyOf(process?: unknown, define: Record<string, string> = {}): Promise<Copy> {
   const { outputFiles } = await build({
-    stdin: { contents: "export * from './src'; export { open } from './src/open'", resolveDir: root },
+    stdin: { contents: "export * from './src'; export { open } from './src/store'", resolveDir: root },
     bundle: true,
     format: 'cjs',
     platform: 'neutral',

@@ -91,7 +91,7 @@ test('the reference of draft: a bundle includes Immer only for draft and editing
   expect(await hasImmer("export { draft } from './src/index'")).toBe(true)
   expect(await hasImmer("export { editing } from './src/edit/index'")).toBe(true)
   const rest = "export { text, change } from './src/index'; export { undoOf } from './src/edit/index'"
-  expect(await hasImmer(`${rest}; export { open } from './src/open/index'`)).toBe(false)
+  expect(await hasImmer(`${rest}; export { open } from './src/store/index'`)).toBe(false)
 })
 
 describe('docs/store.md: handles', () => {

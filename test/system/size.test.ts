@@ -76,7 +76,7 @@ test('README.md has the size of the line that it shows for each primitive', asyn
 })
 
 test('roomClient adds at most 10,240 bytes to a store with both of its transports', async () => {
-  const store = `export { open } from './src/open'
+  const store = `export { open } from './src/store'
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
@@ -84,7 +84,7 @@ test('roomClient adds at most 10,240 bytes to a store with both of its transport
 })
 
 test('the inspector adds at most 15,100 bytes to a store', async () => {
-  const store = `export { open } from './src/open'`
+  const store = `export { open } from './src/store'`
   const added = (await bytesOf(`${store}\nexport * from './src/inspect'`, true)) - (await bytesOf(store, true))
   expect(added).toBeLessThanOrEqual(15_100)
 })
