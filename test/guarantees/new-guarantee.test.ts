@@ -44,7 +44,8 @@ const schemaOf = () => ({ best: highest(), likes: eventual(pnCounter()) })
 async function scenarioOf(): Promise<
   Scenario<NodeState & WithScores, NodeMessage, RaiseRequest, NodeReply, Uint8Array>
 > {
-  await features.peers.load()
+  // The simulator does not wait for code.
+  await Promise.all(Object.values(features).map(feature => feature.load()))
   const { node, codecs } = await withCode(() =>
     nodeMaker(planOf(schemaOf() as never), { sync: { isReliable: false } }, false, undefined),
   )
