@@ -7,7 +7,6 @@ import { inspectable } from '../core/base/inspect'
 import { once } from '../core/base/memo'
 import type { DataClass } from '../protocol/base/data-class'
 import type { NodeEffect } from '../protocol/kernel/node-event'
-import { settling } from '../protocol/outbox/settling'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { type AnyCrdt, fieldView } from '../types/contract'
@@ -15,10 +14,12 @@ import type { StructState } from '../types/struct'
 import type { RejectedChange, Rejection } from './access/rule-check'
 import { type Plan, shownFields } from './plan'
 
+export { settling } from '../protocol/outbox/settling'
+
 type Change = NonNullable<Extract<NodeEffect, { kind: 'rejected' }>['change']>
 
 /** Adds the change to a rejection. */
-function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Change): Rejection {
+export function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Change): Rejection {
   const { operation, before, delta } = change
   const type = plan[of]
   const fields = shownFields(plan.local).filter(
@@ -39,8 +40,6 @@ function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Cha
   // It is not enumerable, so that logging a rejection does not print whole fields.
   return Object.defineProperty(rejection, 'change', { value })
 }
-
-export const rejected = { settling, withChange } as const
 
 /** A server that rejects changes needs this module too. Loading its code from here lets the bundler share one copy. */
 export const loadDeciding = (): Promise<typeof import('../protocol/outbox/deciding')> =>

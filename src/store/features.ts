@@ -8,7 +8,7 @@ import { callsCode } from '../guarantees/runtimes'
 import { transfersCode } from '../runtime/connections/framing'
 import { lazy } from '../runtime/lazy'
 
-const settling = /* @__PURE__ */ lazy('rejected changes', () => import('../runtime/rejected-change'))
+const rejections = /* @__PURE__ */ lazy('rejected changes', () => import('../runtime/rejected-change'))
 
 export const features = {
   // Loaded by `open`, with their option or fields
@@ -32,9 +32,9 @@ export const features = {
   epochs: /* @__PURE__ */ lazy('changes of members', () => import('../guarantees/membership/epochs')),
   serving: /* @__PURE__ */ lazy('serving other stores', () => import('../protocol/outbox/serving')),
   deciding: /* @__PURE__ */ lazy('deciding about changes', () =>
-    settling.load().then(() => settling.get().loadDeciding()),
+    rejections.load().then(() => rejections.get().loadDeciding()),
   ),
-  settling,
+  rejections,
   transfers: transfersCode,
   uploading: /* @__PURE__ */ lazy('long uploads', () => import('../protocol/outbox/client/uploading')),
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../protocol/old-storage/old-storage')),

@@ -114,7 +114,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   const made = new Map<string, Part>([[schema.name, schema]])
   function makePart(name: string): Part | undefined {
     if (name === 'recovery') return features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
-    if (name === 'tabs') return features.serving.get().serving.tabsPart(options)
+    if (name === 'tabs') return serving().tabsPart(options)
     if (name === 'rows') return features.rows.get().rowsPartOf(plan, how, options, replicatedCode)
     if (name === 'calls' || name === 'actions') return features.calls.get().partOf(name, options)
     const owner = name === 'strong rows' ? 'strong' : name
@@ -147,20 +147,22 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
 }
 
 const epochs = () => features.epochs.get().epochs
+const serving = () => features.serving.get().serving
+const peers = () => features.peers.get().peers
 
 const outboxCode: OutboxCode = {
-  serving: () => features.serving.get().serving,
+  serving,
   deciding: () => features.deciding.get().deciding,
-  settling: () => features.settling.get().rejected.settling,
+  settling: () => features.rejections.get().settling,
   uploading: () => features.uploading.get().uploading,
 }
 
 const replicatedCode: ReplicatedCode = {
   oldStorage: () => features.oldStorage.get().oldStorage,
   offer: () => features.offer.get().offerAgain,
-  peers: () => features.peers.get().peers,
+  peers,
   sync: {
-    receiving: () => features.peers.get().peers.receiving,
+    receiving: () => peers().receiving,
     ranges: () => features.ranges.get().ranges,
     fragments: () => features.fragments.get().fragments,
     sending: () => features.sending.get().sending,

@@ -159,7 +159,7 @@ export class OpenStore implements StoreContext, ReportSource {
     const rejection = { by: peer, data: data.map(name => labelOf(this.plan, name)), reason, ...(rows && { rows }) }
     // The code that produced `change` is in `settling`, so that module is loaded.
     this.refusals.rejected(
-      change ? features.settling.get().rejected.withChange(rejection, this.plan, of as DataClass, change) : rejection,
+      change ? features.rejections.get().withChange(rejection, this.plan, of as DataClass, change) : rejection,
     )
   }
 

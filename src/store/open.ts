@@ -106,7 +106,7 @@ export const codeForPeers: readonly Loadable[] = [
   features.sending,
   features.serving,
   features.deciding,
-  features.settling,
+  features.rejections,
   ...codeForTransfers,
 ]
 

@@ -15,7 +15,7 @@ async function start() {
 }
 
 test('a server loads the code for its first client when it starts', async () => {
-  const needed = ['rules', 'peers', 'epochs', 'sending', 'serving', 'deciding', 'settling'] as const
+  const needed = ['rules', 'peers', 'epochs', 'sending', 'serving', 'deciding', 'rejections'] as const
   // Earlier tests in this process may have loaded it, so `isLoaded` would prove nothing.
   const loads = needed.map(name => vi.spyOn(features[name], 'load'))
   onTestFinished(() => void vi.restoreAllMocks())

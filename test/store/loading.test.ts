@@ -35,7 +35,7 @@ import { ownTime, pause, until } from './support'
 
 // Test files share their modules. A store that an earlier file has left running would load code here too.
 vi.hoisted(() => void vi.resetModules())
-// Its first load also loads `settling`.
+// Its first load also loads `rejections`.
 beforeAll(() => features.deciding.load())
 
 /** Forgets all lazy modules, as in a new worker of a page. Each load is listed, and waits for `gate`. */
@@ -275,12 +275,12 @@ test('outside browsers, open loads all types, so an import never waits', async (
 
 test.each([
   ['client', ['transfers', 'uploading']],
-  ['server', ['serving', 'settling', 'transfers', 'uploading']],
+  ['server', ['rejections', 'serving', 'transfers', 'uploading']],
 ] as const)('outside browsers, a %s opens with the code for %j', async (role, expected) => {
   const loads = unloaded()
   vi.unstubAllGlobals()
   await opened(cart(), { peers: [{ label: 'line', role, start: async () => async () => {} }] })
-  expect(loads.filter(name => /serving|settling|transfers|uploading/.test(name)).sort()).toEqual(expected)
+  expect(loads.filter(name => /serving|rejections|transfers|uploading/.test(name)).sort()).toEqual(expected)
 })
 
 test.each(['peer', 'import'])(
