@@ -122,7 +122,8 @@ function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
           throw error
         })
         .then(answer => {
-          ;[token, isLoggedIn] = [answer?.token, true]
+          token = answer?.token
+          isLoggedIn = true
         })
       await login
     },

@@ -144,7 +144,8 @@ function withText(line: Line, text: string): Line {
     )
     const parts = text.slice(to, at).match(/\ufffc|[^\ufffc]+/g) ?? []
     const added = parts.map(part => (part === objectUnit && objects.shift()) || { text: part, marks })
-    ;[from, to] = [start + length, at + length]
+    from = start + length
+    to = at + length
     return [...added, ...sliced(line.spans, start, from)]
   })
   return { ...line, text, spans }

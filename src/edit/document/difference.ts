@@ -54,7 +54,8 @@ export function difference(
     }
     const { text, spans } = stored[i] as Line
     for (const shown of [older[i], newer[j]]) Object.assign(shown as Line, { text, spans })
-    ;[from, to] = [i + 1, j + 1]
+    from = i + 1
+    to = j + 1
   }
 
   // The search of `editOf` is bounded, so it gets as few top-level blocks at a time as possible.
@@ -63,7 +64,8 @@ export function difference(
     .filter(([i, j]) => isStart(stored, i) && isStart(older, i) && isStart(newer, j))
   for (const [i, j] of pairs)
     if (isStart(stored, i + 1) && !isStart(newer, j + 1) && !newer[j + 1]?.key) revealParents(older, i, newer, j)
-  ;[from, to] = [0, 0]
+  from = 0
+  to = 0
   for (const [i, j] of [...cuts, [older.length, newer.length] as const]) {
     const lines = stored.slice(from, i)
     const was = older.slice(from, i)
@@ -71,7 +73,8 @@ export function difference(
     const isSame = (line: Line, k: number): boolean =>
       line.key === now[k]?.key && hasSameText(line, now[k]) && valuesEqual(line.block, now[k]?.block)
     structure.add(was.length === now.length && was.every(isSame) ? [] : editOf(lines, was, now)[0], lines)
-    ;[from, to] = [i, j]
+    from = i
+    to = j
   }
   return { inline: inline.steps, structure: structure.steps }
 }

@@ -31,7 +31,8 @@ function refined<T>(pairs: readonly Pair[], older: T[], newer: T[], match: (a: T
   const all = [...pairs, [older.length, newer.length] as const].flatMap<Pair>(([i, j]) => {
     const found = from < i && to < j ? match(older.slice(from, i), newer.slice(to, j)) : []
     const moved = found.map(([x, y]): Pair => [from + x, to + y])
-    ;[from, to] = [i + 1, j + 1]
+    from = i + 1
+    to = j + 1
     return [...moved, [i, j]]
   })
   return all.slice(0, -1)
@@ -183,7 +184,8 @@ function matchSiblings(older: readonly Tree[], all: readonly Tree[]): Tree[] {
     if (a.lines?.length === 1 && b.lines?.length === 1) (b.lines[0] as FormatLine).key = a.lines[0]?.key as Line
     else if (a.lines && b.lines) matchLines(a.lines as FormatLine[], b.lines as FormatLine[])
     result.push(a.children && b.children ? { ...b, children: matchSiblings(a.children, b.children) } : b)
-    ;[from, to] = [i + 1, j + 1]
+    from = i + 1
+    to = j + 1
   }
   return result
 }

@@ -158,7 +158,9 @@ export function streamNotices(
     let holds = voids
     let round = 0
     const versions = codec.decode(whole, from => {
-      ;[news, holds, round] = [readBoth(from), readBoth(from), from.head.uint()]
+      news = readBoth(from)
+      holds = readBoth(from)
+      round = from.head.uint()
     })
     if (part.from !== sender) {
       if (!isEnding()) apply(versions, news)
@@ -189,7 +191,8 @@ export function streamNotices(
       ]
     },
     forget() {
-      ;[voids, sentRound] = [noDots(), 0]
+      voids = noDots()
+      sentRound = 0
       turns = { ...turns, unused: [] }
     },
     reportSaved() {

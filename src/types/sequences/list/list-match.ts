@@ -297,7 +297,8 @@ function pairInOrder(old: readonly Entry[], wanted: readonly Entry[], isEqual: (
   const edits = replacements(old.length, wanted.length, (a, b) => isEqual(old[a] as Entry, wanted[b] as Entry))
   for (const { at, removed, to } of [...edits, { at: old.length, removed: 0, to: 0 }]) {
     while (i < at) pair(old[i++], wanted[j++])
-    ;[i, j] = [at + removed, to]
+    i = at + removed
+    j = to
   }
 }
 

@@ -29,7 +29,9 @@ export function elementChanges(older: TextState, newer: TextState): readonly Tex
   const retain = (count: number): void => {
     if (count > 0 && (inserted || deleted)) {
       changes.push(...stepsOf(kept, inserted, deleted))
-      ;[kept, inserted, deleted] = [0, '', 0]
+      kept = 0
+      inserted = ''
+      deleted = 0
     }
     kept += count
   }
