@@ -52,7 +52,7 @@ import {
   informClients,
   keepMark,
   numberChanges,
-  refusesAsk,
+  refuseIfStopped,
   returnMark,
   saveWitnessed,
   witness,
@@ -114,7 +114,7 @@ export function recoveryPart(
       const { to } = message
       // A peer that sends such a message before its handshake runs an earlier release, which sends no handshake.
       if (isReliable && (to === 'strong' || to === 'quorum')) countHandshake(context, from)
-      return refusesAsk(context, from, message)
+      return refuseIfStopped(context, from, message)
     },
     message(context, from, report) {
       if (isVoter(context, from)) (hasVote(context) ? receiveReport : witness)(context, from, report)

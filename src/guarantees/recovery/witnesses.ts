@@ -186,7 +186,7 @@ export function checkReturned(
  * Requests are dropped until the stop is saved. If another process has the later data, the client then retries with
  * that data.
  */
-export function refusesAsk(context: RecoveryContext, from: string, message: NodeMessage): boolean {
+export function refuseIfStopped(context: RecoveryContext, from: string, message: NodeMessage): boolean {
   const { loss, savedLoss, stopToken, refused } = context.recovery
   const { to, name, key } = message as { readonly to: string; readonly name?: AskName; readonly key?: string }
   if ((to !== 'strong' && to !== 'quorum') || !name || !key) return false

@@ -318,7 +318,7 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
     note(context, 'weak slot forbidden')
     return
   }
-  if (known === undefined && !hasRoom(context, at, field)) {
+  if (known === undefined && !tryMakeRoom(context, at, field)) {
     note(context, 'weak field full')
     return
   }
@@ -333,8 +333,8 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
   shareSlot(context, at, writer, slot, isPlain ? repeatDelayOf(field) : undefined)
 }
 
-/** Returns true if another writer fits. Evicts a tombstone if necessary. */
-function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: WeakTimes): boolean {
+/** Evicts a tombstone if the field is full. Returns true if another writer fits. */
+function tryMakeRoom(context: WeakContext, at: number, { writersMax, isCarried }: WeakTimes): boolean {
   const { slots } = fieldAt(context, at)
   if ((isCarried ? carriedSlots(context.weak) : slots.size) < writersMax) return true
   for (const [writer, { content }] of champEntries(slots)) {
