@@ -1,8 +1,4 @@
-/**
- * The helpers with which parts add effects to a step: messages, writes, replies and timers.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins.
- */
+/** The helpers with which parts add effects to a step: messages, writes, replies and timers. */
 
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import type { Moment } from '../../core/base/protocol'

@@ -1,9 +1,4 @@
-/**
- * The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins. *Dots* are the ids of changes: a
- * writer and a counter.
- */
+/** The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { OperationId } from '../../core/base/outcome'

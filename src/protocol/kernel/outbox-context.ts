@@ -1,11 +1,4 @@
-/**
- * Reads and updates the outbox state during a step of the node. `state/outbox-state.ts` describes that state.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. An
- * *edge* is a server that is itself a follower. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). *Confirmed state* is a store's data without its pending changes.
- */
+/** Reads and updates the outbox state during a step. `state/outbox-state.ts` describes that state. */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { getOf } from '../../clocks/replica-map'

@@ -1,9 +1,4 @@
-/**
- * The interface between the kernel and the parts of a node.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins. An *epoch* is a numbered version of
- * the list of voting members.
- */
+/** The interface between the kernel and the parts of a node. docs/internals/node.md defines the terms. */
 
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import type { Moment } from '../../core/base/protocol'

@@ -1,20 +1,17 @@
 /**
- * The part of a node that handles eventual and causal data. It dispatches each event by the node's role, and detects a
- * stalled sync.
+ * The part of a node that handles eventual and causal data. It dispatches each event by the node's role.
  *
- * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
- * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab. An *edge*
- * is a server that is itself the client of a central server.
+ * Start here, with docs/internals/outbox.md, which defines the terms. One client and one server need only `client/`,
+ * `server/` and `rejections/`.
  */
 
-import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
+import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { classes } from '../base/data-class'
-import { commonDots, hasDots } from '../base/ledger'
+import { hasDots } from '../base/ledger'
 import { reply } from '../kernel/effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import {
-  allContacts,
   byClass,
   followerOf,
   isConnected,
@@ -49,62 +46,20 @@ import {
 } from '../replicated/part'
 import { refuseMovedFields } from '../schema-versions/moved-fields'
 import type { NodeState } from '../state/node-state'
-import type { Contact, Follower, OutboxState, TimerName } from '../state/outbox-state'
+import type { OutboxState, TimerName } from '../state/outbox-state'
 import { endOf } from '../state/pages'
 import { editionOf } from '../storage/old-editions'
 import { loadOutbox } from '../storage/outbox-records'
 import { outboxCodec } from '../wire/outbox-codec'
+import type { Role } from '../wire/outbox-messages'
 import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
 import { endLinksAndResets, requestSavedReports } from './client/follow'
 import { checkpoint, guarded, type Message, receive, showJoined } from './client/receive'
 import { arrange, connected, firstRole, forget } from './client/roles'
 import { startFollower, trimOutbox } from './client/shown'
+import { checkStall, watchStall } from './client/stall'
 import { submitAll } from './client/submit'
 import type { OutboxSettings } from './common/settings'
-
-const stallMs = 10_000
-const stallDoublingsMax = 5
-
-/** Returns a fingerprint of a follower's sync progress, or an empty string if it waits for nothing. */
-function progressOf(context: StepContext): string {
-  const upstream = upstreamOf(context)
-  const isAsking = allContacts(context).some(({ source }) => source?.isOpen === false)
-  const { role, path } = upstream?.hello ?? {}
-  // An edge server that is cut off from its own server can only accept entries provisionally.
-  const isOpen = ({ outbox, provisional }: Follower): boolean =>
-    role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
-  const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
-  if (!isAsking && !isWaiting) return ''
-  const decided = classes.map(of => {
-    const { outbox, reset } = followerOf(context, of)
-    return `${outbox.first} ${countDots(commonDots(outbox.dots, syncedOf(context, of).seen))} ${!reset}`
-  })
-  // A slow connection may still be delivering.
-  const nowMs = context.moment.monotonicMs
-  const isDelivering = ({ event, source, isSlow, upload }: Contact): boolean =>
-    source !== undefined && (isSlow || context.traffic.isBusy(event.peer, 'data') || nowMs < (upload?.dueMs ?? nowMs))
-  const isBusy = isResetting(context) || context.outbox.fence?.awaitsResult || allContacts(context).some(isDelivering)
-  return `${decided} ${upstream?.queue.length} ${isBusy ? nowMs : ''}`
-}
-
-/** Starts the stall timer if the follower waits for something. */
-function watchStall(context: StepContext): void {
-  if (context.outbox.timers.stall) return
-  const mark = progressOf(context)
-  const { count } = context.outbox.stall
-  if (mark === '' && count === 0) return
-  setOutbox(context, { stall: { mark, count: mark === '' ? 0 : count } })
-  if (mark !== '') startTimer(context, 'stall', stallMs << Math.min(count, stallDoublingsMax))
-}
-
-/** Restarts the sync if there was no progress since the timer was set. */
-function checkStall(context: StepContext, settings: OutboxSettings): void {
-  const { stall } = context.outbox
-  const mark = progressOf(context)
-  const isStalled = mark !== '' && mark === stall.mark
-  setOutbox(context, { stall: { mark, count: isStalled ? stall.count + 1 : 0 } })
-  if (isStalled) settings.settling().restartSync(context, settings)
-}
 
 export function replicatedPart(settings: OutboxSettings): Part {
   const part: Part<unknown, Message, ReplicatedRequest> = {
@@ -148,24 +103,12 @@ export function replicatedPart(settings: OutboxSettings): Part {
 }
 
 function start(context: StepContext, settings: OutboxSettings, event: NodeStart): void {
-  const { options } = settings
   const previous = event.previous && isFollower(event.previous) ? event.previous : undefined
   loadClasses(context, settings, event)
   for (const part of context.parts) part.classesLoaded?.(context, event)
   const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
-  const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
-  const decides = options.decides || options.isRelayed || wasEdge || isVoter(context)
-  const isEdge = decides && (options.dials > 0 || wasEdge)
-  const expectsServer =
-    context.outbox.expectsServer || options.dials > 0 || isEdge || previous?.outbox.expectsServer === true
-  setOutbox(context, { decides, isEdge, expectsServer })
-  const role = firstRole(context, settings)
-  setOutbox(context, {
-    role,
-    earlierOwners: previous ? [...previous.outbox.earlierOwners, ownerOf(previous.self)] : [],
-  })
-  if (previous !== undefined) raiseContacted(context, previous.outbox.contacted)
-  const isCloser = options.hasPeers && raiseContacted(context, 'none')
+  const role = startRole(context, settings, previous)
+  const isCloser = settings.options.hasPeers && raiseContacted(context, 'none')
   for (const { of, ...found } of stored) {
     if (editionOf(syncedOf(context, of).seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
       // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
@@ -192,6 +135,24 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     event,
   )
   findWriters(context, event)
+}
+
+/** Sets the first role, from the options, the storage and the follower that this node replaces. */
+function startRole(context: StepContext, settings: OutboxSettings, previous: NodeState | undefined): Role {
+  const { options } = settings
+  const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
+  const decides = options.decides || options.isRelayed || wasEdge || isVoter(context)
+  const isEdge = decides && (options.dials > 0 || wasEdge)
+  const expectsServer =
+    context.outbox.expectsServer || options.dials > 0 || isEdge || previous?.outbox.expectsServer === true
+  setOutbox(context, { decides, isEdge, expectsServer })
+  const role = firstRole(context, settings)
+  setOutbox(context, {
+    role,
+    earlierOwners: previous ? [...previous.outbox.earlierOwners, ownerOf(previous.self)] : [],
+  })
+  if (previous !== undefined) raiseContacted(context, previous.outbox.contacted)
+  return role
 }
 
 function request(context: StepContext, settings: OutboxSettings, event: RequestEvent<ReplicatedRequest>): void {

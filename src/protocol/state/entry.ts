@@ -1,8 +1,4 @@
-/**
- * The entries of an outbox, and their encoding for the disk and for connections.
- *
- * *Dots* are the ids of changes: a writer and a counter.
- */
+/** The entries of an outbox, and their encoding for the disk and for connections. */
 import { type CausalContext, emptyContext, rangeContext, subtractContexts } from '../../clocks/causal-context'
 import { counterMax } from '../../clocks/dot'
 import { stampMax } from '../../clocks/hlc'

@@ -1,11 +1,8 @@
 /**
- * The states of a *link*: the exchange of pending changes (*entries*) with one peer, for eventual or for causal data.
- * Its sending and its receiving side are independent state machines. The other `link-*.ts` files have
- * their transitions, and docs/internals/outbox.md has a table.
+ * The states of a link: the exchange of entries with one peer, for one class. Its sending and its receiving side are
+ * independent state machines.
  *
- * *Dots* are the ids of changes: a writer and a counter. A *submit* is a message with entries, and a *restart* is a
- * submit that begins with the first undecided one. An *authority* is a server that decides about entries. A *neighbor*
- * only holds them, like a tab. A *void* is a rejected change, and a *repair* returns lost changes to a server.
+ * `outbox/common/link-*.ts` have their transitions, and docs/internals/outbox.md has a diagram.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

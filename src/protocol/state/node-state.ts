@@ -1,9 +1,4 @@
-/**
- * The options and the state of a node.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins. A *token* is the sequence number of a
- * disk write. An *epoch* is a numbered version of the list of voting members.
- */
+/** The options and the state of a node. docs/internals/node.md defines the terms. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'

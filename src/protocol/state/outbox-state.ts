@@ -1,13 +1,6 @@
 /**
  * The state of the outbox protocol: this store's role, its peers, and for each class the ledger and the pending
- * changes. docs/internals/outbox.md explains the protocol.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
- * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. A *neighbor*
- * is another follower, such as a tab. An *edge* is a server that is itself a follower. An *equal* is a store without
- * any server, whose changes are final at once. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same ids, no
- * visible content. A *repair* returns lost changes to a server, and a *reset* fetches its whole state again.
+ * changes. docs/internals/outbox.md explains the protocol, and defines its terms.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

@@ -1,8 +1,6 @@
 /**
- * The outbox: pending changes (*entries*) in order. They are grouped into *pages*. A full page also keeps their *join*,
- * the merge of their deltas, so a long outbox opens and uploads in few merges.
- *
- * *Dots* are the ids of changes: a writer and a counter.
+ * The outbox: entries in order, grouped into pages. A full page also keeps the join of its entries, so a long outbox
+ * opens and uploads in few merges.
  */
 
 import {

@@ -1,9 +1,4 @@
-/**
- * The fields that this node may not read, and the partial copies that it sends to peers with a `read` list.
- *
- * A *class* is all eventual fields, or all causal ones. *Confirmed state* is a store's data without its pending
- * changes.
- */
+/** The fields that this node may not read, and the partial copies that it sends to peers with a `read` list. */
 
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'

@@ -1,9 +1,4 @@
-/**
- * Chooses the pending changes (*entries*) that a peer needs. A *batch* is the content of one submit.
- *
- * *Dots* are the ids of changes: a writer and a counter. An *authority* is a server that decides about entries. A
- * *neighbor* only holds them, like a tab. A *restart* sends the outbox from its beginning.
- */
+/** Chooses the entries that a peer needs. A batch is the content of one submit. */
 
 import { type CausalContext, contextLeq, emptyContext, joinContexts } from '../../../clocks/causal-context'
 import { logItems } from '../../../core/collections/log'

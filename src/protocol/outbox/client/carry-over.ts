@@ -1,12 +1,6 @@
 /**
  * Moves pending changes between stores: through an export, or when a tab takes over a storage. They stay separate, so
  * each still gets its own verdict.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same ids, no
- * visible content. To *settle* is to rebase the outbox past a rejection. An *edge* is a server that is itself the
- * client of a central server.
  */
 
 import {

@@ -1,11 +1,5 @@
 /**
  * The follower's side of the handshake. It syncs with its upstream, or else with all neighbors that have none either.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
- * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
- * state again. A *link* is the state of the sync with one peer.
  */
 
 import {

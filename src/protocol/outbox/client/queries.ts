@@ -1,10 +1,4 @@
-/**
- * Queries about a node's server and pending changes, for status, receipts and closing.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. A *neighbor* is another follower, such as a tab. The *ledger* lists
- * the rejected changes (*voids*), and those whose content a server has lost (*missing*).
- */
+/** Queries about a node's server and pending changes, for status, receipts and closing. */
 
 import {
   type CausalContext,

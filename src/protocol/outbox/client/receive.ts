@@ -1,10 +1,4 @@
-/**
- * Handles the messages that a follower gets from the peers that it syncs from. `outbox/serving.ts` routes the rest.
- *
- * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The
- * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). An *edge* is a
- * server that is itself the client of a central server.
- */
+/** Handles the messages that a follower gets from the peers that it syncs from. `outbox/serving.ts` routes the rest. */
 
 import {
   type CausalContext,
@@ -43,7 +37,7 @@ import { asked } from '../../state/link'
 import { markNeedsUpgrade } from '../../sync/core/receive-changes'
 import type { SyncState } from '../../sync/core/sync-state'
 import type { ClassMessage } from '../../wire/node-message'
-import type { Body, OutboxMessage, Reason } from '../../wire/outbox-messages'
+import type { Body, BodyOf, OutboxMessage, Reason } from '../../wire/outbox-messages'
 import { restarted } from '../common/link-sending'
 import type { OutboxSettings } from '../common/settings'
 import { adoptLedger, endLinks, receiveAnswer, restartMachine } from './follow'
@@ -55,7 +49,7 @@ import { uploadingIn } from './submit'
  * Adds new voids to the ledger. Returns false if they contradict confirmed state, which only those from another
  * follower can.
  */
-function receiveVoids(
+function tryAddVoids(
   context: StepContext,
   settings: OutboxSettings,
   { of, dots, reasons }: { readonly of: DataClass; readonly reasons: readonly Reason[] } & Pick<Reason, 'dots'>,
@@ -71,41 +65,6 @@ function receiveVoids(
   if (reset === undefined) adoptLedger(context, settings, of, ledger)
   else setFollower(context, of, { reset: { ...reset, ledger } })
   return true
-}
-
-export type Message = ClassMessage | OutboxMessage
-
-/** Returns a function that rolls the step back to this point. */
-export function checkpoint(context: StepContext): () => void {
-  const { eventual, causal, outbox, partial, token } = context
-  const effects = context.effects.length
-  const gained = context.gained.length
-  return () => {
-    Object.assign(context, { eventual, causal, outbox, partial, token })
-    context.effects.length = effects
-    context.gained.length = gained
-    context.joined.length = 0
-  }
-}
-
-/** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
-export function guarded(context: StepContext, from: string, run: () => void, message?: Message): void {
-  const restore = checkpoint(context)
-  try {
-    run()
-  } catch (error) {
-    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
-    restore()
-    const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
-    if (error instanceof DecodeError && error.code === 'upgrade') {
-      // The peer has a newer schema, so block its later entries too.
-      for (const each of of ? [of] : classes) {
-        moveLink(context, from, each, asked)
-        const sync = context[each].sync as SyncState<never>
-        if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
-      }
-    } else disconnect(context, from, error.message)
-  }
 }
 
 export function receive(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
@@ -148,34 +107,84 @@ export function showJoined(context: StepContext, settings: OutboxSettings): bool
 
 export function receiveAsFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   const contact = contactOf(context, from)
-
   const isOpen = isSourceOpen(context, from)
   const isFromUpstream = isOpen && isUpstream(context, from)
   if (body.kind === 'answer') {
     receiveAnswer(context, settings, from, body)
     arrange(context, settings)
-  } else if (body.kind === 'again' || (body.kind === 'voids' && isOpen && !receiveVoids(context, settings, body))) {
-    if (contact.source === undefined) return
-    if (isUpstream(context, from)) endLinks(context, settings)
-    else setContact(context, from, { source: undefined })
-    arrange(context, settings)
-  } else if (body.kind === 'resend') {
-    if (contact.upload) uploadingIn(context, settings).beforeResend({ context, settings, to: from, of: body.of })
-    moveLink(context, from, body.of, restarted, body.isSplit)
-    noteOnLink(context, from, body.of, { received: emptyContext() })
-  } else if (body.kind === 'saved' && isFromUpstream) {
-    const { savedBy } = followerOf(context, body.of)
-    const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
-    if (body.by.length > 0)
-      setFollower(context, body.of, {
-        savedBy: body.by.map(({ name, dots }) => ({ name, dots: joinContexts(known(name), dots) })),
-      })
-    dropSaved(context, settings[body.of], body.dots)
-  } else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
+  } else if (body.kind === 'again' || (body.kind === 'voids' && isOpen && !tryAddVoids(context, settings, body)))
+    followAgain(context, settings, from)
+  else if (body.kind === 'resend') receiveResend(context, settings, from, body)
+  else if (body.kind === 'saved' && isFromUpstream) receiveSaved(context, settings, body)
+  else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
   else if (body.kind === 'confirmed' && isFromUpstream)
     uploadingIn(context, settings).receiveConfirmed({ context, settings, to: from, of: body.of }, body)
-  else if (body.kind === 'clock' && isFromUpstream) {
-    for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
-    context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
-  } else if (!isAuthorityPeer(contact)) settings.serving().receiveFromFollower(context, settings, from, body)
+  else if (body.kind === 'clock' && isFromUpstream) receiveClock(context, body)
+  else if (!isAuthorityPeer(contact)) settings.serving().receiveFromFollower(context, settings, from, body)
+}
+
+/** Repeats the handshake with a peer that this store syncs from. */
+function followAgain(context: StepContext, settings: OutboxSettings, from: string): void {
+  if (contactOf(context, from).source === undefined) return
+  if (isUpstream(context, from)) endLinks(context, settings)
+  else setContact(context, from, { source: undefined })
+  arrange(context, settings)
+}
+
+function receiveResend(context: StepContext, settings: OutboxSettings, from: string, body: BodyOf<'resend'>): void {
+  if (contactOf(context, from).upload)
+    uploadingIn(context, settings).beforeResend({ context, settings, to: from, of: body.of })
+  moveLink(context, from, body.of, restarted, body.isSplit)
+  noteOnLink(context, from, body.of, { received: emptyContext() })
+}
+
+function receiveSaved(context: StepContext, settings: OutboxSettings, body: BodyOf<'saved'>): void {
+  const { savedBy } = followerOf(context, body.of)
+  const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
+  if (body.by.length > 0)
+    setFollower(context, body.of, {
+      savedBy: body.by.map(({ name, dots }) => ({ name, dots: joinContexts(known(name), dots) })),
+    })
+  dropSaved(context, settings[body.of], body.dots)
+}
+
+/** The server has lowered a timestamp of this store. Corrects the clock, and those of the stores behind this one. */
+function receiveClock(context: StepContext, body: BodyOf<'clock'>): void {
+  for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
+  context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
+}
+
+export type Message = ClassMessage | OutboxMessage
+
+/** Returns a function that rolls the step back to this point. */
+export function checkpoint(context: StepContext): () => void {
+  const { eventual, causal, outbox, partial, token } = context
+  const effects = context.effects.length
+  const gained = context.gained.length
+  return () => {
+    Object.assign(context, { eventual, causal, outbox, partial, token })
+    context.effects.length = effects
+    context.gained.length = gained
+    context.joined.length = 0
+  }
+}
+
+/** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
+export function guarded(context: StepContext, from: string, run: () => void, message?: Message): void {
+  const restore = checkpoint(context)
+  try {
+    run()
+  } catch (error) {
+    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
+    restore()
+    const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
+    if (error instanceof DecodeError && error.code === 'upgrade') {
+      // The peer has a newer schema, so block its later entries too.
+      for (const each of of ? [of] : classes) {
+        moveLink(context, from, each, asked)
+        const sync = context[each].sync as SyncState<never>
+        if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
+      }
+    } else disconnect(context, from, error.message)
+  }
 }

@@ -1,10 +1,6 @@
 /**
  * Tracks a store's peers, and chooses its first role. It also connects a client to its only server; `outbox/arrange.ts`
  * handles all other topologies.
- *
- * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
- * *upstream* is the peer that it gets confirmed state from. An *edge* is a server that is itself the client of a
- * central server. A *link* is the state of the sync with one peer.
  */
 
 import { countDots } from '../../../clocks/causal-context'

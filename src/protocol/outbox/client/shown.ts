@@ -1,10 +1,4 @@
-/**
- * Maintains `shown`, the replica that the application sees: confirmed state merged with the undecided entries of the
- * outbox.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. *Confirmed state* is a store's data without its pending changes.
- */
+/** Maintains `shown`, the replica that the application sees: confirmed state merged with the undecided entries. */
 
 import {
   type CausalContext,

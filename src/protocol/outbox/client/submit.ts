@@ -1,11 +1,4 @@
-/**
- * Sends the outbox, in order, to the server and to neighbors. A *join* is several entries merged into one delta, and a
- * *restart* sends the outbox from its beginning.
- *
- * A *class* is all eventual fields, or all causal ones. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
- * *neighbor* is another follower, such as a tab.
- */
+/** Sends the outbox, in order, to the server and to neighbors. */
 
 import { contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
 import { encode } from '../../../replica/encode'

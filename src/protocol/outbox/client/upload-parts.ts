@@ -1,6 +1,5 @@
 /**
- * Cuts a long outbox into *parts*: runs of whole entries, each of which the receiver can take alone. An *entry* is one
- * pending change or transaction, and a *page* is a stored batch of them. *Dots* are the ids of changes.
+ * Cuts a long outbox into parts: runs of whole entries, each of which the receiver can take alone.
  *
  * Sizes are estimates of the bytes before compression.
  */

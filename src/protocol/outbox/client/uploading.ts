@@ -1,9 +1,6 @@
 /**
- * The lazy module for long uploads. It sends the outbox in parts (`upload-parts.ts`), and limits those *in flight*:
- * sent to a server, and not acknowledged yet. Each part is decided alone, so a break loses only those.
- *
- * *Dots* are the ids of changes: a writer and a counter. An *authority* is a server that decides about pending changes
- * (*entries*). A *join* is several entries merged into one delta.
+ * The lazy module for long uploads. It sends the outbox in parts (`upload-parts.ts`), and limits those in flight: sent
+ * to a server, and not acknowledged yet. Each part is decided alone, so a break loses only those.
  */
 
 import {

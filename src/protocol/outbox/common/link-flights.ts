@@ -1,6 +1,4 @@
-/**
- * The transitions of a link's sending side that only lazy modules need. `state/link.ts` describes the states and terms.
- */
+/** The transitions of a link's sending side that only lazy modules need. `state/link.ts` describes the states. */
 
 import { assertTransition, type Flight, type Link, linkWith } from '../../state/link'
 import { restarted, skippedTo } from './link-sending'

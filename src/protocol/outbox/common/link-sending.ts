@@ -1,4 +1,4 @@
-/** The transitions of a link's sending side. `state/link.ts` describes the states and the terms. */
+/** The transitions of a link's sending side. `state/link.ts` describes the states. */
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import { assertTransition, type Link, linkWith } from '../../state/link'

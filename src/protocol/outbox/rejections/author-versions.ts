@@ -1,12 +1,9 @@
 /**
- * Finds the versions against which a pending change (an *entry*) is rebased after a rejection.
+ * Finds the versions against which an entry is rebased after a rejection.
  *
  * Tabs make entries concurrently, so an entry can follow a rejected change that its author never saw. Rebasing a
  * counter reset past that change would make it remove too much. Such an author gets versions with only the entries that
  * it saw.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change. A *blank* is the placeholder
- * that replaces a rejected change: the same ids, no visible content.
  */
 
 import {

@@ -1,9 +1,6 @@
 /**
- * Finds the pending changes (*entries*) that were made on top of an *overturned* one: a change that the server had
- * confirmed, then lost, and has now rejected. The client no longer has it as a separate change, and so cannot rebase
- * past it.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change.
+ * Finds the entries that were made on top of an *overturned* change: one that the server had confirmed, then lost, and
+ * has now rejected. The client no longer has it as a separate change, and so cannot rebase past it.
  */
 
 import {

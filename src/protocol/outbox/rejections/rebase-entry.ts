@@ -1,10 +1,6 @@
 /**
- * One step of *settling*, the pass that rebases pending changes (*entries*) after a rejection. An entry becomes its
- * blank, or the change that its author would have made without the rejected ones before it.
- *
- * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
- * whose content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same
- * ids, no visible content.
+ * One step of settling, for clients and servers alike. An entry becomes its blank, or the change that its author would
+ * have made without the rejected ones before it.
  */
 
 import {

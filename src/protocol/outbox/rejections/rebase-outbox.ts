@@ -1,12 +1,6 @@
 /**
- * *Settles* the outbox after a rejection: one pass removes the rejected content, rebases the later changes, and reports
- * to the application. A *drop* is a refusal that the server does not record.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. A *neighbor* is another follower, such as a tab. The *ledger* lists
- * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
- * that replaces a rejected change: the same ids, no visible content. An *edge* is a server that is itself the client of
- * a central server.
+ * Settles the outbox after a rejection: one pass removes the rejected content, rebases the later changes, and reports
+ * to the application.
  */
 
 import {
@@ -163,8 +157,13 @@ export function settleOutbox(
   const isPlain = base === undefined && dropped === undefined && !hasMissing(ledger)
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
+  restartLinks(context, of, outbox.first - before.first, dropped !== undefined)
+}
+
+/** Makes all links send the settled entries, whose positions are `shift` higher than before. */
+function restartLinks(context: StepContext, of: DataClass, shift: number, isAfterDrop: boolean): void {
   for (const [name, contact] of context.outbox.contacts) {
-    if (isAuthorityPeer(contact) && !dropped) moveLink(context, name, of, rebased, outbox.first - before.first)
+    if (isAuthorityPeer(contact) && !isAfterDrop) moveLink(context, name, of, rebased, shift)
     else moveLink(context, name, of, restarted)
     if (contact[of].receiving.state === 'open') moveLink(context, name, of, blocked)
     noteOnLink(context, name, of, { received: emptyContext() })
