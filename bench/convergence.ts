@@ -4,7 +4,7 @@
  * A type that fails is measured but not ranked, because it solves an easier problem.
  */
 import type { CounterShape, Library, MapShape, Replicated, SetShape, TextShape } from './peers/peer'
-import { below, type Random, random, shuffled } from './random'
+import { below, type Random, random, shuffled } from './shared/random'
 
 /** By shape, `passed` or the first law that failed, in a sentence. */
 export type Verdicts = Readonly<Record<string, string>>

@@ -9,7 +9,7 @@ import { undoOf } from 'meldkit/edit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, rulesOf } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { random, shuffled } from './random'
+import { random, shuffled } from './shared/random'
 
 const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
 const schema = { note: eventual(text()), tags: eventual(addWinsSet<string>()), count: eventual(pnCounter()) }

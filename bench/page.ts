@@ -3,7 +3,7 @@ import { jobs } from './jobs'
 import type { Job } from './jobs/job'
 import { peers } from './peers'
 import { bestOfOurs, type Laws, lawTable, type Results, report, winnersOf } from './report'
-import { paragraphs, type RunInfo, runLine } from './store/run-line'
+import { paragraphs, type RunInfo, runLine } from './shared/run-line'
 
 export interface Run extends RunInfo {
   readonly laws: Laws

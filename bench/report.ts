@@ -4,8 +4,8 @@ import type { Verdicts } from './convergence'
 import type { Lookup } from './jobs/goal'
 import type { Job, Measured } from './jobs/job'
 import { type Peer, peers, titleOf } from './peers'
-import { markdown } from './store/figures'
-import { goalsLine, paragraphs, type Verdict, verdictOf } from './store/run-line'
+import { markdown } from './shared/figures'
+import { goalsLine, paragraphs, type Verdict, verdictOf } from './shared/run-line'
 
 /** By job, then by peer. */
 export type Results = ReadonlyMap<string, Map<string, Measured>>

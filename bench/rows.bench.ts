@@ -10,7 +10,6 @@ import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type RowFilter, rulesOf, type Store } from 'meldkit/store'
-import { type Meter, meteredSocket } from './metered-socket'
 import {
   answerOf,
   args,
@@ -26,7 +25,8 @@ import {
   type Usage,
   withServer,
 } from './row-processes'
-import { medians } from './store/figures'
+import { medians } from './shared/figures'
+import { type Meter, meteredSocket } from './shared/metered-socket'
 
 type Order = {
   readonly owner: string

@@ -8,7 +8,6 @@ import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, rulesOf, type Store, type WindowQuery } from 'meldkit/store'
-import { meteredSocket } from './metered-socket'
 import {
   args,
   completed,
@@ -20,7 +19,8 @@ import {
   type Usage,
   withServer,
 } from './row-processes'
-import { medians } from './store/figures'
+import { medians } from './shared/figures'
+import { meteredSocket } from './shared/metered-socket'
 
 type Issue = { readonly team: number; readonly status: string; readonly created: number; readonly title: string }
 

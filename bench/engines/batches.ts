@@ -4,7 +4,7 @@ import { connect } from '@nats-io/transport-node'
 import { change, encode, eventual, lwwMap, pnCounter, replica } from 'meldkit'
 import { natsRelay } from 'meldkit/engine/nats'
 import { open } from 'meldkit/store'
-import { median } from '../store/figures'
+import { median } from '../shared/figures'
 
 const keys = 10_000
 /** The limit on unacknowledged messages without batching. */

@@ -1,5 +1,5 @@
 /** Interleaves several variants of a task, so that machine load affects them equally. */
-import { median } from '../store/figures'
+import { median } from '../shared/figures'
 
 /** The median milliseconds of each variant. */
 export type Medians = Readonly<Record<string, number>>

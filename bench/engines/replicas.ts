@@ -6,7 +6,7 @@ import { randomFrom, randomInt } from 'meldkit/quorum'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { messagePort } from 'meldkit/transport/message-port'
-import { median } from '../store/figures'
+import { median } from '../shared/figures'
 
 const schema = { map: eventual(lwwMap<number>()) }
 const keys = 10_000

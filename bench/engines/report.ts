@@ -1,6 +1,6 @@
 /** The page on engines in docs/benchmarks/. */
-import { figure, markdown } from '../store/figures'
-import { runLine } from '../store/run-line'
+import { figure, markdown } from '../shared/figures'
+import { runLine } from '../shared/run-line'
 import type { Edits, What } from './batches'
 import type { Medians } from './pairs'
 import type { ServiceTimes } from './replicas'

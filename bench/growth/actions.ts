@@ -1,9 +1,9 @@
 /** The commands of a measured process, which runs a server or some clients. */
 import type { Content } from '../load/peer'
 import { usageActions } from '../load/server'
-import { nowMs, turn } from '../store/clock'
-import { median } from '../store/figures'
-import { wire } from '../store/wire'
+import { nowMs, turn } from '../shared/clock'
+import { median } from '../shared/figures'
+import { wire } from '../shared/wire'
 import type { Copy, Goal, GrowthLibrary, Served } from './peer'
 
 /** The limits on a run of changes before yielding to the event loop. */

@@ -1,5 +1,5 @@
 /** Charts times and bytes against the number of page views. */
-import { type Axis, type Curve, chartSvg, type Point } from '../store/chart'
+import { type Axis, type Curve, chartSvg, type Point } from '../shared/chart'
 import { growthPeers } from './peers'
 import { over } from './steps'
 import type { Measured } from './tables'

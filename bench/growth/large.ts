@@ -1,7 +1,7 @@
 /** Two jobs on much data, which do not depend on page views. */
 import { restMs } from '../load/processes'
-import { pause } from '../store/clock'
-import { median } from '../store/figures'
+import { pause } from '../shared/clock'
+import { median } from '../shared/figures'
 import type { Figures } from '../store/jobs'
 import type { Goal } from './peer'
 import { fillFolder, type GrowthRun, nothing, startTimes, withFolder, withProcesses } from './processes'

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Child, startChild, withStarted } from '../store/children'
+import { type Child, startChild, withStarted } from '../shared/children'
 import type { Run } from '../store/jobs'
 import type { GrowthActions } from './actions'
 import type { Goal } from './peer'

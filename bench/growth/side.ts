@@ -1,5 +1,5 @@
 /** A process of a measurement of growth: `side.ts PEER`. */
-import { answer } from '../store/answer'
+import { answer } from '../shared/answer'
 import { growthActions } from './actions'
 import { growthPeers } from './peers'
 

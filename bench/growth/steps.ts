@@ -1,5 +1,5 @@
 /** Measures one step after the other, and ends where one takes too long. */
-import type { Child } from '../store/children'
+import type { Child } from '../shared/children'
 import type { Figures } from '../store/jobs'
 import type { GrowthActions } from './actions'
 

@@ -1,7 +1,7 @@
 /** The figures after page views as tables with their targets, and the page around them. */
-import { figure, markdown } from '../store/figures'
+import { figure, markdown } from '../shared/figures'
+import { goalsLine, paragraphs, runLine, type Verdict } from '../shared/run-line'
 import type { Figures } from '../store/jobs'
-import { goalsLine, paragraphs, runLine, type Verdict } from '../store/run-line'
 import type { StorePage } from '../store/tables'
 import { growthPeers } from './peers'
 import { over } from './steps'

@@ -1,5 +1,5 @@
 /** Keeps a very slow library from taking minutes for one figure. */
-import { stopwatch } from '../stopwatch'
+import { stopwatch } from '../shared/stopwatch'
 
 const shares = [0.01, 0.03, 0.1, 0.3]
 /** A full run may take this long, in ms. */

@@ -1,7 +1,7 @@
 /** The interface of a job, and its timing helpers. */
 import type { Shape } from '../peers'
 import type { Entries, Library, MapShape } from '../peers/peer'
-import { stopwatch } from '../stopwatch'
+import { stopwatch } from '../shared/stopwatch'
 import type { Goal } from './goal'
 
 export interface Plan {

@@ -1,9 +1,9 @@
 /** Two replicas edit a text concurrently, and receive each other's edits in the recorded order. */
 import type { TextShape } from '../peers/peer'
-import { type LiveTrace, liveTrace } from '../traces'
 import { affordableShare } from './affordable'
 import { expectEqual, type Job, timed } from './job'
 import { expectText, noteOf, textJob } from './text'
+import { type LiveTrace, liveTrace } from './traces'
 
 interface Session {
   readonly docs: unknown[]

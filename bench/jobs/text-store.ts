@@ -1,9 +1,9 @@
 /** Jobs on the final text of a recorded session: its size, loading time and memory. */
 import type { TextShape } from '../peers/peer'
-import type { Trace } from '../traces'
 import { atMost, only, ratio } from './goal'
 import { expectEqual, type Job, median, needs, timed } from './job'
 import { alone, expectText, noteOf, paperTrace, replay, textJob } from './text'
+import type { Trace } from './traces'
 
 export const textOpen: Job = {
   ...textJob,

@@ -1,5 +1,5 @@
 /** The job that reads a whole text after each keystroke, as a subscriber does. */
-import { below, random } from '../random'
+import { below, random } from '../shared/random'
 import { expectEqual, type Job, scaled, timed } from './job'
 import { alone, expectText, noteOf, paperTrace, replay, textJob } from './text'
 

@@ -1,6 +1,6 @@
 /** Jobs in which replicas edit a text apart and then merge each other's edits one by one. */
 import type { TextShape } from '../peers/peer'
-import { below, type Random, random } from '../random'
+import { below, type Random, random } from '../shared/random'
 import { affordableShare } from './affordable'
 import { growth, only, ratio } from './goal'
 import { type Column, expectEqual, type Job, type Measured, scaled, timed } from './job'

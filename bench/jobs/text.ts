@@ -1,9 +1,9 @@
 /** Jobs that replay recorded text edits, locally and on a receiving replica. */
 import type { Patch, TextShape } from '../peers/peer'
-import { part, type Sequential, sequential, type Trace, trace } from '../traces'
 import { affordableShare } from './affordable'
 import { only, ratio } from './goal'
 import { type Column, expectEqual, type Job, type Measured, needs, type Plan, steps, type Timed, timed } from './job'
+import { part, type Sequential, sequential, type Trace, trace } from './traces'
 
 /** The properties that all text jobs share. */
 export const textJob = {

@@ -1,5 +1,5 @@
 /** Charts the latency and server time of a keystroke against the number of clients. */
-import { type Axis, type Curve, chartSvg, type Point } from '../store/chart'
+import { type Axis, type Curve, chartSvg, type Point } from '../shared/chart'
 import { loadPeers } from './peers'
 import type { Measured } from './tables'
 

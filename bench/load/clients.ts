@@ -1,8 +1,8 @@
 /** The commands of a process that runs many clients. */
 import { createHash } from 'node:crypto'
+import { nowMs, pause, turn } from '../shared/clock'
+import type { Due } from '../shared/latency'
 import type { Seen } from '../store/actions'
-import { nowMs, pause, turn } from '../store/clock'
-import type { Due } from '../store/latency'
 import type { LoadClient, LoadLibrary } from './peer'
 
 /** The number of concurrent connection attempts. */

@@ -1,8 +1,8 @@
 /** Jobs on connection bursts, many documents, several servers and strong data. */
 import { startServers } from '../../scripts/servers/start'
-import { pause } from '../store/clock'
+import { pause } from '../shared/clock'
+import { latencies, quantiles } from '../shared/latency'
 import type { Figures, Run } from '../store/jobs'
-import { latencies, quantiles } from '../store/latency'
 import type { Content } from './peer'
 import { during, expectAll, expectSame, restMs, withRoles } from './processes'
 

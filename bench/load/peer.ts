@@ -1,6 +1,6 @@
 /** The adapter interface for load tests: documents with one text and one map of numbers, over WebSockets. */
 import type { Server } from 'node:http'
-import { below, random } from '../random'
+import { below, random } from '../shared/random'
 
 /** The content of a document before clients connect. */
 export interface Content {

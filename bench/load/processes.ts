@@ -1,5 +1,5 @@
 /** The processes of a job, and what all jobs ask of them. */
-import { type Child, startChild, withStarted } from '../store/children'
+import { type Child, startChild, withStarted } from '../shared/children'
 import type { Run } from '../store/jobs'
 import type { clientActions } from './clients'
 import type { Content } from './peer'

@@ -4,8 +4,8 @@ import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { WebSocket } from 'ws'
-import { nowMs, pause } from '../store/clock'
-import { wire } from '../store/wire'
+import { nowMs, pause } from '../shared/clock'
+import { wire } from '../shared/wire'
 
 const stock = 1_000_000_000
 const schema = { stock: strong(register(stock)) }

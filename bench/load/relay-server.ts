@@ -2,7 +2,7 @@
 import { redisRelay } from 'meldkit/engine/redis'
 import { open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
-import { wire } from '../store/wire'
+import { wire } from '../shared/wire'
 import { connectionsMax, schema } from './meldkit'
 
 export function relayServerActions() {

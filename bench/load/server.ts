@@ -1,6 +1,6 @@
 /** The commands of a server process. */
-import { nowMs, watchLoop } from '../store/clock'
-import { type Wire, wire } from '../store/wire'
+import { nowMs, watchLoop } from '../shared/clock'
+import { type Wire, wire } from '../shared/wire'
 import type { Content, LoadLibrary } from './peer'
 
 /** All that a process has used since it began. */

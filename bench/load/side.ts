@@ -1,5 +1,5 @@
 /** A process of a measurement under load: `side.ts PEER ROLE`. */
-import { answer } from '../store/answer'
+import { answer } from '../shared/answer'
 import { clientActions } from './clients'
 import { loadPeers } from './peers'
 import { serverActions } from './server'

@@ -1,7 +1,7 @@
 /** The figures under load as tables with their goals, and the page around them. */
-import { figure } from '../store/figures'
+import { figure } from '../shared/figures'
+import { goalsLine, paragraphs, runLine, verdictOf } from '../shared/run-line'
 import type { Figures } from '../store/jobs'
-import { goalsLine, paragraphs, runLine, verdictOf } from '../store/run-line'
 import { type StorePage, type Table, tableText } from '../store/tables'
 import { loadPeers } from './peers'
 

@@ -1,7 +1,7 @@
 /** The jobs on one document with many clients. */
-import { pause } from '../store/clock'
+import { pause } from '../shared/clock'
+import { latencies, quantiles } from '../shared/latency'
 import type { Figures, Run } from '../store/jobs'
-import { latencies, quantiles } from '../store/latency'
 import { type Clients, during, expectAll, expectSame, restMs, type Server, withRoles } from './processes'
 
 const names = ['document']

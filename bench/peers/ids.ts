@@ -1,5 +1,5 @@
 /** Replica ids as long as the random ones of an application, since their bytes count in updates and snapshots. */
-import { random } from '../random'
+import { random } from '../shared/random'
 
 /** A 32-bit integer that differs for each `id`. */
 export const id32 = (id: number): number => Math.floor(random(id)() * 0x1_0000_0000)

@@ -1,7 +1,7 @@
 /** The commands of the server process and of the client process. */
 import { usageActions } from '../load/server'
-import { nowMs, pause, turn } from '../store/clock'
-import { wire } from '../store/wire'
+import { nowMs, pause, turn } from '../shared/clock'
+import { wire } from '../shared/wire'
 import type { RoomClient, RoomLibrary } from './peer'
 
 export function serverActions(library: RoomLibrary) {

@@ -1,8 +1,8 @@
 /** The jobs on many documents with one client each. */
 import { during, restMs } from '../load/processes'
-import { type Child, startChild, withStarted } from '../store/children'
-import { pause } from '../store/clock'
-import { median } from '../store/figures'
+import { type Child, startChild, withStarted } from '../shared/children'
+import { pause } from '../shared/clock'
+import { median } from '../shared/figures'
 import type { Figures, Run } from '../store/jobs'
 import type { clientActions, serverActions } from './actions'
 

@@ -1,5 +1,5 @@
 /** A process of this benchmark: `side.ts PEER ROLE`. */
-import { answer } from '../store/answer'
+import { answer } from '../shared/answer'
 import { clientActions, serverActions } from './actions'
 import { roomPeers } from './peer'
 

@@ -1,7 +1,7 @@
 /** The figures of many rooms as a table, and the page around it. */
-import { figure, markdown } from '../store/figures'
+import { figure, markdown } from '../shared/figures'
+import { runLine } from '../shared/run-line'
 import type { Figures } from '../store/jobs'
-import { runLine } from '../store/run-line'
 import type { StorePage } from '../store/tables'
 
 const lines = [

@@ -1,5 +1,5 @@
 /** The two charts. Their vertical axes follow the results. */
-import { type Axis, type Curve, chartSvg, type Panel, type Point } from '../store/chart'
+import { type Axis, type Curve, chartSvg, type Panel, type Point } from '../shared/chart'
 import { loads, type OverloadRow, type ProcessesRow, processCounts } from './jobs'
 import { systems } from './systems'
 

@@ -1,9 +1,9 @@
 /** `npm run bench -- scale [overload] [processes] [page]`: runs jobs, and makes the page from the recorded results. */
 import { loadavg } from 'node:os'
 import { parseArgs } from 'node:util'
-import { answer } from '../store/answer'
-import { readResults, writeChart, writePage, writeResults } from '../store/pages'
-import { runLine } from '../store/run-line'
+import { answer } from '../shared/answer'
+import { readResults, writeChart, writePage, writeResults } from '../shared/pages'
+import { runLine } from '../shared/run-line'
 import { newActions } from './actions'
 import { overloadSvg, processesSvg } from './charts-svg'
 import { type OverloadRow, overload, type ProcessesRow, processes } from './jobs'

@@ -1,5 +1,5 @@
 /** Generates load: at a fixed rate whatever the answers are (an open loop), or with callers that wait for them. */
-import { nowMs, pause, turn } from '../store/clock'
+import { nowMs, pause, turn } from '../shared/clock'
 
 export type Kind = 'ok' | 'failed' | 'unknown'
 export type Call = (deadlineMs: number) => Promise<{ readonly kind: Kind }>

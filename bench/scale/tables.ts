@@ -1,6 +1,6 @@
 /** The page. Each figure in it comes from the recorded results or from the settings of a job. */
-import { figure, markdown } from '../store/figures'
-import { goalsLine, paragraphs, type Verdict, verdictOf } from '../store/run-line'
+import { figure, markdown } from '../shared/figures'
+import { goalsLine, paragraphs, type Verdict, verdictOf } from '../shared/run-line'
 import { clientsPerRoom } from './actions'
 import {
   changesPerSecond,

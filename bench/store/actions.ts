@@ -1,8 +1,8 @@
-/** The commands of a measured process. `children.ts` sends them, and `side.ts` runs them. */
+/** The commands of a measured process. `bench/shared/children.ts` sends them, and `side.ts` runs them. */
 import { createHash } from 'node:crypto'
-import { nowMs, pause, turn, watchLoop } from './clock'
+import { nowMs, pause, turn, watchLoop } from '../shared/clock'
+import { wire } from '../shared/wire'
 import { keyOf, type Place, type Replica, type StoreLibrary } from './peer'
-import { wire } from './wire'
 
 /** The observed values of the counter and their times, as parallel arrays. */
 export interface Seen {

@@ -2,9 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Meet } from './attempts'
-import { type Child, withChildren } from './children'
-import { latencies, quantiles } from './latency'
+import type { Meet } from '../shared/attempts'
+import { type Child, withChildren } from '../shared/children'
+import { latencies, quantiles } from '../shared/latency'
 
 /** One run of one store. */
 export interface Run {

@@ -1,5 +1,5 @@
 /** The load curve as a picture: offered load to the right, latency upwards. */
-import { chartSvg, type Point } from './chart'
+import { chartSvg, type Point } from '../shared/chart'
 import { storePeers } from './peers'
 import type { LoadCurves } from './tables'
 

@@ -1,7 +1,7 @@
 /**
  * The adapter interface for stores: a counter and a map of numbers, alone or synced with one process over a WebSocket.
  *
- * All stores share the HTTP server that counts bytes, and the clock (`wire.ts`, `side.ts`).
+ * All stores share the HTTP server that counts bytes, and the clock (`bench/shared/wire.ts`, `side.ts`).
  */
 import type { Server } from 'node:http'
 

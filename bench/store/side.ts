@@ -1,6 +1,7 @@
 /** A process of a measurement of stores: `side.ts STORE`. */
+
+import { answer } from '../shared/answer'
 import { actionsOf } from './actions'
-import { answer } from './answer'
 import { storePeers } from './peers'
 
 const peer = storePeers.find(({ name }) => name === process.argv[2])

@@ -1,8 +1,8 @@
 /** The figures of the store as tables, with the goals below, and the page around them. */
-import { figure, markdown } from './figures'
+import { figure, markdown } from '../shared/figures'
+import { goalsLine, paragraphs, type RunInfo, runLine, type Verdict } from '../shared/run-line'
 import type { Figures } from './jobs'
 import { storePeers } from './peers'
-import { goalsLine, paragraphs, type RunInfo, runLine, type Verdict } from './run-line'
 
 /** Medians by job, then by store. */
 export type Measured = Map<string, ReadonlyMap<string, Figures>>

@@ -1,6 +1,6 @@
 /** The top of docs/benchmarks.md: one chart and one table. Every statement about speed follows from the results. */
-import { figure } from '../store/figures'
-import { paragraphs, type RunInfo, runLine } from '../store/run-line'
+import { figure } from '../shared/figures'
+import { paragraphs, type RunInfo, runLine } from '../shared/run-line'
 import { type Comparison, compared, type Results } from './results'
 import { groups, type Row } from './rows'
 

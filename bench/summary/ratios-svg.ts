@@ -1,5 +1,5 @@
 /** The summary as bars on a logarithmic scale. A bar goes right where Meldkit is better, and left where it is worse. */
-import { svgOf } from '../store/chart'
+import { svgOf } from '../shared/chart'
 import type { Line, Section } from './page'
 
 const [width, lineHeight, top, left] = [800, 19, 34, 12]

@@ -1,8 +1,8 @@
 /** Short sessions of a library's text. Each process runs one, and returns its milliseconds. */
 import { once } from '../jobs/job'
 import { alone, expectText, replay } from '../jobs/text'
+import type { Trace } from '../jobs/traces'
 import type { TextShape } from '../peers/peer'
-import type { Trace } from '../traces'
 
 export function sessionActions(text: TextShape<unknown>) {
   const apply = text.apply as NonNullable<typeof text.apply>

@@ -1,6 +1,6 @@
 /** A process that replays one short session without any warm-up: `side.ts PEER`. */
 import { peers } from '../peers'
-import { answer } from '../store/answer'
+import { answer } from '../shared/answer'
 import { sessionActions } from './sessions'
 
 const name = process.argv[2]

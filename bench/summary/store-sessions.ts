@@ -2,10 +2,10 @@
 import { eventual, text } from 'meldkit'
 import { type Handles, open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
+import type { Trace } from '../jobs/traces'
 import { replace } from '../peers/meldkit-text'
-import { stopwatch } from '../stopwatch'
-import { nowMs, turn } from '../store/clock'
-import type { Trace } from '../traces'
+import { nowMs, turn } from '../shared/clock'
+import { stopwatch } from '../shared/stopwatch'
 
 const schema = { note: eventual(text()) }
 type Store = Handles<typeof schema>

@@ -1,5 +1,5 @@
 /** The summary for contributors, with the spread and the limits of each ratio. */
-import { figure, markdown } from '../store/figures'
+import { figure, markdown } from '../shared/figures'
 import { compared, type Results } from './results'
 import type { Row } from './rows'
 

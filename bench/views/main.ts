@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { buildSync } from 'esbuild'
-import { medians } from '../store/figures'
+import { medians } from '../shared/figures'
 import { jobs } from './peer'
 
 const { values, positionals } = parseArgs({

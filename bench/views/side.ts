@@ -1,7 +1,7 @@
 // Measures one job of one library in a new process: `side LIBRARY JOB ROWS`. Prints the figures as JSON.
 
 import { deepStrictEqual } from 'node:assert'
-import { below, random } from '../random'
+import { below, random } from '../shared/random'
 import { type Customer, isLarge, type Job, label, type Order, pageSize } from './peer'
 
 const [library, job, rows] = process.argv.slice(2) as [string, Job, string]

@@ -3,7 +3,7 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { LiveHandle, LiveValue, StoreOptions } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { below, random } from '../../../bench/random'
+import { below, random } from '../../../bench/shared/random'
 import { livePart } from '../../../src/guarantees/live/part'
 import { runtimes } from '../../../src/guarantees/runtimes'
 import { fakePage } from '../../store/support'

@@ -8,7 +8,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { rulesOf } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { below, random } from '../../../bench/random'
+import { below, random } from '../../../bench/shared/random'
 import { member, two } from '../members'
 import { connect, deadline, hurried, items, schema, sellOne, until } from '../support'
 

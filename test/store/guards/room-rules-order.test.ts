@@ -1,7 +1,7 @@
 // Changes that arrive together, or return after a data loss, under rules that read the room.
 
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { below, random } from '../../../bench/random'
+import { below, random } from '../../../bench/shared/random'
 import * as contentChecks from '../../../src/store/guards/content-checks'
 import { type Recipe, type Rules, tracker, trackerRules } from './tracker'
 

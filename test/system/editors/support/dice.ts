@@ -1,6 +1,6 @@
 // The random choices of fuzz tests.
 
-import { below, random } from '../../../../bench/random'
+import { below, random } from '../../../../bench/shared/random'
 import type { Dice } from './driver'
 
 const words = ['a', 'aa', 'tea', 'milk ', ' ', '😀', '😁', '👩‍👩‍👧', 'e\u0301', 'שלום', '漢字', '<b>', '&']

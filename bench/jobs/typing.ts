@@ -1,6 +1,6 @@
 /** A synthetic editing session with typing, corrections and jumps to earlier positions. */
-import type { Patch } from './peers/peer'
-import { below, random } from './random'
+import type { Patch } from '../peers/peer'
+import { below, random } from '../shared/random'
 
 const letters = 'etaoinshrdlu     .,\n'
 

@@ -2,10 +2,11 @@
  * `--against COMMIT`: measures Meldkit beside one of its earlier commits. Both take turns, so they meet the same
  * machine load.
  */
-import type { Random } from '../random'
+
+import type { Figures, Run } from '../store/jobs'
 import { attempt, inRounds } from './attempts'
 import { figure, markdown } from './figures'
-import type { Figures, Run } from './jobs'
+import type { Random } from './random'
 
 interface Options {
   readonly against?: string | undefined

@@ -1,5 +1,5 @@
 /** Medians, and the formatting of numbers and tables. */
-import type { Figures } from './jobs'
+import type { Figures } from '../store/jobs'
 
 export function median(values: readonly number[]): number | undefined {
   return values.toSorted((a, b) => a - b)[values.length >> 1]

@@ -2,7 +2,7 @@
 import type { Transport } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
-import { frameHeaderBytes } from '../src/runtime/connections/frame'
+import { frameHeaderBytes } from '../../src/runtime/connections/frame'
 
 export interface Meter {
   sent: number

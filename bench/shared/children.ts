@@ -1,6 +1,6 @@
 /** Starts the processes of a measurement, sends them commands, and ends them. */
 import { fork } from 'node:child_process'
-import type { Actions } from './actions'
+import type { Actions } from '../store/actions'
 
 type AnyActions = { readonly [action: string]: (...args: never[]) => unknown }
 

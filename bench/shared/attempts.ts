@@ -1,7 +1,8 @@
 /** Runs jobs for one product after the other. */
-import { type Random, shuffled } from '../random'
+
+import type { Figures } from '../store/jobs'
 import { medians } from './figures'
-import type { Figures } from './jobs'
+import { type Random, shuffled } from './random'
 
 /** Runs rounds in changing order. Returns the medians of each product that did not fail. */
 export async function inRounds<P extends { readonly name: string }>(

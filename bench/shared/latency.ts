@@ -1,5 +1,5 @@
 /** Measures latency from each change's scheduled time, which avoids coordinated omission. */
-import type { Seen } from './actions'
+import type { Seen } from '../store/actions'
 
 /** A change's scheduled time, and the counter's value after it. */
 export interface Due {

@@ -8,7 +8,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { Patch } from './peers/peer'
+import type { Patch } from '../peers/peer'
 import { typed } from './typing'
 
 export interface Trace {
