@@ -1,8 +1,7 @@
 /** Two jobs on much data, which do not depend on page views. */
 import { restMs } from '../load/processes'
 import { pause } from '../shared/clock'
-import { median } from '../shared/figures'
-import type { Figures } from '../store/jobs'
+import { type Figures, median } from '../shared/figures'
 import type { Goal } from './peer'
 import { fillFolder, type GrowthRun, nothing, startTimes, withFolder, withProcesses } from './processes'
 import { inSteps } from './steps'

@@ -1,8 +1,7 @@
 /** Measures an application after many page views. */
 import { restMs } from '../load/processes'
 import { pause } from '../shared/clock'
-import { median, medians } from '../shared/figures'
-import type { Figures } from '../store/jobs'
+import { type Figures, median, medians } from '../shared/figures'
 import type { Goal } from './peer'
 import {
   fillFolder,

@@ -1,6 +1,6 @@
 /** Measures one step after the other, and ends where one takes too long. */
 import type { Child } from '../shared/children'
-import type { Figures } from '../store/jobs'
+import type { Figures } from '../shared/figures'
 import type { GrowthActions } from './actions'
 
 /** The figures that a job has so far. */

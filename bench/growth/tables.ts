@@ -1,8 +1,8 @@
 /** The figures after page views as tables with their targets, and the page around them. */
-import { figure, markdown } from '../shared/figures'
+
+import { type Figures, figure, markdown } from '../shared/figures'
 import { goalsLine, paragraphs, runLine, type Verdict } from '../shared/run-line'
-import type { Figures } from '../store/jobs'
-import type { StorePage } from '../store/tables'
+import type { TablesPage } from '../shared/tables'
 import { growthPeers } from './peers'
 import { over } from './steps'
 
@@ -125,7 +125,7 @@ function verdictOf(values: readonly (number | undefined)[], target: number): Ver
   return values.includes(undefined) ? 'not measured' : 'met'
 }
 
-type GrowthPage = Omit<StorePage, 'tables' | 'rounds'> & { readonly tables: string }
+type GrowthPage = Omit<TablesPage, 'tables' | 'rounds'> & { readonly tables: string }
 
 /** The page in docs/benchmarks/. */
 export function growthPage({ tables, ...run }: GrowthPage): string {

@@ -1,8 +1,7 @@
 /** The commands of a process that runs many clients. */
 import { createHash } from 'node:crypto'
 import { nowMs, pause, turn } from '../shared/clock'
-import type { Due } from '../shared/latency'
-import type { Seen } from '../store/actions'
+import type { Due, Seen } from '../shared/latency'
 import type { LoadClient, LoadLibrary } from './peer'
 
 /** The number of concurrent connection attempts. */

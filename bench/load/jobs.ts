@@ -1,8 +1,9 @@
 /** Jobs on connection bursts, many documents, several servers and strong data. */
 import { startServers } from '../../scripts/servers/start'
+import type { Run } from '../shared/attempts'
 import { pause } from '../shared/clock'
+import type { Figures } from '../shared/figures'
 import { latencies, quantiles } from '../shared/latency'
-import type { Figures, Run } from '../store/jobs'
 import type { Content } from './peer'
 import { during, expectAll, expectSame, restMs, withRoles } from './processes'
 

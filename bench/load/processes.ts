@@ -1,6 +1,7 @@
 /** The processes of a job, and what all jobs ask of them. */
+
+import type { Run } from '../shared/attempts'
 import { type Child, startChild, withStarted } from '../shared/children'
-import type { Run } from '../store/jobs'
 import type { clientActions } from './clients'
 import type { Content } from './peer'
 import type { registerClientActions, registerServerActions } from './register'

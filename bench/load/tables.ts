@@ -1,8 +1,8 @@
 /** The figures under load as tables with their goals, and the page around them. */
-import { figure } from '../shared/figures'
+
+import { type Figures, figure } from '../shared/figures'
 import { goalsLine, paragraphs, runLine, verdictOf } from '../shared/run-line'
-import type { Figures } from '../store/jobs'
-import { type StorePage, type Table, tableText } from '../store/tables'
+import { type Table, type TablesPage, tableText } from '../shared/tables'
 import { loadPeers } from './peers'
 
 /** Medians by job, then by server. */
@@ -147,7 +147,7 @@ function goalsOf(prefix: string, measured: Measured): string {
   )
 }
 
-type LoadPage = Omit<StorePage, 'tables'> & { readonly tables: string }
+type LoadPage = Omit<TablesPage, 'tables'> & { readonly tables: string }
 
 /** The page in docs/benchmarks/. */
 export function loadPage({ tables, rounds, ...run }: LoadPage): string {

@@ -1,7 +1,9 @@
 /** The jobs on one document with many clients. */
+
+import type { Run } from '../shared/attempts'
 import { pause } from '../shared/clock'
+import type { Figures } from '../shared/figures'
 import { latencies, quantiles } from '../shared/latency'
-import type { Figures, Run } from '../store/jobs'
 import { type Clients, during, expectAll, expectSame, restMs, type Server, withRoles } from './processes'
 
 const names = ['document']

@@ -1,6 +1,6 @@
 /** Collabs: its text. An update is the message of one edit. */
 import { CText } from '@collabs/collabs'
-import { type Doc, edit, replicated, silent } from './collabs'
+import { type Doc, edit, replicated, silent } from './collabs-doc'
 import { idText } from './ids'
 import type { TextShape } from './peer'
 

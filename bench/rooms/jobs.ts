@@ -1,9 +1,9 @@
 /** The jobs on many documents with one client each. */
 import { during, restMs } from '../load/processes'
+import type { Run } from '../shared/attempts'
 import { type Child, startChild, withStarted } from '../shared/children'
 import { pause } from '../shared/clock'
-import { median } from '../shared/figures'
-import type { Figures, Run } from '../store/jobs'
+import { type Figures, median } from '../shared/figures'
 import type { clientActions, serverActions } from './actions'
 
 interface Rooms {

@@ -2,13 +2,13 @@
 import { parseArgs } from 'node:util'
 import { attempt, idleTogether, inRounds, type Meet } from '../shared/attempts'
 import { chosen } from '../shared/chosen'
+import type { Figures } from '../shared/figures'
 import { flagsWithRounds } from '../shared/flags'
 import { writePage } from '../shared/pages'
 import { random } from '../shared/random'
 import { versionsOf } from '../shared/versions'
-import type { Figures } from '../store/jobs'
 import { idle, opening, reopen } from './jobs'
-import { roomPeers } from './peer'
+import { roomPeers } from './peers'
 import { roomsPage, roomsTable } from './tables'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })

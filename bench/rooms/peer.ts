@@ -19,19 +19,3 @@ export interface RoomLibrary {
   /** Resolves when the client exists; it may still be connecting. */
   readonly connect: (url: string, name: string) => Promise<RoomClient>
 }
-
-export const roomPeers = [
-  { name: 'meldkit', title: 'Meldkit', packages: [], load: (): Promise<RoomLibrary> => import('./meldkit') },
-  {
-    name: 'y-websocket',
-    title: 'y-websocket',
-    packages: ['yjs', 'y-websocket', '@y/websocket-server'],
-    load: (): Promise<RoomLibrary> => import('./y-websocket'),
-  },
-  {
-    name: 'hocuspocus',
-    title: 'Hocuspocus',
-    packages: ['@hocuspocus/server', '@hocuspocus/provider'],
-    load: (): Promise<RoomLibrary> => import('./hocuspocus'),
-  },
-] as const

@@ -1,7 +1,7 @@
 /** A process of this benchmark: `side.ts PEER ROLE`. */
 import { answer } from '../shared/answer'
 import { clientActions, serverActions } from './actions'
-import { roomPeers } from './peer'
+import { roomPeers } from './peers'
 
 const [name, role] = process.argv.slice(2)
 const library = await roomPeers.find(peer => peer.name === name)?.load()

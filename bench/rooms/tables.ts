@@ -1,8 +1,8 @@
 /** The figures of many rooms as a table, and the page around it. */
-import { figure, markdown } from '../shared/figures'
+
+import { type Figures, figure, markdown } from '../shared/figures'
 import { runLine } from '../shared/run-line'
-import type { Figures } from '../store/jobs'
-import type { StorePage } from '../store/tables'
+import type { TablesPage } from '../shared/tables'
 
 const lines = [
   ['open all in a new process, ms', 'cold', '1,500 / 5,000'],
@@ -30,7 +30,7 @@ export function roomsTable(
   )
 }
 
-export function roomsPage({ tables, rounds, ...run }: StorePage): string {
+export function roomsPage({ tables, rounds, ...run }: TablesPage): string {
   return `# Many rooms
 
 ${runLine({ ...run, part: 'rooms' })}

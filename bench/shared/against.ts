@@ -3,9 +3,8 @@
  * machine load.
  */
 
-import type { Figures, Run } from '../store/jobs'
-import { attempt, inRounds } from './attempts'
-import { figure, markdown } from './figures'
+import { attempt, inRounds, type Run } from './attempts'
+import { type Figures, figure, markdown } from './figures'
 import type { Random } from './random'
 
 interface Options {

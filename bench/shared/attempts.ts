@@ -1,7 +1,6 @@
 /** Runs jobs for one product after the other. */
 
-import type { Figures } from '../store/jobs'
-import { medians } from './figures'
+import { type Figures, medians } from './figures'
 import { type Random, shuffled } from './random'
 
 /** Runs rounds in changing order. Returns the medians of each product that did not fail. */
@@ -72,4 +71,13 @@ export async function attempt(what: string, job: () => Promise<Figures>): Promis
     process.exitCode = 1
     return undefined
   }
+}
+
+/** One run of one store. */
+export interface Run {
+  readonly file: string
+  readonly peer: string
+  readonly scale: number
+  /** Resolves when the other runs are ready to wait too, see `waitingTogether`. */
+  readonly meet?: Meet | undefined
 }

@@ -1,11 +1,10 @@
 /** Starts the processes of a measurement, sends them commands, and ends them. */
 import { fork } from 'node:child_process'
-import type { Actions } from '../store/actions'
 
 type AnyActions = { readonly [action: string]: (...args: never[]) => unknown }
 
 /** A process and its commands. */
-export interface Child<All extends AnyActions = Actions> {
+export interface Child<All extends AnyActions> {
   readonly call: <A extends keyof All & string>(
     action: A,
     ...args: Parameters<All[A]>
@@ -19,7 +18,7 @@ interface Waiting {
 }
 
 /** Starts a process, which calls `answer` with its actions; resolves when it listens. */
-export async function startChild<All extends AnyActions = Actions>(
+export async function startChild<All extends AnyActions>(
   file: string,
   args: readonly string[],
   nodeArgs: readonly string[] = [],
@@ -62,20 +61,8 @@ export async function startChild<All extends AnyActions = Actions>(
   }
 }
 
-/** Runs `work` with new processes for a store, and ends them. */
-export const withChildren = <R>(
-  file: string,
-  peer: string,
-  n: number,
-  work: (...children: Child[]) => Promise<R>,
-): Promise<R> =>
-  withStarted(
-    Array.from({ length: n }, () => startChild(file, [peer])),
-    work,
-  )
-
 /** Runs `work` with processes that are starting, and ends them. */
-export async function withStarted<C extends Pick<Child, 'end'>, R>(
+export async function withStarted<C extends Pick<Child<AnyActions>, 'end'>, R>(
   starting: readonly Promise<C>[],
   work: (...children: C[]) => Promise<R>,
 ): Promise<R> {

@@ -1,5 +1,4 @@
 /** Medians, and the formatting of numbers and tables. */
-import type { Figures } from '../store/jobs'
 
 export function median(values: readonly number[]): number | undefined {
   return values.toSorted((a, b) => a - b)[values.length >> 1]
@@ -25,3 +24,5 @@ export function markdown(head: readonly string[], rows: readonly (readonly strin
   const rule = `|${widths.map((width, i) => '-'.repeat(width + 1) + (i === 0 ? '-' : ':')).join('|')}|`
   return [line(head), rule, ...rows.map(line)].join('\n')
 }
+
+export type Figures = Readonly<Record<string, number | undefined>>

@@ -1,5 +1,4 @@
 /** Measures latency from each change's scheduled time, which avoids coordinated omission. */
-import type { Seen } from '../store/actions'
 
 /** A change's scheduled time, and the counter's value after it. */
 export interface Due {
@@ -27,4 +26,10 @@ export function quantiles(all: Float64Array, wanted: readonly number[]): readonl
     const latency = sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))]
     return latency === undefined || latency === Number.POSITIVE_INFINITY ? undefined : latency
   })
+}
+
+/** The observed values of the counter and their times, as parallel arrays. */
+export interface Seen {
+  readonly counts: Float64Array
+  readonly times: Float64Array
 }

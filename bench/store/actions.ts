@@ -1,14 +1,9 @@
 /** The commands of a measured process. `bench/shared/children.ts` sends them, and `side.ts` runs them. */
 import { createHash } from 'node:crypto'
 import { nowMs, pause, turn, watchLoop } from '../shared/clock'
+import type { Seen } from '../shared/latency'
 import { wire } from '../shared/wire'
 import { keyOf, type Place, type Replica, type StoreLibrary } from './peer'
-
-/** The observed values of the counter and their times, as parallel arrays. */
-export interface Seen {
-  readonly counts: Float64Array
-  readonly times: Float64Array
-}
 
 /** How long a loop of changes runs before the event loop has its turn. */
 const sliceMs = 5

@@ -2,34 +2,39 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Meet } from '../shared/attempts'
-import { type Child, withChildren } from '../shared/children'
+import type { Run } from '../shared/attempts'
+import { type Child, startChild, withStarted } from '../shared/children'
+import type { Figures } from '../shared/figures'
 import { latencies, quantiles } from '../shared/latency'
-
-/** One run of one store. */
-export interface Run {
-  readonly file: string
-  readonly peer: string
-  readonly scale: number
-  /** Resolves when the other runs are ready to wait too, see `waitingTogether`. */
-  readonly meet?: Meet | undefined
-}
-
-export type Figures = Readonly<Record<string, number | undefined>>
+import type { Actions } from './actions'
 
 /** The timeout for waiting on a store. */
 const limitMs = 60_000
 const missing = 10
 
+type Side = Child<Actions>
+
+/** Runs `work` with new processes for a store, and ends them. */
+const withChildren = <R>(
+  file: string,
+  peer: string,
+  n: number,
+  work: (...children: Side[]) => Promise<R>,
+): Promise<R> =>
+  withStarted(
+    Array.from({ length: n }, () => startChild<Actions>(file, [peer])),
+    work,
+  )
+
 /** Runs `work` with a connected server and client. */
-async function pair<R>(run: Run, work: (server: Child, client: Child) => Promise<R>): Promise<R> {
+async function pair<R>(run: Run, work: (server: Side, client: Side) => Promise<R>): Promise<R> {
   return withChildren(run.file, run.peer, 2, async (...[server, client]) => {
-    await meet(server as Child, client as Child)
-    return work(server as Child, client as Child)
+    await meet(server as Side, client as Side)
+    return work(server as Side, client as Side)
   })
 }
 
-async function meet(server: Child, client: Child): Promise<void> {
+async function meet(server: Side, client: Side): Promise<void> {
   const { key, port } = await server.call('serve', {}, 0, true)
   await client.call('connect', port, key, {})
   // Exchange changes in both directions, so that the connection is up and both are warm.
@@ -40,14 +45,14 @@ async function meet(server: Child, client: Child): Promise<void> {
   await expectCount(server, await client.call('count'), 'the first changes of the client')
 }
 
-async function expectCount(child: Child, count: number, what: string): Promise<number> {
+async function expectCount(child: Side, count: number, what: string): Promise<number> {
   const at = await child.call('untilCount', count, limitMs)
   if (at === undefined) throw new Error(`${what} did not come: ${await child.call('count')} of ${count}`)
   return at
 }
 
 /** Checks that both show the expected value. Waits briefly for messages in flight. */
-async function expectSame(a: Child, b: Child, count?: number): Promise<void> {
+async function expectSame(a: Side, b: Side, count?: number): Promise<void> {
   for (let i = 0; ; i++) {
     const [one, other] = await Promise.all([a.call('digest'), b.call('digest')])
     if (one === other) break
@@ -77,7 +82,7 @@ export async function convergence(run: Run): Promise<Figures> {
 /** Times a change with a subscriber and no peers. */
 export async function local({ file, peer, scale }: Run): Promise<Figures> {
   return withChildren(file, peer, 1, async (...[child]) => {
-    const alone = child as Child
+    const alone = child as Side
     await alone.call('alone')
     const times = Math.max(1000, Math.round((peer === 'automerge-repo' ? 5_000 : 50_000) * scale))
     await alone.call('changeMicros', times)
@@ -108,7 +113,7 @@ export async function replicate(run: Run): Promise<Figures> {
 }
 
 /** Returns the median and the 99th percentile of the latency of single changes. */
-async function lone(server: Child, client: Child, { scale }: Run): Promise<readonly (number | undefined)[]> {
+async function lone(server: Side, client: Side, { scale }: Run): Promise<readonly (number | undefined)[]> {
   await server.call('record')
   const before = await client.call('count')
   const at = await client.call('lone', Math.round(500 * scale), 5)
@@ -117,7 +122,7 @@ async function lone(server: Child, client: Child, { scale }: Run): Promise<reado
   return quantiles(latencies(due, await server.call('recorded')), [0.5, 0.99])
 }
 
-async function rate(server: Child, client: Child, how: 'produce' | 'produceAtOnce', ms: number): Promise<number> {
+async function rate(server: Side, client: Side, how: 'produce' | 'produceAtOnce', ms: number): Promise<number> {
   const before = await client.call('count')
   const { made, startMs } = await client.call(how, ms)
   const end = await expectCount(server, before + made, 'increments')
@@ -127,7 +132,7 @@ async function rate(server: Child, client: Child, how: 'produce' | 'produceAtOnc
 /** An empty client meets a server with a large map. */
 export async function firstSync(run: Run): Promise<Figures> {
   return withChildren(run.file, run.peer, 2, async (...children) => {
-    const [server, client] = children as [Child, Child]
+    const [server, client] = children as [Side, Side]
     const size = Math.round(100_000 * run.scale)
     const { key, port } = await server.call('serve', {}, 0, true)
     await server.call('fill', size)
@@ -154,7 +159,7 @@ export async function firstSync(run: Run): Promise<Figures> {
 /** The client misses ten changed entries, and reconnects without a restart. */
 export async function reconnect(run: Run): Promise<Figures> {
   return withChildren(run.file, run.peer, 2, async (...children) => {
-    const [server, client] = children as [Child, Child]
+    const [server, client] = children as [Side, Side]
     const size = Math.round(100_000 * run.scale)
     const { key, port } = await server.call('serve', {}, 0, true)
     await server.call('fill', size)
@@ -170,7 +175,7 @@ export async function reconnect(run: Run): Promise<Figures> {
   })
 }
 
-async function caughtUp(server: Child, client: Child, size: number): Promise<Figures> {
+async function caughtUp(server: Side, client: Side, size: number): Promise<Figures> {
   const at = await client.call('untilMap', size, [0, missing, 7], limitMs)
   if (at === undefined) throw new Error('The missing entries did not come.')
   // Include the acknowledgements that follow.
@@ -188,7 +193,7 @@ export async function restart(run: Run): Promise<Figures> {
   const size = Math.round(100_000 * run.scale)
   try {
     await withChildren(run.file, run.peer, 2, async (...children) => {
-      const [server, client] = children as [Child, Child]
+      const [server, client] = children as [Side, Side]
       const { key, port } = await server.call('serve', place('server'), 0, true)
       await server.call('fill', size)
       await client.call('connect', port, key, place('client'))
@@ -199,13 +204,13 @@ export async function restart(run: Run): Promise<Figures> {
       await server.call('close')
     })
     await withChildren(run.file, run.peer, 1, async (...[server]) => {
-      await (server as Child).call('serve', place('server'), 0, false)
-      await (server as Child).call('put', 0, missing, 7)
-      await (server as Child).call('idle', 2000)
-      await (server as Child).call('close')
+      await (server as Side).call('serve', place('server'), 0, false)
+      await (server as Side).call('put', 0, missing, 7)
+      await (server as Side).call('idle', 2000)
+      await (server as Side).call('close')
     })
     return await withChildren(run.file, run.peer, 2, async (...children) => {
-      const [server, client] = children as [Child, Child]
+      const [server, client] = children as [Side, Side]
       const { key, port } = await server.call('serve', place('server'), 0, true)
       await client.call('connect', port, key, place('client'))
       return caughtUp(server, client, size)

@@ -1,26 +1,14 @@
 /** The figures of the store as tables, with the goals below, and the page around them. */
-import { figure, markdown } from '../shared/figures'
-import { goalsLine, paragraphs, type RunInfo, runLine, type Verdict } from '../shared/run-line'
-import type { Figures } from './jobs'
+
+import { type Figures, figure, markdown } from '../shared/figures'
+import { runLine } from '../shared/run-line'
+import { type Table, type TablesPage, tableText } from '../shared/tables'
 import { storePeers } from './peers'
 
 /** Medians by job, then by store. */
 export type Measured = Map<string, ReadonlyMap<string, Figures>>
 /** The points of each store's curve. */
 export type LoadCurves = ReadonlyMap<string, readonly Figures[]>
-
-export interface Column {
-  readonly title: string
-  readonly of: (figures: Figures) => number | undefined
-  /** Meldkit's target. */
-  readonly goal?: { readonly most: number } | { readonly least: number }
-}
-
-export interface Table {
-  readonly title: string
-  readonly about: string
-  readonly columns: readonly Column[]
-}
 
 const of = (id: string) => (figures: Figures) => figures[id]
 const kib = 1024
@@ -96,24 +84,6 @@ export function tableOf(job: string, measured: Measured): string {
   return tableText(tables[job] as Table, rows, byPeer.get('meldkit'))
 }
 
-/** A table with a row for each of the figures and, below, the goals of `ours`. */
-export function tableText(
-  { title, about, columns }: Table,
-  measured: readonly (readonly [title: string, figures: Figures])[],
-  ours?: Figures,
-): string {
-  const rows = measured.map(([title, figures]) => [title, ...columns.map(column => figure(column.of(figures)))])
-  const goals = columns.flatMap(({ title, of, goal }): (readonly [string, Verdict])[] => {
-    if (goal === undefined || ours === undefined) return []
-    const value = of(ours) ?? Number.NaN
-    const [sign, limit, isMet] =
-      'most' in goal ? ['≤', goal.most, value <= goal.most] : ['≥', goal.least, value >= goal.least]
-    const [, name, unit = title] = /^(.*), (.*)$/.exec(title) ?? []
-    return [[[name, `${sign}${figure(limit)}`, unit].filter(Boolean).join(' '), isMet ? 'met' : 'missed']]
-  })
-  return paragraphs(`## ${title}`, about, markdown(['', ...columns.map(({ title }) => title)], rows), goalsLine(goals))
-}
-
 /** The load curve in numbers. */
 export function loadTable(curves: LoadCurves): string {
   const rows = storePeers.flatMap(({ name, title }) =>
@@ -133,13 +103,8 @@ const loadAbout =
   'Latency counts from the scheduled time, so it includes queueing. A dash marks changes that had not arrived 7 s ' +
   'after the end. An overloaded store skips the higher rates.'
 
-export interface StorePage extends RunInfo {
-  readonly tables: readonly string[]
-  readonly rounds: number
-}
-
 /** The page in docs/benchmarks/. */
-export function storePage({ tables, rounds, ...run }: StorePage): string {
+export function storePage({ tables, rounds, ...run }: TablesPage): string {
   const peers = storePeers.map(({ title, about }) => `- **${title}**: ${about}`)
   const runs =
     rounds === 1

@@ -7,9 +7,11 @@ import type { Measured } from '../jobs/job'
 import { part, type Sequential, type Trace, trace } from '../jobs/traces'
 import { oneTypist } from '../load/typing'
 import { opening } from '../rooms/jobs'
+import type { Run } from '../shared/attempts'
 import { type Child, startChild, withStarted } from '../shared/children'
+import type { Figures } from '../shared/figures'
 import { isCpuTime } from '../shared/stopwatch'
-import { type Figures, local, type Run } from '../store/jobs'
+import { local } from '../store/jobs'
 import type { sessionActions } from './sessions'
 
 export interface Setting {

@@ -1,7 +1,6 @@
 /** Runs the contests of some rows, and compares their figures. */
 import { attempt } from '../shared/attempts'
-import { median } from '../shared/figures'
-import type { Figures } from '../store/jobs'
+import { type Figures, median } from '../shared/figures'
 import type { Setting } from './jobs'
 import { type Contest, type Row, titleOf } from './rows'
 
