@@ -6,7 +6,7 @@
 import type { Deciding } from './common/settings'
 import { compareWith, receiveFromEqual, receiveNotice } from './peers/equal-servers'
 import { advanceHolds, repeatHolds, requestHolds } from './peers/holds'
-import { awaitsAuthor, fillEntries, stopAwaitingAuthors } from './repair/lost-entries'
+import { awaitAuthor, fillEntries, mustAwaitAuthor, stopAwaitingAuthors } from './repair/lost-entries'
 import { receiveRepair, resumeRepairs, takeFields } from './repair/repair'
 import { resumeAuthority } from './repair/resume-authority'
 import { checkAtEdge } from './server/checks'
@@ -28,6 +28,7 @@ export const deciding: Deciding = {
   repeatHolds,
   stopAwaitingAuthors,
   requestHolds,
-  awaitsAuthor,
+  mustAwaitAuthor,
+  awaitAuthor,
   fillEntries,
 }

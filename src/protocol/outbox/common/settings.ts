@@ -119,7 +119,8 @@ export interface Deciding {
   readonly repeatHolds: Step<[]>
   readonly stopAwaitingAuthors: (context: StepContext) => void
   requestHolds(inbound: Inbound, entries: readonly Entry[]): void
-  awaitsAuthor(inbound: Inbound, problem: Problem): boolean
+  mustAwaitAuthor(inbound: Inbound, problem: Problem): boolean
+  awaitAuthor(inbound: Inbound): void
   fillEntries(inbound: Inbound, entries: readonly Entry[]): void
 }
 

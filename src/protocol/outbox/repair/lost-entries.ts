@@ -34,9 +34,9 @@ import { authorTimeoutMs } from './waiting-repairs'
 
 /**
  * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
- * row's author may reconnect later. The sender then resubmits the entry.
+ * row's author may reconnect later.
  */
-export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason, data, reads }: Problem): boolean {
+export function mustAwaitAuthor({ context, settings, from, of }: Inbound, { reason, data, reads }: Problem): boolean {
   // A rule may forbid an edit only because it sees the row without its lost content.
   const { refusedRows } = serversOf(context, of)
   const ledger = ledgerIn(context, of)
@@ -46,14 +46,19 @@ export function awaitsAuthor({ context, settings, from, of }: Inbound, { reason,
     (data.some(field => !contextsDisjoint(refusedRows, lostIn(ledger, field))) ||
       reads?.some(field => hasDots(lostIn(ledger, field))))
   if (reason !== needsLost && !lacksRows) return false
+  const { forAuthors } = serversOf(context, of)
+  if (forAuthors !== undefined && forAuthors.untilMs <= nowMs(context)) return false
+  return markedMaps(lacksFor(context, settings[of], from), of).length > 0
+}
+
+/** Makes the sender wait for the author of a lost row (`mustAwaitAuthor`). It resubmits its entries afterwards. */
+export function awaitAuthor({ context, from, of }: Inbound): void {
   const now = nowMs(context)
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
-  if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
   // Only the timer asks for a restart. If the next part of an upload did, the two would loop until then.
   moveLink(context, from, of, asked)
   startTimer(context, 'authors', untilMs - now)
-  return true
 }
 
 /** Asks the senders whose wait has timed out to resubmit. */
@@ -96,7 +101,8 @@ export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
     else {
       const together = filledTogether(inbound, held, lost.slice(at))
       if (together === undefined) {
-        if (!awaitsAuthor(inbound, alone)) sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
+        if (mustAwaitAuthor(inbound, alone)) awaitAuthor(inbound)
+        else sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
         return
       }
       held = together

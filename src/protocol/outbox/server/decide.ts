@@ -238,8 +238,10 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
         : acceptRun(inbound, decisions, entries.slice(at, lengths.endOf(at)))
       lengths.accepted(at, at + count)
       at += count
-      if (problem !== undefined && settings.deciding().awaitsAuthor(inbound, problem)) stop = 'author'
-      else if (!decisions.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
+      if (problem !== undefined && settings.deciding().mustAwaitAuthor(inbound, problem)) {
+        settings.deciding().awaitAuthor(inbound)
+        stop = 'author'
+      } else if (!decisions.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
       else if (problem !== undefined) {
         const rejected = entries[at] as Entry
         // A parked removal can still fail. The author's next one must not be rebased to nothing before that is known.
