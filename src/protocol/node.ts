@@ -1,6 +1,6 @@
 /**
- * The kernel of a node, the pure state machine behind a store. It passes each event to the parts (plug-ins, see
- * `kernel/part.ts`), and collects their state and effects.
+ * The kernel of a node. It passes each event to the parts (`kernel/part.ts`), and collects their state and effects.
+ * docs/internals/node.md explains the design and its terms.
  */
 
 import { emptyContext } from '../clocks/causal-context'

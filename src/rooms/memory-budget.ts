@@ -230,7 +230,7 @@ function sizeOf(context: StoreContext): number {
   for (const { slots } of (state as Partial<WithWeak>).weak?.data ?? []) bytes += heapSize(slots)
   for (const of of classes) {
     bytes += sizeOfVersion(shownOf(state, of))
-    const recent = (state[of].sync as unknown as SyncState<AnyCrdt>).outbox
+    const recent = (state[of].sync as unknown as SyncState<AnyCrdt>).buffer
     bytes += recent.bytes - (recent.milestones[0]?.bytes ?? 0)
   }
   return bytes

@@ -1,4 +1,4 @@
-/** Finds the ids (*dots*) of the writes in a state. */
+/** Finds the dots of the writes in a state. */
 
 import {
   type CausalContext,

@@ -1,6 +1,6 @@
 /**
  * The *ledger* records the changes that were rejected (*voids*), and those whose content a server has lost in some
- * fields (*missing*). Changes are identified by their *dots*: a writer and a counter.
+ * fields (*missing*).
  *
  * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before
  * they sync.

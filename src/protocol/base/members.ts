@@ -1,7 +1,4 @@
-/**
- * The members of an *epoch* (a numbered version of the member list), their quorums, and the steps of a membership
- * change.
- */
+/** The members of an epoch, their quorums, and the steps of a membership change. */
 
 import { InvariantError, invariant } from '../../core/base/error'
 import { type Configuration, configuration, jointConfiguration } from '../../quorum/systems/configuration'

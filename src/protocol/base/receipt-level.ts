@@ -1,8 +1,4 @@
-/**
- * Computes the durability of a change from what members report as saved. The store does the waiting.
- *
- * An *epoch* is a numbered version of the list of voting members.
- */
+/** Computes the durability of a change from what members report as saved. The store does the waiting. */
 
 import type { Dot } from '../../clocks/dot'
 import { counterOf, type VersionVector } from '../../clocks/version-vector'

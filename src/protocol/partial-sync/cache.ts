@@ -1,12 +1,8 @@
 /**
- * Keeps a client's rows of partly loaded maps at the version of its confirmed state. A *cell* is the CRDT state of one
- * row. An outbox entry is *decided* once the server has accepted or rejected it.
+ * Keeps a client's rows of partly loaded maps at the version of its confirmed state.
  *
  * Invariant: a row that a pending change touches stays, and contains exactly the decided entries. Patches ensure that
  * for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
- *
- * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
- * counter. The *upstream* is the peer that a client syncs from, usually its server.
  */
 
 import {

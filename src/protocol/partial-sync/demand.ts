@@ -1,6 +1,5 @@
 /**
- * Asks the upstream (the server, or a tab connected to it) for the rows that this store and the stores syncing with it
- * want.
+ * Asks the upstream for the rows that this store and the stores syncing with it want.
  *
  * Neighbors, such as tabs, hold each other's rows. Only one of them has the storage, and each may have to rebase the
  * other's pending changes.

@@ -1,7 +1,4 @@
-/**
- * The maps that can sync row by row, and the form in which a peer gets their cells. A *cell* is the CRDT state under
- * one key. A *class* is the struct of all eventual fields, or of all causal ones.
- */
+/** The maps that can sync row by row, and the form in which a peer gets their cells. */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'

@@ -1,6 +1,6 @@
 /**
- * The plug-in that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such
- * a map.
+ * The part that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such a
+ * map.
  */
 
 import { ok } from '../../core/base/outcome'

@@ -1,8 +1,4 @@
-/**
- * Builds the patch that updates the rows of a follower (a client, or a server that is the client of another). The
- * eventual and the causal maps each form a *class*, with separate patches. *Dots* are the ids of changes: a writer and
- * a counter.
- */
+/** Builds the patch that updates the rows of a follower. Each class has its own patches. */
 
 import {
   contextLeq,

@@ -1,9 +1,6 @@
 /**
  * Collects the row patches that a client receives, and applies each as soon as anti-entropy has delivered the other
- * fields of its changes. Dots are the ids of changes: writer and counter.
- *
- * A *class* is all eventual fields, or all causal ones. *Confirmed state* is a store's data without its pending
- * changes.
+ * fields of its changes.
  */
 
 import { contextLeq, emptyContext, subtractContexts } from '../../clocks/causal-context'

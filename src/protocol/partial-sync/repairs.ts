@@ -1,5 +1,5 @@
 /**
- * Adds rows to a *repair*: the confirmed changes that a follower's upstream lacks.
+ * Adds rows to a repair.
  *
  * A server gets them inside the repair (`outbox/repair/returned-rows.ts`). Another tab gets the sender's cache first,
  * and both take effect in one step. That keeps transactions whole.

@@ -1,7 +1,6 @@
 /**
- * Sends each follower (a client, or a server that is the client of another) its rows. A patch is sent before the
- * anti-entropy message with the other fields of its changes, and the follower waits for both. So they take effect
- * together.
+ * Sends each follower its rows. A patch is sent before the anti-entropy message with the other fields of its changes,
+ * and the follower waits for both. So they take effect together.
  *
  * While a follower is behind, its sync machines are stopped. Its changes then become one patch and one message.
  */

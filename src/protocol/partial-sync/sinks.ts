@@ -1,7 +1,4 @@
-/**
- * Records which rows each *sink* wants. A sink is a follower: a peer that gets its data from this store. A *class* is
- * all eventual fields, or all causal ones. *Dots* are the ids of changes: a writer and a counter.
- */
+/** Records which rows each sink wants. */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { memoByIdentity } from '../../core/base/memo'
@@ -22,7 +19,7 @@ import {
 import { bytesOfFilter, filterBytesMax, withinBudget } from '../selection/budget'
 import { type Filter, type Filters, filterOf } from '../selection/filter'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../state/partial-state'
-import { withoutOutbox } from '../sync/core/queries'
+import { withoutBuffer } from '../sync/core/queries'
 import { withoutStaleProgress } from '../sync/sending/parking'
 import type { Follow } from '../wire/outbox-messages'
 import type { FilterChange, Resume, Want } from '../wire/row-messages'
@@ -124,7 +121,7 @@ export function serve(
     // fields of a change before its rows.
     if (isFollower(context)) {
       const sync = withoutStaleProgress(context[of].sync, peer, fields => !canResume(context, peer, of, fields))
-      context[of] = { ...context[of], sync: withoutOutbox(sync) }
+      context[of] = { ...context[of], sync: withoutBuffer(sync) }
     }
     const { seen } = claims[of]
     const mode = isOffer ? 'offer' : 'first'

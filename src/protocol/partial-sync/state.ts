@@ -1,9 +1,7 @@
 /**
  * A node's state for partly loaded maps: the rows that it holds, wants and sends.
  *
- * A *follower* gets its data from an *upstream*, usually its server, and a *neighbor* is another follower, such as a
- * tab. *Dots* are the ids of changes. docs/internals/partial-rows.md explains the protocol. A *class* is all eventual
- * fields, or all causal ones. *Confirmed state* is a store's data without its pending changes.
+ * docs/internals/partial-rows.md explains the protocol and its terms.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

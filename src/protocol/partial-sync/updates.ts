@@ -1,7 +1,4 @@
-/**
- * Computes the row updates that a follower (a client, or a server that is the client of another) needs. A *cell* is the
- * CRDT state of one row. `../selection/` decides which rows it holds.
- */
+/** Computes the row updates that a follower needs. `../selection/` decides which rows it holds. */
 
 import type { ReplicaId } from '../../clocks/replica-id'
 import { memoByIdentity } from '../../core/base/memo'

@@ -1,5 +1,5 @@
 /**
- * Handles the requests, messages, timers and writes of eventual and causal data. Each of these two *classes* has a
+ * Handles the requests, messages, timers and writes of eventual and causal data. Each of these two classes has a
  * replica, a sync machine and stored records. `outbox/part.ts` decides which peers the machines talk to.
  *
  * A local change or import is applied atomically, in the step of its request.

@@ -3,9 +3,6 @@
  * replica without that data, with its own sync machine. Peers with the same permissions share one.
  *
  * A copy only sends. The changes of its peers arrive through the outbox protocol.
- *
- * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
- * counter.
  */
 
 import {

@@ -1,6 +1,5 @@
 /**
- * The part (a plug-in of the node) that tracks schema versions. It records this node's version in the storage, and
- * exchanges it with each peer.
+ * The part that tracks schema versions. It records this node's version in the storage, and exchanges it with each peer.
  *
  * It runs before all other parts, so a description precedes the data that it describes, on disk and on each connection.
  */

@@ -1,4 +1,4 @@
-/** The data that rows are selected from. A *cell* is the CRDT state under one key of a map. */
+/** The data that rows are selected from. */
 
 import { getOrAdd } from '../../core/base/objects'
 import type { Champ } from '../../core/collections/champ'

@@ -3,11 +3,6 @@
  *
  * `<class>/ledger` holds the ledger, and a follower's knowledge of its server. `<class>/outbox/<number>` holds a page
  * of entries with their merged delta, or the recent entries of one write.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
- * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The *ledger*
- * lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). *Confirmed state* is a
- * store's data without its pending changes.
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'

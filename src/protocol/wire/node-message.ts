@@ -1,9 +1,6 @@
 /**
  * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and
  * `wire/` encodes them.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins. An *epoch* is a numbered version of
- * the list of voting members.
  */
 
 import type { Limits } from '../../codec/format'

@@ -1,12 +1,7 @@
 /**
- * The messages of the outbox protocol. They need an ordered, lossless connection. A short *join* (several entries
- * merged into one delta) travels as a `changes` message of the sync protocol instead, which connections compress.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
- * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. A *neighbor*
- * is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose content a
- * server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole state
- * again.
+ * The messages of the outbox protocol. They need an ordered, lossless connection. A short join of entries travels as a
+ * `changes` message of the sync protocol instead, which connections compress. docs/internals/outbox.md explains the
+ * terms.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

@@ -1,8 +1,4 @@
-/**
- * The messages that sync single rows to a follower (a client, or a server that is the client of another), and their
- * encoding. They need an ordered, lossless connection. Dots are the ids of changes, and a neighbor is another follower,
- * such as a tab.
- */
+/** The messages that sync single rows to a follower, and their encoding. They need an ordered, lossless connection. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../base/data-class'

@@ -3,8 +3,6 @@
  *
  * A message starts with one byte of version and kind. Invalid bytes, or bytes over the limits, throw a `DecodeError`.
  * Frames, checksums and authorization belong to `runtime/`.
- *
- * A *node* is the state machine behind a store, and its *parts* are its plug-ins.
  */
 
 import type { Limits } from '../../codec/format'

@@ -10,7 +10,7 @@ import { isEmpty } from '../../base/field-set'
 import { post } from '../../kernel/outbox-context'
 import { notifySync } from '../../replicated/class-data'
 import { dotsOf } from '../../state/entry'
-import { entriesFrom, outboxFirst } from '../../sync/core/delta-buffer'
+import { bufferFirst, entriesFrom } from '../../sync/core/delta-buffer'
 import type { Peer, SyncState } from '../../sync/core/sync-state'
 import type { Inbound } from '../common/settings'
 import { lacksFor } from './answer-follow'
@@ -38,14 +38,14 @@ export function confirmWithoutEcho(inbound: Inbound, delta: Delta<AnyCrdt>, pend
 
 /** Returns true if none of some changes still waits to be sent to a peer. A confirmation must not pass its causes. */
 function wasSentAll(
-  { outbox, shared }: SyncState<AnyCrdt>,
+  { buffer, shared }: SyncState<AnyCrdt>,
   { out, transfer, seen }: Peer,
   dots: CausalContext,
 ): boolean {
   if (out === undefined || transfer !== undefined) return false
   const next = out.isInStep ? shared.next : out.next
-  if (next < outboxFirst(outbox)) return false
-  return [...entriesFrom(outbox, next)].every(
+  if (next < bufferFirst(buffer)) return false
+  return [...entriesFrom(buffer, next)].every(
     ({ delta }) => contextsDisjoint(delta.seen, dots) || contextLeq(delta.seen, seen),
   )
 }

@@ -1,5 +1,5 @@
 /**
- * The *outbox* of a sync machine: the most recent deltas made or joined here, numbered from 1 in each session. An
+ * The delta buffer of a sync machine: the most recent deltas made or joined here, numbered from 1 in each session. An
  * interval of them is joined and encoded once for all peers.
  *
  * Position `n` means every delta before number `n`. The state at the start of the session counts as number 0.
@@ -19,7 +19,7 @@ import { bytesOf, isLong } from './item-size'
 import type { SyncSession } from './sync-message'
 
 /** One delta, and where it came from. */
-export interface OutboxEntry<T extends AnyCrdt> {
+export interface BufferEntry<T extends AnyCrdt> {
   readonly delta: Delta<T>
   /** Its encoding, if available. */
   readonly bytes: Uint8Array | undefined
@@ -39,7 +39,7 @@ export interface Interval<T extends AnyCrdt> {
   readonly isWhole: boolean
 }
 
-/** A position at which the outbox can be truncated, with the causal context before it. */
+/** A position at which the delta buffer can be truncated, with the causal context before it. */
 interface Milestone {
   readonly number: number
   readonly before: CausalContext
@@ -47,8 +47,8 @@ interface Milestone {
   readonly bytes: number
 }
 
-export interface Outbox<T extends AnyCrdt> {
-  readonly entries: Log<OutboxEntry<T>>
+export interface DeltaBuffer<T extends AnyCrdt> {
+  readonly entries: Log<BufferEntry<T>>
   /** There is one milestone at the first delta, and one after each eighth of the capacity. */
   readonly milestones: readonly Milestone[]
   /** The total memory of this session's deltas, including dropped ones. */
@@ -83,7 +83,7 @@ const knownMax = 4
 const longBytes = 16_384
 
 /** `before` is the causal context at the start of the session. */
-export function emptyOutbox<T extends AnyCrdt>(before: CausalContext, max: number): Outbox<T> {
+export function emptyBuffer<T extends AnyCrdt>(before: CausalContext, max: number): DeltaBuffer<T> {
   const milestones = [{ number: 1, before, bytes: 0 }]
   return { entries: noEntries, milestones, bytes: 0, max, known: noneKnown }
 }
@@ -92,34 +92,37 @@ const noneKnown: readonly never[] = []
 const noEntries = /* @__PURE__ */ emptyLog<never>()
 
 /** The number of the first delta kept. */
-export function outboxFirst({ entries }: Outbox<AnyCrdt>): number {
+export function bufferFirst({ entries }: DeltaBuffer<AnyCrdt>): number {
   return entries.dropped + 1
 }
 
 /** The position after the last delta. */
-export function outboxEnd({ entries }: Outbox<AnyCrdt>): number {
+export function bufferEnd({ entries }: DeltaBuffer<AnyCrdt>): number {
   return entries.dropped + entries.length + 1
 }
 
 /** Returns the kept entries from a position on. */
-export function entriesFrom<T extends AnyCrdt>({ entries }: Outbox<T>, position: number): Iterable<OutboxEntry<T>> {
+export function entriesFrom<T extends AnyCrdt>(
+  { entries }: DeltaBuffer<T>,
+  position: number,
+): Iterable<BufferEntry<T>> {
   return logItems(entries, Math.max(0, position - 1 - entries.dropped))
 }
 
 /**
- * Appends a delta to a replica's outbox. `before` is the causal context without it. A full outbox drops its oldest
- * eighth. O(delta) amortized.
+ * Appends a delta to a replica's delta buffer. `before` is the causal context without it. A full delta buffer drops its
+ * oldest eighth. O(delta) amortized.
  */
-export function outboxPush<T extends AnyCrdt>(
+export function bufferPush<T extends AnyCrdt>(
   type: T,
-  outbox: Outbox<T>,
-  entry: OutboxEntry<T>,
+  buffer: DeltaBuffer<T>,
+  entry: BufferEntry<T>,
   before: CausalContext,
-): Outbox<T> {
-  const { max, known, bytes: bytesBefore } = outbox
-  let { entries, milestones } = outbox
+): DeltaBuffer<T> {
+  const { max, known, bytes: bytesBefore } = buffer
+  let { entries, milestones } = buffer
   const total = bytesBefore + memoryOf(type, entry)
-  const number = outboxEnd(outbox)
+  const number = bufferEnd(buffer)
   const eighth = Math.max(1, max >> 3)
   const isDue = (number - 1) % eighth === 0 || bytesBefore - (milestones.at(-1) as Milestone).bytes >= heldBytesMax / 8
   if (isDue && number > 1) milestones = [...milestones, { number, before, bytes: bytesBefore }]
@@ -127,7 +130,7 @@ export function outboxPush<T extends AnyCrdt>(
     milestones = milestones.slice(1)
     entries = logDropFirst(entries, (milestones[0] as Milestone).number - 1 - entries.dropped)
   }
-  if (exceedsMemory(outbox.milestones, total)) entries = logRelease(entries)
+  if (exceedsMemory(buffer.milestones, total)) entries = logRelease(entries)
   const { delta, bytes } = entry
   const isShort = bytes === undefined || bytes.length <= longBytes
   entries = logPush(entries, isShort ? entry : { ...entry, bytes: undefined })
@@ -138,25 +141,25 @@ export function outboxPush<T extends AnyCrdt>(
 
 /** Caches the encoding of the delta before the position `upTo`, if it is long. Any other delta is ignored. */
 export function withEncoding<T extends AnyCrdt>(
-  outbox: Outbox<T>,
+  buffer: DeltaBuffer<T>,
   upTo: number,
   delta: Delta<T>,
   bytes: Uint8Array,
-): Outbox<T> {
-  const { entries, known } = outbox
+): DeltaBuffer<T> {
+  const { entries, known } = buffer
   const first = upTo - 1
-  const isEntry = first >= outboxFirst(outbox) && logGet(entries, first - outboxFirst(outbox))?.delta === delta
-  if (!isEntry || bytes.length <= longBytes || known.some(each => each.bytes === bytes)) return outbox
-  return { ...outbox, known: [{ first, upTo, delta, bytes, isWhole: true }, ...known].slice(0, knownMax) }
+  const isEntry = first >= bufferFirst(buffer) && logGet(entries, first - bufferFirst(buffer))?.delta === delta
+  if (!isEntry || bytes.length <= longBytes || known.some(each => each.bytes === bytes)) return buffer
+  return { ...buffer, known: [{ first, upTo, delta, bytes, isWhole: true }, ...known].slice(0, knownMax) }
 }
 
-/** Returns true if the deltas since the first milestone take too much memory. `total` is `Outbox.bytes`. */
+/** Returns true if the deltas since the first milestone take too much memory. `total` is `DeltaBuffer.bytes`. */
 export function exceedsMemory(milestones: readonly Milestone[], total: number): boolean {
   return total - (milestones[0] as Milestone).bytes > heldBytesMax
 }
 
 /** Estimates the memory of a delta. Small ones get a fixed size, because measuring takes as long as encoding. */
-export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
+export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: BufferEntry<AnyCrdt>): number {
   // Skip `bytesOf` for a delta that is clearly large. It would visit every character of a text.
   const mayBeSmall = bytes === undefined ? countReplicas(seen) < fewWriters : bytes.length < smallBytes
   const isSmall = mayBeSmall && bytesOf(type, state) < measuredBytesMin
@@ -164,9 +167,9 @@ export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: Outbo
 }
 
 /** Advances a peer's position `from` past all consecutive deltas that it has `seen`. */
-export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: CausalContext): number {
-  const { entries, milestones } = outbox
-  const first = outboxFirst(outbox)
+export function bufferPosition(buffer: DeltaBuffer<AnyCrdt>, from: number, seen: CausalContext): number {
+  const { entries, milestones } = buffer
+  const first = bufferFirst(buffer)
   if (from < first && !contextLeq((milestones[0] as Milestone).before, seen)) return from
   let at = Math.max(0, from - first)
   for (let entry = logGet(entries, at); entry && contextLeq(entry.delta.seen, seen); entry = logGet(entries, at)) at++
@@ -179,27 +182,27 @@ export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: Caus
  *
  * The recipient has the deltas that it sent in this session, and the forwarded ones that it has reported as seen.
  */
-export function outboxInterval<T extends AnyCrdt>(
+export function bufferInterval<T extends AnyCrdt>(
   type: T,
-  outbox: Outbox<T>,
+  buffer: DeltaBuffer<T>,
   first: number,
   recipient: Recipient,
   bytesMax: number,
   isOfOne = false,
-): readonly [Interval<T> | undefined, Outbox<T>] {
-  const { known } = outbox
+): readonly [Interval<T> | undefined, DeltaBuffer<T>] {
+  const { known } = buffer
   const parts: Part<T>[] = []
   let upTo = first
-  for (const entry of entriesFrom(outbox, first)) {
+  for (const entry of entriesFrom(buffer, first)) {
     const isKnown = has(recipient, entry)
     if (!isKnown && isOfOne && parts[0] && !haveSameWriters(parts[0].entry, entry)) break
     upTo++
     if (!isKnown) parts.push({ entry, after: upTo })
   }
-  if (parts.length === 0) return [undefined, outbox]
-  const isWhole = parts.length === outboxEnd(outbox) - first
+  if (parts.length === 0) return [undefined, buffer]
+  const isWhole = parts.length === bufferEnd(buffer) - first
   const found = isWhole ? known.find(interval => interval.first === first && interval.upTo === upTo) : undefined
-  if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return [found, outbox]
+  if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return [found, buffer]
   let count = bytesMax === 0 ? 1 : countWithin(type, parts, bytesMax)
   let interval: Interval<T>
   for (;;) {
@@ -210,18 +213,18 @@ export function outboxInterval<T extends AnyCrdt>(
   }
   // A long delta is slow to encode, and other peers will need it too.
   const isKept = (isWhole && interval.upTo === upTo) || (count === 1 && sizeOf(interval) > longBytes)
-  return [interval, isKept ? { ...outbox, known: [interval, ...known].slice(0, knownMax) } : outbox]
+  return [interval, isKept ? { ...buffer, known: [interval, ...known].slice(0, knownMax) } : buffer]
 }
 
 const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Infinity
 
-function haveSameWriters({ delta: a }: OutboxEntry<AnyCrdt>, { delta: b }: OutboxEntry<AnyCrdt>): boolean {
+function haveSameWriters({ delta: a }: BufferEntry<AnyCrdt>, { delta: b }: BufferEntry<AnyCrdt>): boolean {
   return countReplicas(a.seen) === countReplicas(b.seen) && valuesEqual(a.seen.ids, b.seen.ids)
 }
 
 /** A delta, and the position after it. */
 interface Part<T extends AnyCrdt> {
-  readonly entry: OutboxEntry<T>
+  readonly entry: BufferEntry<T>
   readonly after: number
 }
 
@@ -263,14 +266,14 @@ function intervalOf<T extends AnyCrdt>(
   return { first, upTo, delta, bytes, isWhole: parts.length === upTo - first }
 }
 
-function has({ peer, life, seen }: Recipient, entry: OutboxEntry<AnyCrdt>): boolean {
+function has({ peer, life, seen }: Recipient, entry: BufferEntry<AnyCrdt>): boolean {
   if (entry.from === undefined) return false
   return (entry.from === peer && entry.life === life) || contextLeq(entry.delta.seen, seen)
 }
 
 /** Merges as a balanced tree, because each merge may cost the size of both inputs. */
-export function mergeAll<T extends AnyCrdt>(type: T, all: readonly Pick<OutboxEntry<T>, 'delta'>[]): Delta<T> {
-  if (all.length === 1) return (all[0] as OutboxEntry<T>).delta
+export function mergeAll<T extends AnyCrdt>(type: T, all: readonly Pick<BufferEntry<T>, 'delta'>[]): Delta<T> {
+  if (all.length === 1) return (all[0] as BufferEntry<T>).delta
   const middle = all.length >> 1
   return merge(type, mergeAll(type, all.slice(0, middle)), mergeAll(type, all.slice(middle)))
 }

@@ -10,7 +10,7 @@ import type { CausalContext } from '../../../clocks/causal-context'
 import type { Moment } from '../../../core/base/protocol'
 import type { Delta, Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import type { OutboxEntry } from './delta-buffer'
+import type { BufferEntry } from './delta-buffer'
 import type { Draft, Inbox, OutStream } from './stream'
 import type { SyncEffect, SyncEvent, SyncOptions } from './sync'
 import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
@@ -74,14 +74,14 @@ export interface SyncExtensions {
 export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'receiving'>
 
 /**
- * Keeps the outbox (the buffer of recent deltas) and each peer's position in it, and sends and resends data. The
+ * Keeps the delta buffer and each peer's position in it, and sends and resends data. The
  * handlers of the machine call it at these points.
  */
 export interface SendingExtension {
   /** Runs a step. `handle` is what the machine does without this extension. */
   run(step: Step, event: SyncEvent<AnyCrdt>, handle: (step: Step, event: SyncEvent<AnyCrdt>) => void): void
-  /** Adds a delta to the outbox, and stores the replica that has it. `sender` has the delta already. */
-  record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry<AnyCrdt>, sender?: PeerDraft): void
+  /** Adds a delta to the delta buffer, and stores the replica that has it. `sender` has the delta already. */
+  record(step: Step, replica: Replica<AnyCrdt>, entry: BufferEntry<AnyCrdt>, sender?: PeerDraft): void
   /** Returns true if a delta must be forwarded whole, and not as a difference. */
   isVague(type: AnyCrdt, delta: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean
   /**

@@ -3,7 +3,7 @@
 import { joinContexts, sharedContext } from '../../../clocks/causal-context'
 import { emptyReplicaMap, mapDifferentReplicas } from '../../../clocks/replica-map'
 import { joinVersions, type VersionVector } from '../../../clocks/version-vector'
-import { outboxEnd } from './delta-buffer'
+import { bufferEnd } from './delta-buffer'
 import type { PeerDraft, Receiver, Step } from './extensions'
 import { activePeer, currentPeer, editPeer, isMember, note, refuse, send, setRow, setTimer } from './step'
 import { copyStream } from './stream'
@@ -174,7 +174,7 @@ export function receiveAck(step: Step, name: string, ack: MessageOf<'ack'>): voi
   const { upTo, saved } = ack
   if (ack.session !== state.session) note(step, 'old session dropped')
   else if (!currentPeer(step, name, ack)) restartHandshake(step, name)
-  else if (upTo > outboxEnd(state.outbox))
+  else if (upTo > bufferEnd(state.buffer))
     refuse(step, name, 'The peer acknowledged changes that were never sent to it.')
   else {
     const peer = activePeer(step, name) as Receiver

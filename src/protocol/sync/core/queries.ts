@@ -1,23 +1,19 @@
-/**
- * Reads and trims the internal state of a sync machine between steps, for the node and the store.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
- */
+/** Reads and trims the internal state of a sync machine between steps, for the node and the store. */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { logDropFirst, logRelease } from '../../../core/collections/log'
 import { emptyDeltaLog, replicaOf, withoutHistory } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from './delta-buffer'
+import { type BufferEntry, bufferEnd, bufferFirst, entriesFrom } from './delta-buffer'
 import type { SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { SyncState } from './sync-state'
 
 /**
- * Returns the state without its history, outbox, log and snapshot. Positions stay valid, and a peer that is behind
- * catches up.
+ * Returns the state without its history, delta buffer, log and snapshot. Positions stay valid, and a peer that is
+ * behind catches up.
  *
- * The replica must have been without history when the outbox was last empty.
+ * The replica must have been without history when the delta buffer was last empty.
  */
 export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   const state = emptied(view as SyncState<AnyCrdt>)
@@ -26,8 +22,8 @@ export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<An
   return { ...state, replica: replicaOf(replica.id, withoutHistory(type, replica), emptyDeltaLog()) }
 }
 
-/** Returns the state without its outbox and snapshot, so that a peer that is behind catches up in one message. */
-export function withoutOutbox(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+/** Returns the state without its delta buffer and snapshot, so that a peer that is behind catches up in one message. */
+export function withoutBuffer(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   return unsplit(emptied(view as SyncState<AnyCrdt>))
 }
 
@@ -37,15 +33,15 @@ export function unsplit(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   return (view as SyncState<AnyCrdt>).isUnsplit ? view : next
 }
 
-/** Drops the deltas of the outbox, and the snapshot. */
+/** Drops the deltas of the delta buffer, and the snapshot. */
 export function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
-  const { replica, outbox } = state
-  if (outbox.entries.length === 0) return state
-  const entries = logRelease(logDropFirst(outbox.entries, outbox.entries.length))
-  const milestones = [{ number: outboxEnd(outbox), before: replica.seen, bytes: outbox.bytes }]
+  const { replica, buffer } = state
+  if (buffer.entries.length === 0) return state
+  const entries = logRelease(logDropFirst(buffer.entries, buffer.entries.length))
+  const milestones = [{ number: bufferEnd(buffer), before: replica.seen, bytes: buffer.bytes }]
   return {
     ...state,
-    outbox: { ...outbox, entries, milestones, known: [] },
+    buffer: { ...buffer, entries, milestones, known: [] },
     begin: undefined,
     snapshot: undefined,
   }
@@ -53,9 +49,9 @@ export function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
 
 /** Drops an outdated snapshot, so that a new peer gets the current state in one message. */
 export function withoutOldSnapshot(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
-  const { snapshot, outbox } = view as SyncState<AnyCrdt>
+  const { snapshot, buffer } = view as SyncState<AnyCrdt>
   const next = { ...view, snapshot: undefined }
-  return snapshot === undefined || snapshot.upTo === outboxEnd(outbox) ? view : next
+  return snapshot === undefined || snapshot.upTo === bufferEnd(buffer) ? view : next
 }
 
 /** Returns the session of a machine; 0 before the start. */
@@ -75,12 +71,12 @@ export function isReachable(view: SyncView<AnyCrdt>, name: string): boolean {
 }
 
 /**
- * Returns the outbox entries from position `first` on, and the next position. `isWhole` is true if none was dropped.
+ * Returns the buffered deltas from position `first` on, and the next position. `isWhole` is true if none was dropped.
  */
 export function changesFrom(
   view: SyncView<AnyCrdt>,
   first: number,
-): { readonly changes: Iterable<OutboxEntry<AnyCrdt>>; readonly isWhole: boolean; readonly next: number } {
-  const { outbox } = view as SyncState<AnyCrdt>
-  return { changes: entriesFrom(outbox, first), isWhole: first >= outboxFirst(outbox), next: outboxEnd(outbox) }
+): { readonly changes: Iterable<BufferEntry<AnyCrdt>>; readonly isWhole: boolean; readonly next: number } {
+  const { buffer } = view as SyncState<AnyCrdt>
+  return { changes: entriesFrom(buffer, first), isWhole: first >= bufferFirst(buffer), next: bufferEnd(buffer) }
 }

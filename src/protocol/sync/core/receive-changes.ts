@@ -18,7 +18,7 @@ import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, type Replica, withoutLog } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
-import { heldBytesMax, memoryOf, type OutboxEntry } from './delta-buffer'
+import { type BufferEntry, heldBytesMax, memoryOf } from './delta-buffer'
 import type { PeerDraft, Sender, Step } from './extensions'
 import { restartHandshake, scheduleAck, sendHandshake } from './handshake'
 import { limitsOf } from './item-size'
@@ -117,7 +117,7 @@ function addSeen(
  * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
  * replica's log.
  */
-export function record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry<AnyCrdt>, sender?: PeerDraft): void {
+export function record(step: Step, replica: Replica<AnyCrdt>, entry: BufferEntry<AnyCrdt>, sender?: PeerDraft): void {
   const { state, sending } = step
   if (sending !== undefined) {
     sending.record(step, replica, entry, sender)

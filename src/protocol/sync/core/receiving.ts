@@ -1,9 +1,6 @@
 /**
  * Handles rejections and intervals (runs of consecutive deltas) that arrive out of order, and bundles the change
  * filter. A client that receives only from its server never loads this code.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. *Dots* are the ids
- * of changes: a writer and a counter.
  */
 
 import {
@@ -17,7 +14,7 @@ import { authoredDots } from '../../../clocks/initial-writer'
 import { findLastIndex } from '../../../core/collections/arrays'
 import type { AnyCrdt } from '../../../types/contract'
 import { accepts } from './change-filter'
-import { entriesFrom, type Outbox, type OutboxEntry, outboxEnd } from './delta-buffer'
+import { type BufferEntry, bufferEnd, type DeltaBuffer, entriesFrom } from './delta-buffer'
 import type { Receiver, ReceivingExtension, Sender, Step } from './extensions'
 import { sendAck } from './handshake'
 import { nonEmptyLeaves } from './leaf-fields'
@@ -73,10 +70,10 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   const isSingle = out.base < out.singlyUpTo
   // Ignore a rejection of an earlier message. The one in flight gets its own answer.
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
-  const [entries, upTo] = entriesWith(state.outbox, out.base, seen)
+  const [entries, upTo] = entriesWith(state.buffer, out.base, seen)
   const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
   const hasOlder = !contextLeq(seen, covered)
-  // Changes from before the outbox can be sent separately only while `begin`, the state at its start, is kept.
+  // Changes from before the delta buffer can be sent separately only while `begin`, the state at its start, is kept.
   const canSplit = hasOlder ? entries.length > 0 && state.begin !== undefined : entries.length > 1
   const isSplit = canSplit && !isSingle
   const peer = activePeer(step, name) as Receiver
@@ -104,20 +101,25 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
     const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
     const isLocal = entries.every(({ from }) => from === undefined)
     const origin = isMixed ? 'mixed' : isLocal ? 'made' : 'passed'
-    // If the rejection includes changes from before the outbox, its entries do not show which fields are at fault.
+    // If the rejection includes changes from before the delta buffer, its entries do not show which fields are at
+    // fault.
     const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
     step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
   }
 }
 
 /** Returns the entries from position `base` on that contain some of the dots, and the position after the last one. */
-function entriesWith(outbox: Outbox<AnyCrdt>, base: number, dots: CausalContext): [OutboxEntry<AnyCrdt>[], number] {
-  const entries = [...entriesFrom(outbox, base)]
-  const matches = ({ delta }: OutboxEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
-  return [entries.filter(matches), outboxEnd(outbox) - entries.length + findLastIndex(entries, matches) + 1]
+function entriesWith(
+  buffer: DeltaBuffer<AnyCrdt>,
+  base: number,
+  dots: CausalContext,
+): [BufferEntry<AnyCrdt>[], number] {
+  const entries = [...entriesFrom(buffer, base)]
+  const matches = ({ delta }: BufferEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
+  return [entries.filter(matches), bufferEnd(buffer) - entries.length + findLastIndex(entries, matches) + 1]
 }
 
-function changedFields(type: AnyCrdt, entries: readonly OutboxEntry<AnyCrdt>[]): string[] {
+function changedFields(type: AnyCrdt, entries: readonly BufferEntry<AnyCrdt>[]): string[] {
   return [
     ...new Set(entries.flatMap(({ delta }) => nonEmptyLeaves(type, delta.state)).map(({ names }) => names[0] ?? '')),
   ]

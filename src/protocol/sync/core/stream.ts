@@ -1,12 +1,9 @@
 /**
- * The streams to and from one session of a peer. The outgoing one tracks the acknowledged position in the outbox, and
- * the messages in flight.
+ * The streams to and from one session of a peer. The outgoing one tracks the acknowledged position in the delta buffer,
+ * and the messages in flight.
  *
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on
  * disk.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. A *session* is one
- * run of a sync machine.
  */
 
 import { type CausalContext, emptyContext, joinContexts } from '../../../clocks/causal-context'
@@ -16,7 +13,7 @@ import type { SyncSession } from './sync-message'
 //
 // Dropping an inbox is safe. A sender without an acknowledgement resends an interval that covers everything before it.
 
-/** An interval of the peer's outbox that arrived out of order. */
+/** An interval of the peer's delta buffer that arrived out of order. */
 interface Early {
   readonly from: number
   readonly upTo: number
@@ -27,7 +24,7 @@ interface Early {
 /** The stream from one session of a peer. */
 export interface Inbox {
   readonly life: SyncSession
-  /** The peer's outbox is merged up to this position. */
+  /** The peer's delta buffer is merged up to this position. */
   readonly position: number
   /** Ascending by `from`. */
   readonly early: readonly Early[]
@@ -52,7 +49,7 @@ export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
   return isHeld || others.length >= earlyMax || heldBytes(next) > bytesMax ? inbox : next
 }
 
-/** Records that the peer's outbox is merged up to a position. */
+/** Records that the peer's delta buffer is merged up to a position. */
 export function advanceInbox(peer: { inbox: Inbox }, upTo: number): void {
   const { life: session, position, early } = peer.inbox
   if (upTo > position) peer.inbox = { life: session, position: upTo, early }
@@ -67,7 +64,10 @@ export interface Flight {
   readonly bytes: number
   /** The changes in the message. */
   readonly seen: CausalContext
-  /** The changes that its acknowledgement confirms: the whole replica, if the message reached the end of the outbox. */
+  /**
+   * The changes that its acknowledgement confirms: the whole replica, if the message reached the end of the delta
+   * buffer.
+   */
   readonly after: CausalContext
 }
 

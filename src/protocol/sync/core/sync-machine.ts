@@ -1,5 +1,6 @@
 /**
- * The sync machine: its defaults, and one handler for each kind of event.
+ * The sync machine: its defaults, and one handler for each kind of event. docs/internals/sync.md explains the protocol
+ * and its terms.
  *
  * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads
  * `sync/sending/sending.ts`, which then runs each step.
@@ -12,7 +13,7 @@ import { countReplicas } from '../../../clocks/replica-map'
 import { joinVersions } from '../../../clocks/version-vector'
 import { replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { emptyOutbox } from './delta-buffer'
+import { emptyBuffer } from './delta-buffer'
 import type { EventOf, Settings, Step, SyncExtensions } from './extensions'
 import { quietMs, receiveAck, receiveHandshake, sendDueAcks, sendHandshake } from './handshake'
 import { messageBytesDefault } from './item-size'
@@ -47,7 +48,7 @@ export function syncMachine<T extends AnyCrdt>(
   } as unknown as Settings
   const initial = copyState({
     replica: replica(options.type, 'unstarted'),
-    outbox: emptyOutbox(emptyContext(), options.outboxMax),
+    buffer: emptyBuffer(emptyContext(), options.outboxMax),
   })
   const startsUnused = isUnused(options, initial)
   const machine: SyncMachine<AnyCrdt, SyncState<AnyCrdt>> = {

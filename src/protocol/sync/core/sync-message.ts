@@ -5,8 +5,6 @@
  *
  * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last.
  * So messages may be lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 import type { CausalContext } from '../../../clocks/causal-context'
 import type { VersionVector } from '../../../clocks/version-vector'
@@ -32,8 +30,8 @@ export type SyncMessage =
       readonly epoch: number
     }
   /**
-   * The sender's outbox from `from` up to but excluding `upTo`, merged into one delta, without what the receiver is
-   * known to have. If `from` is 0, it holds everything before `upTo` that the receiver lacks.
+   * The sender's delta buffer from `from` up to but excluding `upTo`, merged into one delta, without what the receiver
+   * is known to have. If `from` is 0, it holds everything before `upTo` that the receiver lacks.
    */
   | {
       readonly kind: 'changes'
@@ -48,7 +46,7 @@ export type SyncMessage =
       /** True if the acknowledgement may be delayed. Earlier releases do not set it, and do not wait. */
       readonly isPatient?: boolean | undefined
     }
-  /** Acknowledges the receiver's outbox before `upTo`. `saved` is the sender's version on disk. */
+  /** Acknowledges the receiver's delta buffer before `upTo`. `saved` is the sender's version on disk. */
   | {
       readonly kind: 'ack'
       /** The session whose changes are acknowledged. */
@@ -60,7 +58,8 @@ export type SyncMessage =
       readonly epoch: number
     }
   /**
-   * A fragment of the sender's snapshot, which replaces its outbox before `upTo`. The first fragment holds the header.
+   * A fragment of the sender's snapshot, which replaces its delta buffer before `upTo`. The first fragment holds the
+   * header.
    */
   | {
       readonly kind: 'fragment'

@@ -1,9 +1,4 @@
-/**
- * The state of a sync machine.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. A *session* is one
- * run of a sync machine.
- */
+/** The state of a sync machine. */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { matrixClock } from '../../../clocks/matrix-clock'
@@ -12,14 +7,14 @@ import type { VersionVector } from '../../../clocks/version-vector'
 import { type OrderedMap, orderedMap } from '../../../core/collections/ordered-map'
 import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import type { Outbox, OutboxEntry } from './delta-buffer'
+import type { BufferEntry, DeltaBuffer } from './delta-buffer'
 import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
 import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
 import type { Assembly, Fragments, PartialFragment, PartProgress, RangeAsker } from './transfer-state'
 
 /**
- * A transfer to a peer that the outbox cannot bring up to date. It belongs to one session of the peer. It may be
+ * A transfer to a peer that the delta buffer cannot bring up to date. It belongs to one session of the peer. It may be
  * dropped at any time, and then restarts.
  */
 type Transfer =
@@ -57,7 +52,7 @@ interface LastTransfer {
   readonly fragments: Fragments<AnyCrdt>
 }
 
-/** The whole state at a position of the outbox. */
+/** The whole state at a position of the delta buffer. */
 export interface Snapshot<T extends AnyCrdt> {
   readonly upTo: number
   readonly delta: Delta<T>
@@ -87,7 +82,7 @@ interface Query {
   readonly ask: MessageOf<'ask'> | undefined
 }
 
-/** A delta with everything that a peer lacks before a position of the outbox. */
+/** A delta with everything that a peer lacks before a position of the delta buffer. */
 export interface Lacking {
   readonly upTo: number
   readonly delta: Delta<AnyCrdt>
@@ -121,7 +116,7 @@ export interface Download extends Plan {
   /** The changes that the peer had before the first stage. */
   readonly needs: CausalContext
   /**
-   * The end of the outbox when the download started or resumed. Acknowledged stages stay until the peer is there,
+   * The end of the delta buffer when the download started or resumed. Acknowledged stages stay until the peer is there,
    * because a client that resets discards them if the line breaks earlier.
    */
   readonly goal: number
@@ -130,7 +125,7 @@ export interface Download extends Plan {
 /** The changes from the position `first` on, which a peer had not acknowledged. They lead to `version`. */
 export interface Backlog {
   readonly first: number
-  readonly entries: readonly OutboxEntry<AnyCrdt>[]
+  readonly entries: readonly BufferEntry<AnyCrdt>[]
   readonly version: Delta<AnyCrdt>
 }
 
@@ -185,19 +180,20 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   readonly peers: OrderedMap<Peer>
   readonly saved: VersionVector
   /**
-   * False until the code that sends is loaded. Until then the outbox stays empty, and streams hold only their session.
+   * False until the code that sends is loaded. Until then the delta buffer stays empty, and streams hold only their
+   * session.
    */
   readonly isSending: boolean
-  /** Without an outbox: the memory of the deltas since the replica's log was last dropped. */
+  /** Without a delta buffer: the memory of the deltas since the replica's log was last dropped. */
   readonly loggedBytes: number
-  readonly outbox: Outbox<T>
+  readonly buffer: DeltaBuffer<T>
   readonly shared: SharedStream
   /** Discarded changes, which are rejected if peers send them. */
   readonly barred: readonly Barred[]
   readonly copied: Copied | undefined
   /**
-   * The state before the outbox, while the outbox has every later change. A node with a change filter keeps it only if
-   * it started from a peer's snapshot.
+   * The state before the delta buffer, while the delta buffer has every later change. A node with a change filter keeps
+   * it only if it started from a peer's snapshot.
    */
   readonly begin: Delta<T> | undefined
   /** True while the `batch` timer runs. */
@@ -245,7 +241,7 @@ export function copyState({
   saved = emptyReplicaMap(),
   isSending = false,
   loggedBytes = 0,
-  outbox,
+  buffer,
   shared = { next: 1, flights: none, first: 1, sentMs: -Infinity },
   barred = none,
   copied,
@@ -260,7 +256,7 @@ export function copyState({
   snapshot,
   absent = none,
   isUnsplit,
-}: Partial<SyncState<AnyCrdt>> & Pick<SyncState<AnyCrdt>, 'replica' | 'outbox'>): Draft<SyncState<AnyCrdt>> {
+}: Partial<SyncState<AnyCrdt>> & Pick<SyncState<AnyCrdt>, 'replica' | 'buffer'>): Draft<SyncState<AnyCrdt>> {
   return {
     self,
     session,
@@ -272,7 +268,7 @@ export function copyState({
     saved,
     isSending,
     loggedBytes,
-    outbox,
+    buffer,
     shared,
     barred,
     copied,

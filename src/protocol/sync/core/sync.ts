@@ -1,8 +1,6 @@
 /**
- * The public types of the sync machine: options, events, effects and the readable state.
- *
- * *Dots* are the ids of changes: a writer and a counter. An *epoch* is a numbered version of the list of voting
- * members.
+ * The public types of the sync machine: options, events, effects and the readable state. docs/internals/sync.md
+ * explains the terms.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'

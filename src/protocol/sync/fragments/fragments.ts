@@ -1,6 +1,6 @@
 /**
- * Handles the messages that transfer a large state in *fragments*. A long fragment is split further into *parts*.
- * Fragments are assembled outside the replica and joined in one step.
+ * Handles the messages that transfer a large state in fragments, and a long fragment in parts. Fragments are assembled
+ * outside the replica and joined in one step.
  */
 
 import type { MemoryLimits } from '../../../codec/format'

@@ -1,6 +1,6 @@
 /**
- * Sends a large state or delta in fragments, a few per step, so that no step takes long. A long fragment is split
- * further into *parts*.
+ * Sends a large state or delta in fragments, a few per step, so that no step takes long. A long fragment is sent in
+ * parts.
  */
 
 import { sizeMaxDefault } from '../../../codec/format'
@@ -8,7 +8,7 @@ import { memoByIdentity } from '../../../core/base/memo'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, emptyDelta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { outboxEnd } from '../core/delta-buffer'
+import { bufferEnd } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
 import { note, send } from '../core/step'
 import { addFlight, type Draft, flightOf, restartWait } from '../core/stream'
@@ -37,7 +37,7 @@ const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 
 function wholeState({ state }: Step): Lacking {
   const version = deltaOf(state.replica)
-  return { upTo: outboxEnd(state.outbox), delta: version, version }
+  return { upTo: bufferEnd(state.buffer), delta: version, version }
 }
 
 /** Starts a transfer, by default of the whole state. On an unreliable network the first fragment is sent alone. */

@@ -2,13 +2,13 @@
  * Keeps the progress of peers whose connection broke while they were behind, and resumes it when they return.
  *
  * All peers of a machine have the same permissions. A peer with new permissions meets another machine, which has
- * nothing for it. The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
+ * nothing for it.
  */
 
 import { type CausalContext, contextLeq, joinContexts, sameContexts } from '../../../clocks/causal-context'
 import { heapSize } from '../../../core/base/heap-size'
 import { deltaOf } from '../../../replica/replica'
-import { entriesFrom, heldBytesMax, memoryOf, outboxEnd, outboxFirst } from '../core/delta-buffer'
+import { bufferEnd, bufferFirst, entriesFrom, heldBytesMax, memoryOf } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
 import { note } from '../core/step'
 import type { AbsentPeer, Backlog, Peer, Plan } from '../core/sync-state'
@@ -56,9 +56,9 @@ const sumOf = <Item>(items: readonly Item[], sizeOf: (item: Item) => number): nu
   items.reduce((sum, item) => sum + sizeOf(item), 0)
 
 function backlogOf({ options, state }: Step, seen: CausalContext, first: number): Backlog | undefined {
-  const { outbox, replica, isUnsplit } = state
-  if (isUnsplit || first < outboxFirst(outbox) || contextLeq(replica.seen, seen)) return undefined
-  const entries = [...entriesFrom(outbox, first)]
+  const { buffer, replica, isUnsplit } = state
+  if (isUnsplit || first < bufferFirst(buffer) || contextLeq(replica.seen, seen)) return undefined
+  const entries = [...entriesFrom(buffer, first)]
   const isLong = sumOf(entries, entry => memoryOf(options.type, entry)) >= backlogBytesMin
   return isLong ? { first, entries, version: deltaOf(replica) } : undefined
 }
@@ -91,7 +91,7 @@ export function resumeProgress(step: Step, peer: Receiver): void {
   state.absent = state.absent.filter(each => each !== absent)
   const { backlog, query, transfer, life } = absent
   if (query?.life === out.life) peer.query = { ...query, ask: undefined, untilMs: -Infinity }
-  if (out.next >= outboxFirst(state.outbox) || peer.download) return
+  if (out.next >= bufferFirst(state.buffer) || peer.download) return
   // The peer must answer from the same version: it is unchanged, or its session has kept that version.
   if (transfer && (life === out.life || sameContexts(absent.seen, seen))) peer.transfer = transfer
   else if (backlog) {
@@ -107,6 +107,6 @@ function resumePlan(step: Step, peer: Receiver, { stages: all, upTo, version }: 
   const stages = all.filter(({ delta }) => !contextLeq(delta.seen, seen))
   const after = stages.reduce((dots, { delta }) => joinContexts(dots, delta.seen), seen)
   if (out.next >= upTo || !contextLeq(version.seen, after)) return
-  peer.download = { stages, upTo, version, life: out.life, needs: seen, goal: outboxEnd(step.state.outbox) }
+  peer.download = { stages, upTo, version, life: out.life, needs: seen, goal: bufferEnd(step.state.buffer) }
   note(step, 'download resumed')
 }

@@ -3,8 +3,7 @@
  *
  * A peer is *in step* when it has been sent every change. Such peers share one record of messages in flight, so a
  * change costs no memory per peer. A peer is detached when it sends something, lags or already has a change, and
- * rejoins when it has caught up. The *outbox* here is the numbered buffer of recent deltas, and a *position* is an
- * index into it.
+ * rejoins when it has caught up.
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../../clocks/causal-context'
@@ -14,12 +13,12 @@ import { findLast, findLastIndex } from '../../../core/collections/arrays'
 import type { AnyCrdt } from '../../../types/contract'
 import { type Brief, briefOf } from '../core/brief'
 import {
+  type BufferEntry,
+  bufferEnd,
+  bufferFirst,
+  bufferInterval,
   entriesFrom,
   type Interval,
-  type OutboxEntry,
-  outboxEnd,
-  outboxFirst,
-  outboxInterval,
   type Recipient,
 } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
@@ -62,7 +61,7 @@ const briefIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity(({ delta }: Interval<AnyCrdt>) => briefOf(type, delta)),
 )
 
-/** Encodes the changes that a recipient lacks, from an outbox position on. */
+/** Encodes the changes that a recipient lacks, from a position in the delta buffer on. */
 export function payloadOf(
   { options, state }: Step,
   first: number,
@@ -71,8 +70,8 @@ export function payloadOf(
   bytesMax = options.windowBytes,
 ): Payload | undefined {
   const { type, isReliable, windowBytes, messageBytes } = options
-  const [interval, outbox] = outboxInterval(type, state.outbox, first, reader, bytesMax, isOfOne)
-  state.outbox = outbox
+  const [interval, buffer] = bufferInterval(type, state.buffer, first, reader, bytesMax, isOfOne)
+  state.buffer = buffer
   if (interval === undefined) return undefined
   const { delta, upTo, isWhole } = interval
   const bytes = interval.bytes && interval.bytes.length > messageBytes ? undefined : interval.bytes
@@ -81,7 +80,7 @@ export function payloadOf(
     upTo,
     bytes: bytes?.length ?? windowBytes,
     seen,
-    after: upTo === outboxEnd(outbox) ? state.replica.seen : seen,
+    after: upTo === bufferEnd(buffer) ? state.replica.seen : seen,
   }
   return { flight, bytes, brief: isReliable ? briefIn(type)(interval) : undefined, delta, isWhole }
 }
@@ -95,12 +94,12 @@ const entriesMax = 64
  */
 export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   const { state, nowMs } = step
-  const { outbox, session, shared } = state
-  const end = outboxEnd(outbox)
+  const { buffer, session, shared } = state
+  const end = bufferEnd(buffer)
   if (shared.next >= end || !(isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(step))))
     return state.peers.keys()
-  const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
-  const entries = isKept ? [...entriesFrom(outbox, shared.next)] : []
+  const isKept = shared.next >= bufferFirst(buffer) && end - shared.next <= entriesMax
+  const entries = isKept ? [...entriesFrom(buffer, shared.next)] : []
   // Encode lazily, because a client has no peer to forward to.
   let payload: Payload | undefined
   const isWhole = (): boolean => {
@@ -166,13 +165,13 @@ function hasPeerInStep({ state: { peers } }: Step): boolean {
   return false
 }
 
-/** Moves the shared position to the end of the outbox. No peer may be in step. */
+/** Moves the shared position to the end of the delta buffer. No peer may be in step. */
 function skipToEnd({ state }: Step): void {
-  const end = outboxEnd(state.outbox)
+  const end = bufferEnd(state.buffer)
   state.shared = { next: end, flights: [], first: end, sentMs: state.shared.sentMs }
 }
 
-function lacksAll(name: string, { seen }: Peer, entries: readonly OutboxEntry<AnyCrdt>[]): boolean {
+function lacksAll(name: string, { seen }: Peer, entries: readonly BufferEntry<AnyCrdt>[]): boolean {
   for (const { from, delta } of entries)
     if (from !== undefined && (from === name || contextLeq(delta.seen, seen))) return false
   return true

@@ -1,8 +1,8 @@
 /**
- * Brings a peer up to date when the outbox (the buffer of recent deltas) does not reach back far enough.
+ * Brings a peer up to date when the delta buffer does not reach back far enough.
  *
- * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox.
- * It is released when its last recipient acknowledges it.
+ * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the delta
+ * buffer. It is released when its last recipient acknowledges it.
  */
 
 import { contextLeq, contextsDisjoint, countDots, subtractContexts } from '../../../clocks/causal-context'
@@ -11,7 +11,7 @@ import { diff, loggedChanges } from '../../../replica/diff'
 import { encode } from '../../../replica/encode'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { outboxEnd, outboxFirst } from '../core/delta-buffer'
+import { bufferEnd, bufferFirst } from '../core/delta-buffer'
 import type { ExtensionName, Receiver, Step } from '../core/extensions'
 import { bytesOf, isLarge, isLong, noBytes } from '../core/item-size'
 import { note, scheduleBatch, send } from '../core/step'
@@ -20,16 +20,19 @@ import { sendsOnly } from '../core/sync'
 import type { Lacking, Peer, Snapshot } from '../core/sync-state'
 import { bytesAfterStage, downloadBytesMin, pin } from './download'
 
-/** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
+/**
+ * Returns true if a peer needs `catchUp`: the delta buffer does not reach back to it, or it has nothing of a large
+ * state.
+ */
 export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {
-  if (out.next < outboxFirst(step.state.outbox)) return true
-  if (mustUseOutbox(out)) return false
+  if (out.next < bufferFirst(step.state.buffer)) return true
+  if (mustUseBuffer(out)) return false
   if (peer.transfer?.kind === 'fragments') return true
   return needsSnapshot(step, peer, out) || lacksLargeState(step, peer)
 }
 
 /** True while messages are in flight, or rejected deltas are retried one by one. Together they would fail again. */
-const mustUseOutbox = (out: OutStream): boolean => out.flights.length > 0 || out.next < out.singlyUpTo
+const mustUseBuffer = (out: OutStream): boolean => out.flights.length > 0 || out.next < out.singlyUpTo
 
 function hasLargeState({ options, state }: Step): boolean {
   return isLarge(options.type, state.replica.state, options.largeEntries)
@@ -62,10 +65,10 @@ const fewChanges = 8
  * client).
  */
 function needsSnapshot(step: Step, peer: Peer, out: OutStream): boolean {
-  const { outbox } = step.state
-  if (!step.options.isReliable || peer.role !== 'client' || mustUseOutbox(out)) return false
+  const { buffer } = step.state
+  if (!step.options.isReliable || peer.role !== 'client' || mustUseBuffer(out)) return false
   const { next } = out
-  const isMuch = next < outboxFirst(outbox) || outboxEnd(outbox) - next > fewChanges
+  const isMuch = next < bufferFirst(buffer) || bufferEnd(buffer) - next > fewChanges
   return (isMuch || hasLargeState(step)) && hasNothing(step, peer)
 }
 
@@ -91,17 +94,17 @@ export function catchUp(step: Step, peer: Receiver): void {
 }
 
 /**
- * After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if
- * it sends nothing.
+ * After a rejection, sends only the state before the delta buffer, so that later changes go one at a time. Returns
+ * false if it sends nothing.
  */
 function sendBegin(step: Step, peer: Receiver): boolean {
   const { type, largeEntries, windowBytes } = step.options
-  const { begin, replica, outbox } = step.state
+  const { begin, replica, buffer } = step.state
   if (!begin || peer.out.base >= peer.out.singlyUpTo || isLarge(type, begin.state, largeEntries)) return false
   const { kind, delta } = loggedChanges(type, replicaOf(replica.id, begin, emptyDeltaLog()), peer.seen)
   const bytes = encode(type, delta)
   if (bytes.length > windowBytes) return false
-  sendWhole(step, peer, kind === 'state', { upTo: outboxFirst(outbox), delta }, bytes)
+  sendWhole(step, peer, kind === 'state', { upTo: bufferFirst(buffer), delta }, bytes)
   return true
 }
 
@@ -111,7 +114,7 @@ function sendBegin(step: Step, peer: Receiver): boolean {
  */
 function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
-  const lacking = { upTo: outboxEnd(step.state.outbox), delta, version: deltaOf(step.state.replica) }
+  const lacking = { upTo: bufferEnd(step.state.buffer), delta, version: deltaOf(step.state.replica) }
   const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer))
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
@@ -162,9 +165,9 @@ const newerMax = 64
 
 /** Returns a recent snapshot, or encodes a new one. */
 function snapshotFor({ options, state }: Step, { name, out }: Receiver): Snapshot<AnyCrdt> {
-  const { snapshot, outbox } = state
-  const upTo = outboxEnd(outbox)
-  const least = Math.max(out.next, outboxFirst(outbox), upTo - newerMax)
+  const { snapshot, buffer } = state
+  const upTo = bufferEnd(buffer)
+  const least = Math.max(out.next, bufferFirst(buffer), upTo - newerMax)
   if (snapshot !== undefined && snapshot.upTo >= least) return { ...snapshot, last: name }
   const delta = deltaOf(state.replica)
   const bytes = isLong(options.type, delta.state) ? undefined : encode(options.type, delta)

@@ -1,12 +1,10 @@
 /**
- * A *download* pins what a peer is sent in a long catch-up. After a break the peer gets the same bytes again, and the
+ * A download pins what a peer is sent in a long catch-up. After a break the peer gets the same bytes again, and the
  * connection skips those that have arrived. Without that, data that keeps changing would never arrive on a bad line.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 
 import { contextLeq, joinContexts } from '../../../clocks/causal-context'
-import { outboxEnd, outboxFirst } from '../core/delta-buffer'
+import { bufferEnd, bufferFirst } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
 import type { OutStream } from '../core/stream'
 import type { Lacking, Peer, Plan } from '../core/sync-state'
@@ -26,7 +24,7 @@ export function addPlan({ state, options }: Step, peer: Receiver, plan: Plan): v
   if (!options.isReliable || out.next < out.singlyUpTo) return
   peer.download =
     download === undefined || download.stages.length === 0
-      ? { ...plan, life: out.life, needs: peer.seen, goal: download?.goal ?? outboxEnd(state.outbox) }
+      ? { ...plan, life: out.life, needs: peer.seen, goal: download?.goal ?? bufferEnd(state.buffer) }
       : { ...download, ...plan, first: undefined, stages: [...download.stages, ...plan.stages] }
 }
 
@@ -36,13 +34,13 @@ export function pin(step: Step, peer: Receiver, { upTo, delta, version }: Lackin
   addPlan(step, peer, { upTo, version, stages: [{ upTo, delta, bytes, size: bytes?.length ?? 0 }] })
 }
 
-/** Drops the stages that a peer has for good. The download ends once the outbox has all that the peer lacks. */
+/** Drops the stages that a peer has for good. The download ends once the delta buffer has all that the peer lacks. */
 export function trimDownload({ state }: Step, peer: Receiver): void {
   const { download, seen: needs } = peer
   const reached = reachedBy(peer.out)
   if (download === undefined || reached < download.goal) return
   const stages = download.stages.filter(({ upTo }) => upTo > reached)
-  if (reached >= Math.max(download.upTo, outboxFirst(state.outbox))) peer.download = undefined
+  if (reached >= Math.max(download.upTo, bufferFirst(state.buffer))) peer.download = undefined
   else if (stages.length < download.stages.length) peer.download = { ...download, first: undefined, stages, needs }
 }
 

@@ -3,7 +3,7 @@
 import type { CausalContext } from '../../../clocks/causal-context'
 import { emptyDelta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { outboxPush } from '../core/delta-buffer'
+import { bufferPush } from '../core/delta-buffer'
 import { emptied } from '../core/queries'
 import type { SyncView } from '../core/sync'
 import type { SyncState } from '../core/sync-state'
@@ -19,7 +19,7 @@ export function withNewerReplica(
 ): SyncView<AnyCrdt> {
   const state = view as SyncState<AnyCrdt>
   const gap = { delta: emptyDelta(type), bytes: undefined, from: undefined, life: 0 }
-  return emptied({ ...state, replica, saved, outbox: outboxPush(type, state.outbox, gap, state.replica.seen) })
+  return emptied({ ...state, replica, saved, buffer: bufferPush(type, state.buffer, gap, state.replica.seen) })
 }
 
 /** Returns the disconnected peers whose progress a machine keeps. */

@@ -1,12 +1,10 @@
 /**
  * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is
  * in flight.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 
 import type { AnyCrdt } from '../../../types/contract'
-import { outboxEnd, outboxFirst } from '../core/delta-buffer'
+import { bufferEnd, bufferFirst } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
 import { editPeer, scheduleBatch, send, spacingMs } from '../core/step'
 import { addFlight, bytesInFlight, earlyMax } from '../core/stream'
@@ -38,9 +36,9 @@ function isAllSent(state: SyncState<AnyCrdt>): boolean {
   return true
 }
 
-/** Returns true if a peer was not sent the whole outbox. */
-function isBehind({ shared, outbox }: SyncState<AnyCrdt>, { out }: Peer): boolean {
-  return out !== undefined && (out.isInStep ? shared.next : out.next) < outboxEnd(outbox)
+/** Returns true if a peer was not sent the whole delta buffer. */
+function isBehind({ shared, buffer }: SyncState<AnyCrdt>, { out }: Peer): boolean {
+  return out !== undefined && (out.isInStep ? shared.next : out.next) < bufferEnd(buffer)
 }
 
 /** Sends to one peer, or sets the `batch` timer if it must wait. */
@@ -71,14 +69,14 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   const peer = state.peers.get(name)
   if (peer?.out === undefined || peer.isLost) return false
   const { isStopped, isSlow, flights, retries, next, singlyUpTo, sentMs } = peer.out
-  if (isStopped || isSlow || next >= outboxEnd(state.outbox)) return false
+  if (isStopped || isSlow || next >= bufferEnd(state.buffer)) return false
   const idleMs = step.nowMs - sentMs
   const spacing = spacingMs(step)
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
-  if (peer.transfer?.kind === 'fragments' && next < outboxFirst(state.outbox)) return false
+  if (peer.transfer?.kind === 'fragments' && next < bufferFirst(state.buffer)) return false
   // A catch-up would repeat what is in flight.
-  if (options.isReliable && next < outboxFirst(state.outbox) && !hasStages(peer, peer.out)) return false
+  if (options.isReliable && next < bufferFirst(state.buffer) && !hasStages(peer, peer.out)) return false
   // The peer would drop further messages that overtake the fragments.
   if (peer.transfer !== undefined && flights.length > earlyMax) return false
   // Acknowledgements may come late, so a lone change does not wait for them.
@@ -99,7 +97,7 @@ function sendNext(step: Step, peer: Receiver): void {
   const bytesMax = next < out.singlyUpTo ? 0 : options.windowBytes
   const payload = payloadOf(step, next, { peer: name, life, seen }, isByWriter(step, peer), bytesMax)
   const last = flights.at(-1)
-  if (payload === undefined) out.next = outboxEnd(state.outbox)
+  if (payload === undefined) out.next = bufferEnd(state.buffer)
   else if (payload.bytes !== undefined) {
     const { flight, bytes } = payload
     // With nothing in flight, the peer has acknowledged all earlier changes, so the interval starts at 0.

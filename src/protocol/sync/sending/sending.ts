@@ -1,5 +1,5 @@
 /**
- * The lazily loaded code that sends data. It keeps the outbox (the buffer of recent deltas) and each peer's position in
+ * The lazily loaded code that sends data. It keeps the delta buffer and each peer's position in
  * it, resends unacknowledged messages, and reports saves.
  *
  * A client needs it only for other clients, because it sends pending changes to its server through a separate protocol
@@ -12,7 +12,7 @@ import { getOf, setOf } from '../../../clocks/replica-map'
 import { versionLeq } from '../../../clocks/version-vector'
 import { type Delta, deltaOf, withoutLog } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { emptyOutbox, exceedsMemory, outboxEnd, outboxFirst, outboxPosition, outboxPush } from '../core/delta-buffer'
+import { bufferEnd, bufferFirst, bufferPosition, bufferPush, emptyBuffer, exceedsMemory } from '../core/delta-buffer'
 import type { EventOf, Receiver, SendingExtension, Step } from '../core/extensions'
 import { plainClientFactor, quietMs, scheduleAckAt, sendHandshake } from '../core/handshake'
 import { nonEmptyLeaves } from '../core/leaf-fields'
@@ -162,7 +162,7 @@ export const sending: SendingExtension = {
   run(step, event, handle) {
     const { state } = step
     if (!state.isSending) open(step, event.kind === 'start' ? event : state)
-    const { replica, outbox, saved, peers } = state
+    const { replica, buffer, saved, peers } = state
     const { kind } = event
     const name = kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
     const peer = name === undefined ? undefined : peers.get(name)
@@ -178,7 +178,7 @@ export const sending: SendingExtension = {
       setTick(step, firstExpiry(step))
     }
     handle(step, event)
-    if (kind === 'made' && state.outbox !== outbox) sendChange(step, event)
+    if (kind === 'made' && state.buffer !== buffer) sendChange(step, event)
     else if (kind === 'message' && state.replica !== replica) sendToAll(step, false)
     else if (kind === 'connected' || (kind === 'pressed' && !event.isSlow)) sendOrBatch(step, event.peer)
     else if (kind === 'saved' && state.saved !== saved) announceSaved(step)
@@ -193,18 +193,18 @@ export const sending: SendingExtension = {
   },
   record(step, replica, entry, sender) {
     const { options, state } = step
-    const { outbox: before } = state
-    const outbox = outboxPush(options.type, before, entry, state.replica.seen)
-    const isFull = exceedsMemory(before.milestones, outbox.bytes)
-    if (!isFull && outboxFirst(outbox) > outboxFirst(before)) planBeforeDrop(step, outboxFirst(outbox))
+    const { buffer: before } = state
+    const buffer = bufferPush(options.type, before, entry, state.replica.seen)
+    const isFull = exceedsMemory(before.milestones, buffer.bytes)
+    if (!isFull && bufferFirst(buffer) > bufferFirst(before)) planBeforeDrop(step, bufferFirst(buffer))
     // A long encoding is cached only if there is another peer to forward it to.
-    state.outbox = sender === undefined || state.peers.size > 1 ? outbox : { ...outbox, known: before.known }
-    // When the outbox frees memory, the replica's log is dropped too.
+    state.buffer = sender === undefined || state.peers.size > 1 ? buffer : { ...buffer, known: before.known }
+    // When the delta buffer frees memory, the replica's log is dropped too.
     state.replica = isFull ? withoutLog(replica) : replica
-    if (outboxFirst(outbox) > 1) state.begin = undefined
+    if (bufferFirst(buffer) > 1) state.begin = undefined
     // A peer that was up to date stays so after its own delta.
     const out = sender?.transfer === undefined ? sender?.out : undefined
-    if (out?.life === entry.life && !out.isInStep && out.next === outboxEnd(before)) out.next = outboxEnd(outbox)
+    if (out?.life === entry.life && !out.isInStep && out.next === bufferEnd(before)) out.next = bufferEnd(buffer)
   },
   onHello(step, peer) {
     advance(step, peer)
@@ -226,14 +226,14 @@ export const sending: SendingExtension = {
 }
 
 /**
- * Starts the outbox after the changes of a replica. Nothing was sent in this session yet, so peers catch up from their
- * versions.
+ * Starts the delta buffer after the changes of a replica. Nothing was sent in this session yet, so peers catch up from
+ * their versions.
  */
 function open(step: Step, { replica, copied }: Pick<EventOf<'start'>, 'replica' | 'copied'>): void {
   const { options, state } = step
   state.isSending = true
-  // Empty machines of a type share their outbox.
-  if (replica.seen !== emptyContext()) state.outbox = emptyOutbox(replica.seen, options.outboxMax)
+  // Empty machines of a type share their delta buffer.
+  if (replica.seen !== emptyContext()) state.buffer = emptyBuffer(replica.seen, options.outboxMax)
   if (options.judge === undefined || copied) state.begin = deltaOf(replica)
   if (state.peers.size === 0) return
   for (const [name, { out }] of state.peers) if (out !== undefined) advance(step, editPeer(step, name) as Receiver)
@@ -249,17 +249,18 @@ function open(step: Step, { replica, copied }: Pick<EventOf<'start'>, 'replica' 
 function advance(
   { state, nowMs }: Step,
   peer: Receiver,
-  upTo = outboxPosition(state.outbox, peer.out.base, peer.seen),
+  upTo = bufferPosition(state.buffer, peer.out.base, peer.seen),
 ): void {
   if (acknowledge(peer.out, upTo, nowMs)) peer.transfer = undefined
 }
 
 /**
- * Sends a local change unless a batch is pending. A batch is sent early, before it fills more than half of the outbox.
+ * Sends a local change unless a batch is pending. A batch is sent early, before it fills more than half of the delta
+ * buffer.
  */
 function sendChange(step: Step, { canWait }: EventOf<'made'>): void {
   const { options, state } = step
-  const isDue = outboxEnd(state.outbox) % Math.max(1, options.outboxMax >> 1) === 0
+  const isDue = bufferEnd(state.buffer) % Math.max(1, options.outboxMax >> 1) === 0
   if (state.peers.size === 0 || (state.isBatching && !isDue)) return
   if (canWait && !isDue) scheduleBatch(step)
   else sendToAll(step, isDue)

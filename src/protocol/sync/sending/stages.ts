@@ -1,8 +1,6 @@
 /**
- * Cuts a long run of changes into *stages*, and sends the stages of a download. The peer applies each one as it
- * arrives. A change is never cut, so transactions stay whole.
- *
- * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
+ * Cuts a long run of changes into stages, and sends the stages of a download. The peer applies each one as it arrives.
+ * A change is never cut, so transactions stay whole.
  */
 
 import { contextLeq } from '../../../clocks/causal-context'
@@ -12,11 +10,11 @@ import { encode } from '../../../replica/encode'
 import { deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import {
+  type BufferEntry,
+  bufferEnd,
+  bufferFirst,
   entriesFrom,
   mergeAll,
-  type OutboxEntry,
-  outboxEnd,
-  outboxFirst,
   sizeIn,
   withEncoding,
 } from '../core/delta-buffer'
@@ -40,7 +38,7 @@ const sizeOfAll = (stages: readonly Stage[]): number => stages.reduce((sum, { si
 export function lackedChanges(
   { options, state }: Step,
   { name, out, seen }: Receiver,
-  entries: Iterable<OutboxEntry<AnyCrdt>>,
+  entries: Iterable<BufferEntry<AnyCrdt>>,
   first: number,
 ): Stage[] {
   const changes: Stage[] = []
@@ -49,7 +47,7 @@ export function lackedChanges(
     const { delta, from, life } = entry
     upTo++
     if ((from === name && life === out.life) || contextLeq(delta.seen, seen)) continue
-    const bytes = entry.bytes ?? state.outbox.known.find(each => each.delta === delta)?.bytes
+    const bytes = entry.bytes ?? state.buffer.known.find(each => each.delta === delta)?.bytes
     changes.push({ upTo, delta, bytes, size: bytes?.length ?? sizeIn(options.type)(delta), isChange: true })
   }
   return changes
@@ -94,15 +92,17 @@ export function stagesOf(step: Step, peer: Receiver, changes: readonly Stage[]):
   })
 }
 
-/** Adds the outbox from a position on to a peer's download. Returns false if that is too little for a download. */
+/**
+ * Adds the delta buffer from a position on to a peer's download. Returns false if that is too little for a download.
+ */
 export function planChanges(step: Step, peer: Receiver, from: number): boolean {
-  const { outbox, replica, peers } = step.state
+  const { buffer, replica, peers } = step.state
   const { download, out } = peer
   if (!step.options.isReliable || from < out.singlyUpTo) return false
-  const changes = lackedChanges(step, peer, entriesFrom(outbox, from), from)
+  const changes = lackedChanges(step, peer, entriesFrom(buffer, from), from)
   const isResuming = from < (download?.goal ?? 0) && changes.length > 0
   if (!isResuming && sizeOfAll(changes) < downloadBytesMin) return false
-  const upTo = outboxEnd(outbox)
+  const upTo = bufferEnd(buffer)
   // Clients that return together share their stages, which are then encoded once.
   const first = changes.length === upTo - from && from === out.next && !isByWriter(step, peer) ? from : undefined
   const other =
@@ -114,12 +114,12 @@ export function planChanges(step: Step, peer: Receiver, from: number): boolean {
   return true
 }
 
-/** Starts a download for each peer that is still receiving long changes which the outbox is about to drop. */
+/** Starts a download for each peer that is still receiving long changes which the delta buffer is about to drop. */
 export function planBeforeDrop(step: Step, nextFirst: number): void {
-  const { peers, outbox } = step.state
+  const { peers, buffer } = step.state
   for (const [name, { out, download }] of peers) {
     if (out === undefined || out.isInStep || download !== undefined) continue
-    if (out.base >= outboxFirst(outbox) && out.base < nextFirst && bytesInFlight(out.flights) >= downloadBytesMin)
+    if (out.base >= bufferFirst(buffer) && out.base < nextFirst && bytesInFlight(out.flights) >= downloadBytesMin)
       planChanges(step, editPeer(step, name) as Receiver, out.base)
   }
 }
@@ -150,7 +150,7 @@ export function sendStage(step: Step, peer: Receiver): boolean {
     const bytesAfter = bytesAfterStage(step, peer, upTo, Math.min(1, bytes.length / size))
     send(step, name, { kind: 'changes', session: step.state.session, to: out.life, from, upTo, bytes, bytesAfter })
     addFlight(out, flightOf(upTo, bytes.length, delta.seen), step.nowMs)
-    step.state.outbox = withEncoding(step.state.outbox, upTo, delta, bytes)
+    step.state.buffer = withEncoding(step.state.buffer, upTo, delta, bytes)
   }
   return true
 }

@@ -3,12 +3,12 @@
 import { addWinsSet, change, lwwRegister, replica, type SyncOptions, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import {
-  emptyOutbox,
+  bufferEnd,
+  bufferFirst,
+  bufferPosition,
+  bufferPush,
+  emptyBuffer,
   entriesFrom,
-  outboxEnd,
-  outboxFirst,
-  outboxPosition,
-  outboxPush,
 } from '../../../../src/protocol/sync/core/delta-buffer'
 import {
   acknowledge,
@@ -67,17 +67,17 @@ test('only progress restarts the wait for an acknowledgement', () => {
   expect(out).toMatchObject({ base: 2, next: 4, flights: [{ upTo: 4 }], retries: 0, sinceMs: 300 })
 })
 
-test('a full outbox drops its oldest eighth, and keeps its positions', () => {
+test('a full delta buffer drops its oldest eighth, and keeps its positions', () => {
   const versions = [replica(Board, 'ann')]
-  let outbox = emptyOutbox<typeof Board>(versions[0]!.seen, 16)
+  let buffer = emptyBuffer<typeof Board>(versions[0]!.seen, 16)
   for (let i = 0; i < 17; i++) {
     const [next, delta] = change(Board, versions[i]!, ({ tags }) => tags.add(`${i}`))
-    outbox = outboxPush(Board, outbox, { delta, bytes: undefined, from: undefined, life: 0 }, versions[i]!.seen)
+    buffer = bufferPush(Board, buffer, { delta, bytes: undefined, from: undefined, life: 0 }, versions[i]!.seen)
     versions.push(next)
   }
-  expect([outboxFirst(outbox), outboxEnd(outbox)]).toEqual([3, 18])
-  expect([0, 3, 4, 18].map(position => [...entriesFrom(outbox, position)].length)).toEqual([15, 15, 14, 0])
-  expect([1, 2, 9, 17].map(count => outboxPosition(outbox, 0, versions[count]!.seen))).toEqual([0, 3, 10, 18])
+  expect([bufferFirst(buffer), bufferEnd(buffer)]).toEqual([3, 18])
+  expect([0, 3, 4, 18].map(position => [...entriesFrom(buffer, position)].length)).toEqual([15, 15, 14, 0])
+  expect([1, 2, 9, 17].map(count => bufferPosition(buffer, 0, versions[count]!.seen))).toEqual([0, 3, 10, 18])
 })
 
 describe('the parts of a fragment', () => {
@@ -157,7 +157,7 @@ describe('a rejection', () => {
   })
 })
 
-test('a peer that falls behind the outbox with a message in flight catches up in fragments', () => {
+test('a peer that falls behind the delta buffer with a message in flight catches up in fragments', () => {
   const net = network(Board, ['ann', 'hub'], 'arrival', { isReliable: true, outboxMax: 2, messageBytes: 100 })
   connect(net, 'ann', 'hub')
   net.change('ann', ({ tags }) => tags.add('in flight'))

@@ -25,10 +25,10 @@ test.each([true, false])('a large value that is replaced often is not kept each 
   }
   expect(view(Files, state.replica).get('photo')).toMatch(/^99x/)
   // This also counts dropped entries that are still referenced.
-  expect(heapSize(state.outbox.entries)).toBeLessThan(40_000_000)
+  expect(heapSize(state.buffer.entries)).toBeLessThan(40_000_000)
   const logged = [...loggedDeltas(state.replica.log)].reduce((sum, delta) => sum + heapSize(delta.state), 0)
   expect(logged).toBeLessThan(40_000_000)
-  expect(state.outbox.entries.length > 5).toBe(isLoaded)
+  expect(state.buffer.entries.length > 5).toBe(isLoaded)
 })
 
 test.each([
@@ -42,7 +42,7 @@ test.each([
   net.change('alice', notes => notes.insert(0, characters))
   net.run()
   expect(view(text(), net.replica('bob'))).toBe(characters)
-  expect((net.state('bob') as SyncState<ReturnType<typeof text>>).outbox.known).toHaveLength(count)
+  expect((net.state('bob') as SyncState<ReturnType<typeof text>>).buffer.known).toHaveLength(count)
 })
 
 test.each([true, false])('recent deltas are dropped once they take over 32 MiB (sending: %s)', isLoaded => {
@@ -55,6 +55,6 @@ test.each([true, false])('recent deltas are dropped once they take over 32 MiB (
   for (let count = 1; count <= fitting + 2; count++) {
     state = machine.step(state, { ...now, kind: 'made', replica: next, delta }).state
     expect([...loggedDeltas(state.replica.log)]).toHaveLength(count === fitting + 1 ? 0 : 1)
-    expect((state as SyncState<typeof Files>).outbox.entries.dropped > 0).toBe(isLoaded && count > fitting)
+    expect((state as SyncState<typeof Files>).buffer.entries.dropped > 0).toBe(isLoaded && count > fitting)
   }
 })

@@ -6,8 +6,8 @@ import {
   changesFrom,
   hasIn,
   isReachable,
+  withoutBuffer,
   withoutOldSnapshot,
-  withoutOutbox,
 } from '../../../../src/protocol/sync/core/queries'
 import { network } from '../support/by-hand'
 import { inner } from '../support/checks'
@@ -134,7 +134,7 @@ describe('on a lossy network', () => {
     expect(timesOf(net, 'changes to bob', 20)).toEqual([5])
   })
 
-  test('a batch leaves early when it fills half the outbox', () => {
+  test('a batch leaves early when it fills half the delta buffer', () => {
     const net = pair({ outboxMax: 8 })
     net.add('ann', 8)
     expect(net.inFlight).toMatchObject([2, 4, 8].map(upTo => ({ message: { upTo } })))
@@ -326,14 +326,14 @@ describe('a client', () => {
   })
 })
 
-test('positions stay valid when the outbox is dropped', () => {
+test('positions stay valid when the delta buffer is dropped', () => {
   const net = star([])
   net.add('hub', 2)
-  const trimmed = withoutOutbox(net.state('hub'))
+  const trimmed = withoutBuffer(net.state('hub'))
   expect([...changesFrom(net.state('hub'), 2).changes]).toHaveLength(2)
   expect(changesFrom(trimmed, 3)).toMatchObject({ isWhole: false, next: 4 })
   expect(changesFrom(trimmed, 4)).toMatchObject({ isWhole: true, next: 4 })
-  expect(withoutOutbox(trimmed)).toBe(trimmed)
+  expect(withoutBuffer(trimmed)).toBe(trimmed)
 })
 
 describe('an incoming change', () => {

@@ -129,7 +129,7 @@ test('a client that only receives loads nothing, also when it reconnects', () =>
   expect(loads).toEqual([])
 })
 
-test('such a client keeps no outbox, and serves a peer that connects later', () => {
+test('such a client keeps no delta buffer, and serves a peer that connects later', () => {
   const { machineOf, loads } = onDemand()
   const net = star(machineOf, 'client')
   net.join('ann')
@@ -138,7 +138,7 @@ test('such a client keeps no outbox, and serves a peer that connects later', () 
   loads.length = 0
   // A store that closes ends its batch early.
   net.step('ann', { kind: 'timer', timer: 'batch' })
-  expect([loads, inner(net.state('ann')).outbox.entries.length]).toEqual([[], 0])
+  expect([loads, inner(net.state('ann')).buffer.entries.length]).toEqual([[], 0])
   net.start('tab')
   net.step('ann', { kind: 'connected', peer: 'tab' })
   net.step('tab', { kind: 'connected', peer: 'ann' })

@@ -159,7 +159,7 @@ describe('a peer', () => {
     expect(net.notes('alice')).toContain('peer restarted')
   })
 
-  test('that lags beyond the outbox catches up from its version', () => {
+  test('that lags beyond the delta buffer catches up from its version', () => {
     const net = pair('causal', { outboxMax: 4 })
     for (let i = 0; i < 10; i++) like(net)
     net.inFlight.splice(0)

@@ -11,7 +11,7 @@ import {
   stableVector,
   versionOf,
 } from 'meldkit'
-import type { OutboxEntry } from '../../../../src/protocol/sync/core/delta-buffer'
+import type { BufferEntry } from '../../../../src/protocol/sync/core/delta-buffer'
 import type { SyncState } from '../../../../src/protocol/sync/core/sync-state'
 import type { SyncScenarioOptions } from '../support/scenarios'
 import { onReceive, onSend, type Tampering, tampered } from './tampering'
@@ -26,7 +26,7 @@ export interface SyncMutant {
   readonly options: SyncScenarioOptions
 }
 
-const end = (state: SyncState<AnyCrdt>): number => state.outbox.entries.dropped + state.outbox.entries.length + 1
+const end = (state: SyncState<AnyCrdt>): number => state.buffer.entries.dropped + state.buffer.entries.length + 1
 
 /** Alters the record of each peer. */
 function withPeers(
@@ -92,7 +92,7 @@ export const syncMutants: readonly SyncMutant[] = [
   ),
   mutant(
     'a peer that is far behind never catches up',
-    'Only the outbox is sent, even if it does not reach back far enough.',
+    'Only the delta buffer is sent, even if it does not reach back far enough.',
     onSend('changes', (message, _, effects) => (isFallback(effects) ? undefined : message)),
     { known: [2634, 2531] },
   ),
@@ -206,7 +206,7 @@ export const syncMutants: readonly SyncMutant[] = [
       session: state.peers.get(from)?.out?.life ?? hello.session,
     })),
   ),
-  mutant('a new peer is assumed to have everything', 'A stream begins at the end of the outbox.', {
+  mutant('a new peer is assumed to have everything', 'A stream begins at the end of the delta buffer.', {
     state: (after, _, before) =>
       withPeers(after, (peer, name) => {
         const isNew = peer.out !== undefined && before.peers.get(name)?.out?.life !== peer.out.life
@@ -219,11 +219,11 @@ export const syncMutants: readonly SyncMutant[] = [
     {
       // With two nodes, assume that the peer still has everything that it once sent.
       state: after => {
-        const { entries } = after.outbox
-        const known = (entry: OutboxEntry<AnyCrdt>) =>
+        const { entries } = after.buffer
+        const known = (entry: BufferEntry<AnyCrdt>) =>
           entry.from === undefined ? entry : { ...entry, delta: { ...entry.delta, seen: emptyContext() } }
         const changed = { ...entries, full: entries.full.map(chunk => chunk.map(known)), tail: entries.tail.map(known) }
-        return { ...after, outbox: { ...after.outbox, entries: changed } }
+        return { ...after, buffer: { ...after.buffer, entries: changed } }
       },
     },
     { within: 100, also: { nodes: 2 } },
@@ -243,12 +243,12 @@ export const syncMutants: readonly SyncMutant[] = [
     },
   ),
   mutant(
-    'the state before the outbox is assumed to be empty',
+    'the state before the delta buffer is assumed to be empty',
     'All peers are assumed to have the data that was on disk at the start.',
     {
       state: after => {
-        const milestones = after.outbox.milestones.map(milestone => ({ ...milestone, before: emptyContext() }))
-        return { ...after, outbox: { ...after.outbox, milestones } }
+        const milestones = after.buffer.milestones.map(milestone => ({ ...milestone, before: emptyContext() }))
+        return { ...after, buffer: { ...after.buffer, milestones } }
       },
     },
   ),

@@ -68,7 +68,7 @@ function streaming(isOnlySource = true) {
 }
 
 test.each([
-  { whose: 'a server with an outbox', isOnlySource: true, least: 2, most: 3 },
+  { whose: 'a server with a delta buffer', isOnlySource: true, least: 2, most: 3 },
   { whose: 'a released server, which resends after 5 s', isOnlySource: false, least: 5, most: 8 },
 ])('a client of $whose acknowledges 20 s of typing $least to $most times, and its end within 1.5 s', each => {
   const net = streaming(each.isOnlySource)
@@ -98,7 +98,7 @@ test('a server waits for a postponed acknowledgement, but eventually resends', (
 test('a client keeps no deltas for its only source, and still brings a later neighbor up to date', () => {
   const net = streaming()
   net.stream(20, 10)
-  expect((net.state('client') as SyncState<never>).outbox.entries.length).toBe(0)
+  expect((net.state('client') as SyncState<never>).buffer.entries.length).toBe(0)
   net.start('tab')
   net.step('client', { kind: 'connected', peer: 'tab' })
   net.step('tab', { kind: 'connected', peer: 'client' })

@@ -3,7 +3,7 @@
 import { change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { type AnyChamp, champEntries } from '../../../../src/core/collections/champ'
-import { emptyOutbox, outboxInterval, outboxPush } from '../../../../src/protocol/sync/core/delta-buffer'
+import { bufferInterval, bufferPush, emptyBuffer } from '../../../../src/protocol/sync/core/delta-buffer'
 import { itemProblem } from '../../../../src/protocol/sync/core/item-size'
 
 const Notes = text()
@@ -18,24 +18,24 @@ function noise(length: number, seed: number): string {
   }).join('')
 }
 
-/** The outbox of a text that was typed in long edits. */
+/** The delta buffer of a text that was typed in long edits. */
 function typed(edits: number, length: number) {
   let version = replica(Notes, 'alice')
-  let outbox = emptyOutbox<typeof Notes>(version.seen, 1024)
+  let buffer = emptyBuffer<typeof Notes>(version.seen, 1024)
   for (let i = 0; i < edits; i++) {
     const [next, delta] = change(Notes, version, notes => notes.insert(0, noise(length, i + 1)))
-    outbox = outboxPush(Notes, outbox, { delta, bytes: undefined, from: undefined, life: 0 }, version.seen)
+    buffer = bufferPush(Notes, buffer, { delta, bytes: undefined, from: undefined, life: 0 }, version.seen)
     version = next
   }
-  return outbox
+  return buffer
 }
 
 describe('long edits', () => {
   test('are sent some at a time, and encoded once for all peers', () => {
-    const [first, after] = outboxInterval(Notes, typed(10, 50_000), 1, reader('bob'), 120_000)
+    const [first, after] = bufferInterval(Notes, typed(10, 50_000), 1, reader('bob'), 120_000)
     expect(first?.upTo).toBe(3)
-    const [lone, kept] = outboxInterval(Notes, after, 3, reader('bob'), 60_000)
-    const [again] = outboxInterval(Notes, kept, 3, reader('carol'), 60_000)
+    const [lone, kept] = bufferInterval(Notes, after, 3, reader('bob'), 60_000)
+    const [again] = bufferInterval(Notes, kept, 3, reader('carol'), 60_000)
     expect(lone?.upTo).toBe(4)
     expect(lone?.bytes?.length).toBeGreaterThan(16_384)
     expect(again?.bytes).toBe(lone?.bytes)
@@ -45,13 +45,13 @@ describe('long edits', () => {
     const [, delta] = change(Notes, replica(Notes, 'alice'), notes => notes.insert(0, noise(50_000, 1)))
     const bytes = encode(Notes, delta)
     const before = replica(Notes, 'bob').seen
-    const outbox = outboxPush(
+    const buffer = bufferPush(
       Notes,
-      emptyOutbox<typeof Notes>(before, 1024),
+      emptyBuffer<typeof Notes>(before, 1024),
       { delta, bytes, from: 'alice', life: 1 },
       before,
     )
-    expect(outboxInterval(Notes, outbox, 1, reader('carol'), 60_000)[0]?.bytes).toBe(bytes)
+    expect(bufferInterval(Notes, buffer, 1, reader('carol'), 60_000)[0]?.bytes).toBe(bytes)
   })
 
   test('of large values are not encoded before they are sent', () => {
@@ -65,18 +65,18 @@ describe('long edits', () => {
       },
     }
     let version = replica(type, 'alice')
-    let outbox = emptyOutbox<typeof Files>(version.seen, 1024)
+    let buffer = emptyBuffer<typeof Files>(version.seen, 1024)
     for (let i = 0; i < 20; i++) {
       const [next, delta] = change(type, version, files => files.set(`${i}`, noise(50_000, i + 1)))
-      outbox = outboxPush(type, outbox, { delta, bytes: undefined, from: undefined, life: 0 }, version.seen)
+      buffer = bufferPush(type, buffer, { delta, bytes: undefined, from: undefined, life: 0 }, version.seen)
       version = next
     }
-    expect(outboxInterval(type, outbox, 1, reader('bob'), 120_000)[0]?.upTo).toBe(3)
+    expect(bufferInterval(type, buffer, 1, reader('bob'), 120_000)[0]?.upTo).toBe(3)
     expect(encoded).toEqual([2])
   })
 
   test('but many short ones are one message', () => {
-    expect(outboxInterval(Notes, typed(200, 10), 1, reader('bob'), 1000)[0]?.upTo).toBeGreaterThan(100)
+    expect(bufferInterval(Notes, typed(200, 10), 1, reader('bob'), 1000)[0]?.upTo).toBeGreaterThan(100)
   })
 })
 

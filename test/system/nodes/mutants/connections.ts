@@ -3,7 +3,7 @@
 import { type AnyCrdt, decode, emptyContext, type SyncMessage } from 'meldkit'
 import { byteReader } from '../../../../src/codec/byte-reader'
 import { byteWriter } from '../../../../src/codec/byte-writer'
-import { outboxEnd, outboxInterval } from '../../../../src/protocol/sync/core/delta-buffer'
+import { bufferEnd, bufferInterval } from '../../../../src/protocol/sync/core/delta-buffer'
 import type { Inbox } from '../../../../src/protocol/sync/core/stream'
 import type { Peer, SyncState } from '../../../../src/protocol/sync/core/sync-state'
 import { writeNextChange } from '../../../../src/replica/next-change'
@@ -82,10 +82,10 @@ export const connectionMutants: readonly ConnectionMutant[] = [
       effects: effects.map((effect): NodeEffect => {
         if (effect.kind !== 'broadcast') return effect
         const { message, of } = effect
-        const { outbox, peers } = syncOf(state, of)
+        const { buffer, peers } = syncOf(state, of)
         for (const [peer, { inbox }] of peers) {
           const reader = { peer, life: inbox?.life ?? 0, seen: emptyContext() }
-          const [interval] = outboxInterval(Page as AnyCrdt, outbox, message.from, reader, 1e6)
+          const [interval] = bufferInterval(Page as AnyCrdt, buffer, message.from, reader, 1e6)
           if (interval?.bytes !== undefined && !interval.isWhole)
             return { ...effect, message: { ...message, bytes: interval.bytes, brief: undefined } }
         }
@@ -184,11 +184,11 @@ export const connectionMutants: readonly ConnectionMutant[] = [
             const peer = syncOf(before, of).peers.get(event.peer)
             if (peer !== undefined) gone.set(`${of} ${event.peer}`, peer)
           }
-        return withPeers(state, (peer, name, { outbox }, of) => {
+        return withPeers(state, (peer, name, { buffer }, of) => {
           const { out } = gone.get(`${of} ${name}`) ?? {}
           if (peer.out === undefined || out === undefined || peer.out.life !== out.life) return peer
           gone.delete(`${of} ${name}`)
-          const next = Math.min(out.next, outboxEnd(outbox))
+          const next = Math.min(out.next, bufferEnd(buffer))
           return { ...peer, out: { ...peer.out, base: next, next, flights: [] } }
         })
       }) as NonNullable<Mistake['wrap']>
