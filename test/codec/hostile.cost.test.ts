@@ -122,7 +122,17 @@ const hostile: readonly (readonly [name: string, type: AnyCrdt, body: () => read
   ],
 ]
 
+/** The steps for each byte of an ordinary set. */
+function ordinaryStepsPerByte(): number {
+  const [filled] = change(Tags, replica(Tags, 'a'), tags => {
+    for (let i = 0; i < 2000; i++) tags.add(`tag ${i}`)
+  })
+  const message = encode(Tags, filled)
+  return stepsOf(() => decode(Tags, message)) / message.length
+}
+
 describe('a large hostile message', () => {
+  const ordinary = ordinaryStepsPerByte()
   const table: Record<string, { 'size (KiB)': number; 'steps a byte': number; 'kept (×)': number; outcome: string }> =
     {}
 
@@ -151,7 +161,7 @@ describe('a large hostile message', () => {
       outcome,
     }
     expect(outcome).toMatch(/^(accepted|limit|malformed|non-canonical|truncated)$/)
-    expect(steps / message.length).toBeLessThan(200)
+    expect(steps / message.length / ordinary).toBeLessThan(4)
     // The multiple that src/codec/byte-reader.ts states.
     expect(growth).toBeLessThan(128)
     expect(kept === undefined).toBe(outcome !== 'accepted')

@@ -41,7 +41,8 @@ test('a paste, a format and a deletion cost about the same for each line of a lo
   for (const [i, cost] of long.entries()) expect(cost / short[i]!).toBeLessThan(1.3)
 })
 
-test('a paste writes its marks without reading them back', async () => {
+/** The steps to paste a line 500 times. */
+async function pasteSteps(line: readonly object[]): Promise<number> {
   const { store } = await client('a')
   const core = editable(store.page, {
     model: richModel(
@@ -51,11 +52,15 @@ test('a paste writes its marks without reading them back', async () => {
     show() {},
   })
   onTestFinished(core.destroy)
-  const line = [
+  return stepsOf(() => core.edit(Array(500).fill(line).flat()))
+}
+
+test('a paste writes its marks without reading them back', async () => {
+  const marked = await pasteSteps([
     { insert: 'tea', marks: { bold: true } },
     { insert: '\n', marks: { block: { type: 'heading' } } },
-  ]
-  expect(stepsOf(() => core.edit(Array(500).fill(line).flat())) / 500).toBeLessThan(4000)
+  ])
+  expect(marked / (await pasteSteps([{ insert: 'tea\n' }]))).toBeLessThan(4.95)
 })
 
 test('formatting a line is linear in its spans', () => {

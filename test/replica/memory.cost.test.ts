@@ -91,7 +91,8 @@ describe('maps of 10^5 entries', () => {
     })
     expect(newSlots(ours, merged)).toBe(count)
     expect(view(Titles, merged).get('key 0')).toBe('by carol')
-    expect(steps).toBeLessThan(1000 + 500 * count)
+    // No more than it takes to write these keys, and two more for the start.
+    expect(steps).toBeLessThan(stepsOf(() => changed(base, 'dave', count + 2)))
   })
 
   test('of which one came over the wire are walked once, and share with the target from then on', () => {

@@ -2,10 +2,10 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { eventual, text } from '../../src/index'
+import { change, decode, encode, eventual, merge, replica, text } from '../../src/index'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../src/runtime/adapter'
 import { open } from '../../src/store/index'
-import { stepsOfAsync } from '../support/steps'
+import { stepsOf, stepsOfAsync } from '../support/steps'
 import { ownTime } from './support'
 
 /**
@@ -93,11 +93,30 @@ async function costWith(clients: number) {
   return { server, others, each, acks, after }
 }
 
+/** The steps to decode and merge one typed character, without a store. */
+function bareSteps(): number {
+  const Notes = { ...text() }
+  let writer = replica(Notes, 'writer')
+  let reader = replica(Notes, 'reader')
+  let steps = 0
+  for (let i = 0; i < 12; i++) {
+    const [next, delta] = change(Notes, writer, notes => notes.insert(notes.length, 'x'))
+    const bytes = encode(Notes, delta)
+    writer = next
+    steps = stepsOf(() => {
+      reader = merge(Notes, reader, decode(Notes, bytes))
+    })
+  }
+  return steps
+}
+
 test('a character costs each client little, and the server a little per client', async () => {
   const [few, many] = [await costWith(11), await costWith(41)]
-  const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30
-  expect(perClient('others')).toBeLessThan(1250)
-  expect(perClient('server')).toBeLessThan(85)
-  expect(perClient('acks')).toBeLessThan(700)
+  const bare = bareSteps()
+  /** The steps of one more client, as a multiple of the bare merge. */
+  const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30 / bare
+  expect(perClient('others')).toBeLessThan(2.03)
+  expect(perClient('server')).toBeLessThan(0.135)
+  expect(perClient('acks')).toBeLessThan(1.2)
   expect([many.each, many.after]).toEqual([expect.closeTo(14, 0), expect.closeTo(14, 0)])
 })

@@ -12,6 +12,7 @@ import {
   timeStaleness,
 } from 'meldkit/check'
 import { expect, test } from 'vitest'
+import { byProcess } from '../../../src/lab/check/history'
 import { growth, stepsOf } from '../../support/steps'
 import { diceFrom, seed } from './support/dice'
 import { hasHistories, registerRecords, storeRecords } from './support/histories'
@@ -40,7 +41,8 @@ test('registers: four times as many operations take a little more than four time
   const [small, large] = [longHistory(2000, 0), longHistory(8000, 0)]
   expect(checkRegister(small, options).kind).toBe('ok')
   const steps = stepsOf(() => checkRegister(small, options))
-  expect(steps).toBeLessThan(2000 * 300)
+  // Grouping is one pass over the history.
+  expect(steps / stepsOf(() => byProcess(small))).toBeLessThan(20)
   expect(stepsOf(() => checkRegister(large, options)) / steps).toBeLessThan(6)
 })
 
@@ -112,6 +114,6 @@ test.skipIf(!hasHistories)('recorded etcd and key-value histories take few steps
     'histories',
     steps.reduce((sum, count) => sum + count, 0),
   )
-  // Some 350,000 for all 34.
+  // These are the steps of the search, which a verdict reports and its budget limits. Some 350,000 for all 34.
   expect(steps.reduce((sum, count) => sum + count, 0)).toBeLessThan(1_000_000)
 })

@@ -1,7 +1,7 @@
 // A placement lookup takes few steps, even among a thousand members.
 // @module-tag slow
 
-import { type PlacementMember, placement, replicasOf } from 'meldkit'
+import { type PlacementMember, placement, preferenceList, replicasOf } from 'meldkit'
 import { expect, test } from 'vitest'
 import { stepsOf } from '../../support/steps'
 
@@ -15,5 +15,8 @@ test.each([
   const cluster = placement({ members: all, replicas: 3 })
   replicasOf(cluster, 'first')
   const steps = stepsOf(() => replicasOf(cluster, 'key'))
-  expect(steps).toBeLessThan(40 * all.length)
+  // Making the placement checks and hashes each member once.
+  expect(steps / stepsOf(() => placement({ members: all, replicas: 3 }))).toBeLessThan(1.25)
+  // Only the whole list needs a sort.
+  expect(steps / stepsOf(() => preferenceList(cluster, 'key'))).toBeLessThan(0.9)
 })
