@@ -226,6 +226,7 @@ function pasts(run: Run) {
 }
 
 describe('the text', () => {
+  // The one pin of the released notation. The run is written by hand, so only the notation can change this text.
   test('has a column for each lane and a line for each moment', () => {
     const { problem, ...fine } = lostUpdate
     expect(runText({ ...fine, trace: lostUpdate.trace.slice(0, 40) })).toMatchInlineSnapshot(`

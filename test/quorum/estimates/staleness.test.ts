@@ -194,6 +194,7 @@ describe('by Monte Carlo', () => {
     expect(run(8)).not.toEqual(run(7))
   })
 
+  // Golden values: a seed must give these numbers on every JavaScript engine, which two runs here cannot show.
   test('gives the same bits on every engine', () => {
     const tail: Latency = { kind: 'pareto', scaleMs: 0.5, shape: 1.5 }
     const parts = [exponential(1), tail, { kind: 'samples', samplesMs: [1, 2] } as const].map(latency => ({
