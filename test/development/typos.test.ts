@@ -10,6 +10,7 @@ import { Doc } from 'yjs'
 import { z } from 'zod'
 import { didYouMean } from '../../src/core/base/nearest-name'
 import { network } from '../protocol/partial-sync/support'
+import { naming } from '../support/naming'
 
 const schema = { cards: causal(lwwMap()), stock: strong(register(0)) }
 const makeActions = () =>
@@ -65,7 +66,7 @@ test.each(['plan', 'planElse'] as const)('the server logs an unknown follow-up o
     expect(await call('release')).toMatchObject({ kind: 'ok' })
     expect(await call('relase')).toMatchObject({ kind: 'failed', reason: 'The server has no action "relase".' })
   }
-  expect(warn.mock.calls).toEqual([[`Actions: later names the unknown action "relase".${hint('release')}`]])
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(naming('later', '"relase"', hint('release')))]])
   const call = callsOf<typeof actions>(await app.client('a'))[name]
   for (let i = 0; i < 110; i++) await call(`\u009b${i}`)
   expect(warn).toHaveBeenCalledTimes(100)

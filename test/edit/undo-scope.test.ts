@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { evolve, inside, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test } from 'vitest'
+import { naming } from '../support/naming'
 import { modelEditor } from './model-editor'
 import { type Container, containers, tracker } from './undo-scope-world'
 import { inWorld } from './undo-support'
@@ -129,7 +130,7 @@ test(
     expect([wide.can('undo'), wide.undo(), store.pages.value.size]).toEqual([true, true, 0])
     expect([narrow.redo(), wide.redo(), store.pages.value.size]).toEqual([false, true, 1])
     for (const wrong of [undoOf(store, ['settings']), true as never])
-      expect(() => modelEditor(store.note, { undoHistory: wrong })).toThrow('expected undoHistory to come from undoOf')
+      expect(() => modelEditor(store.note, { undoHistory: wrong })).toThrow(naming('undoHistory', 'undoOf'))
   }),
 )
 

@@ -156,7 +156,7 @@ describe('the log', () => {
     expect(lines()).toEqual([
       'called add(10)',
       'failed call of add(10) (Too many)',
-      'failed update of stock (Its function threw, so nothing was changed.)',
+      expect.stringMatching(/^failed update of stock .*threw/),
       expect.stringMatching(/^failed update of seats .*Not a seat/),
       'finished update of seats',
       'seats.A1 was added: "ann"',

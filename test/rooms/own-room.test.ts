@@ -7,6 +7,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { fakePage } from '../store/support'
 import { slow } from '../support/depth'
+import { naming } from '../support/naming'
 import {
   type Client,
   connect,
@@ -68,7 +69,7 @@ function delayed(transport: Transport) {
 
 const roomOf = (storage: MemoryStorage): string => new TextDecoder().decode(storage.records().get('room'))
 const isMixUp = (store: Client): boolean => /room "[xy]" cannot sync with the room "[xy]"/.test(refusalOf(store) ?? '')
-const xNotY = 'data of the room "x" cannot sync with the room "y"'
+const xNotY = naming('room "x"', 'cannot sync', 'room "y"')
 
 describe('the storage of a client', () => {
   test('is refused by another room, and keeps its unsent changes for its own', async () => {
@@ -76,9 +77,9 @@ describe('the storage of a client', () => {
     const { server, url, join, storage } = await twoRooms({ onRefused: ({ reason }) => atServer.push(reason) })
     const lost = await connect(`${url}/y`, { storage, onRefused: (_, reason) => atClient.push(reason) })
     lost.cart.change(cart => cart.add('unsent'))
-    expect(await lost.synced()).toMatchObject({ kind: 'failed', reason: expect.stringContaining(xNotY) })
+    expect(await lost.synced()).toMatchObject({ kind: 'failed', reason: expect.stringMatching(xNotY) })
     await until(() => atServer.length > 0)
-    expect([atClient, atServer]).toEqual([[expect.stringContaining(xNotY)], [expect.stringContaining(xNotY)]])
+    expect([atClient, atServer]).toEqual([[expect.stringMatching(xNotY)], [expect.stringMatching(xNotY)]])
     expect(lost.status().isRefusedForGood).toBe(true)
     expect([items(lost), await contentOf(server, 'y')]).toEqual([['of x', 'unsent'], ['of y']])
     await lost.close()

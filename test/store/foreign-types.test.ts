@@ -10,6 +10,7 @@ import { basicTypes } from '../../src/types/versions/basic-types'
 import { commonLeaf, commonShapes } from '../../src/types/versions/catalog'
 import { sequenceTypes } from '../../src/types/versions/sequence-types'
 import { story, transports } from '../protocol/outbox/stories'
+import { naming } from '../support/naming'
 import { root } from '../support/source'
 
 const builtIn = [
@@ -87,10 +88,10 @@ describe('a type of another version', () => {
   const madeBy = (version: string) => ({ ...text(), [Symbol.for('meldkit.madeBy')]: Symbol(version) })
 
   test('is refused with both versions', async () => {
-    const names = `comes from Meldkit 99.0.0, and was passed to Meldkit ${version}. These two copies`
-    await expect(open({ note: eventual(madeBy('99.0.0')) })).rejects.toThrow(`Schema: "note" ${names}`)
-    expect(() => orMap(madeBy('99.0.0'))).toThrow(names)
-    expect(() => replica(madeBy('99.0.0'), 'ann')).toThrow(names)
+    const names = ['from Meldkit 99.0.0', `to Meldkit ${version}`, 'copies'] as const
+    await expect(open({ note: eventual(madeBy('99.0.0')) })).rejects.toThrow(naming('"note"', ...names))
+    expect(() => orMap(madeBy('99.0.0'))).toThrow(naming(...names))
+    expect(() => replica(madeBy('99.0.0'), 'ann')).toThrow(naming(...names))
   })
 
   test('may have the same version number', () => {

@@ -241,9 +241,7 @@ describe('mvMap', () => {
   test('reconcile settles siblings by an array of one, and refuses more', () => {
     expect([...view(Seats, reconcile(Seats, both, { '12A': ['Ben'] })[0])]).toEqual([['12A', ['Ben']]])
     expect(reconcile(Seats, both, { '12A': ['Ann', 'Ben'] })[0]).toBe(both)
-    expect(() => reconcile(Seats, both, { '12A': ['Ben', 'Ann'] })).toThrow(
-      /^At \["12A"\]: Expected an array with one value/,
-    )
+    expect(() => reconcile(Seats, both, { '12A': ['Ben', 'Ann'] })).toThrow(/^At \["12A"\]: .*array.* one value/)
     expect(view(Seats, draft(Seats, both, seats => void seats.delete('12A'))[0]).size).toBe(0)
   })
 

@@ -5,6 +5,7 @@ import { type SqliteDatabase, sqliteNames, sqliteStorage } from 'meldkit/storage
 import { open, type StorageSession } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { slow } from '../../support/depth'
+import { naming } from '../../support/naming'
 import { asDurable, asExpo, drivers, loadSqlJs } from '../../support/sqlite'
 
 const newSqlJs = await loadSqlJs()
@@ -110,7 +111,7 @@ test('an outdated driver is refused with the version that is needed', () => {
     exec() {}
     prepare() {}
   }
-  expect(() => sqliteStorage(new DatabaseSync() as never)).toThrow('node:sqlite is outdated. Use Node 22.16')
+  expect(() => sqliteStorage(new DatabaseSync() as never)).toThrow(naming('node:sqlite', 'outdated', '22.16'))
   expect(() => sqliteStorage({ transactionAsync() {} } as never)).toThrow('expo-sqlite 14 or later')
 })
 

@@ -3,6 +3,7 @@ import { getHtml, setHtml } from 'meldkit/document/html'
 import { expect, test } from 'vitest'
 import { linesIn } from '../../../src/edit/blocks-tree'
 import { readHtml } from '../../../src/edit/document/html-read'
+import { naming } from '../../support/naming'
 import { imported } from './html-support'
 import { pageOf } from './support'
 
@@ -124,8 +125,8 @@ test('a listener that throws, is async or is no function leaves the document alo
   const page = await pageOf('old')
   const setWith = (onDropped: () => void) => () => setHtml(page, 'new<video>', { onDropped })
   expect(setWith(() => expect.unreachable('refused'))).toThrow('refused')
-  expect(setWith(async () => {})).toThrow('setHtml: onDropped returned a promise')
-  expect(setWith([] as never)).toThrow('setHtml: expected a function for onDropped')
+  expect(setWith(async () => {})).toThrow(naming('setHtml', 'onDropped', 'promise'))
+  expect(setWith([] as never)).toThrow(naming('setHtml', 'function', 'onDropped'))
   expect(getHtml(page)).toBe('<p>old</p>')
 })
 

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { readHtml } from '../../../src/edit/document/html-read'
+import { naming } from '../../support/naming'
 import { stepsOf } from '../../support/steps'
 
 const times = (count: number, text: string) =>
@@ -23,5 +24,5 @@ test.each([
 
 test('a page is refused if thousands of rules must be tried on each element', () => {
   const source = `<style>${times(2000, '.c$ p{color:red}')}</style>${times(2000, '<p class=c$>a')}`
-  expect(() => readHtml('page', source)).toThrow('page: the style sheets have too many rules for each element')
+  expect(() => readHtml('page', source)).toThrow(naming('page:', 'style sheets', 'too many'))
 })

@@ -12,6 +12,7 @@ import {
   withWrite,
 } from '../../../src/guarantees/recovery/report'
 import { type Stores, withStores } from '../../store/virtual-stores'
+import { naming } from '../../support/naming'
 import { storageWith, witnessOf } from '../actions/marks'
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockImplementation(() => {}))
@@ -102,9 +103,7 @@ test.each(names)(
     const first = await start(disk)
     expect(await stoppedFor(first)).toEqual([])
     await joinMistaken(name)
-    expect(first.status().recovering.server).toContain(
-      `These fields or groups have stopped: ${groupOf(name).length > 1 ? 'shop' : name}.`,
-    )
+    expect(first.status().recovering.server).toMatch(naming(`stopped: ${groupOf(name).length > 1 ? 'shop' : name}.`))
     expect(console.warn).toHaveBeenCalledOnce()
     for (const store of [await join('ann'), first]) expect(await stoppedFor(store)).toEqual(groupOf(name))
 

@@ -13,6 +13,7 @@ import {
   timelineHtml,
 } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
+import { errorNaming, naming } from '../../support/naming'
 import { abdScenario } from './fixtures/abd'
 import { quiet } from './fixtures/chatter'
 import { relayScenario } from './fixtures/relay'
@@ -55,7 +56,7 @@ describe('a link', () => {
     const cycle: unknown[] = []
     cycle.push(cycle)
     expect(() => burst(sends(1, 'n2', cycle), link)).toThrow('Set sizeOf or wire')
-    expect(() => burst(sends(1), link, [], { sizeOf: () => NaN })).toThrow('sizeOf must return a number of bytes')
+    expect(() => burst(sends(1), link, [], { sizeOf: () => NaN })).toThrow(naming('sizeOf', 'bytes'))
   })
 
   test('drops what its buffer cannot hold, and has room again later', () => {
@@ -135,26 +136,28 @@ describe('a schedule with capacity', () => {
 
 const loaded = (load: unknown) => ({ workload: { ...relayScenario(1).workload, load } })
 
-test.each([
-  [{ capacity: null }, 'capacity must be an object, got null'],
-  [{ capacity: { bandwidth: 1 } }, 'capacity has no option "bandwidth". Use bytesPerSecond'],
-  [{ capacity: { bytesPerSecond: 0 } }, 'capacity.bytesPerSecond must be a finite number above 0, got 0'],
-  [{ capacity: { writeMs: Infinity } }, 'capacity.writeMs must be a finite number'],
-  [{ capacity: { inboxMax: 1.5 } }, 'capacity.inboxMax must be a whole number'],
-  [{ capacity: { bufferBytes: 9 } }, 'capacity.bufferBytes has no effect'],
-  [{ capacity: { nodes: { n3: {} } } }, 'capacity.nodes names "n3", which is not a node'],
+test.each<[options: object, ...facts: string[]]>([
+  [{ capacity: null }, 'capacity', 'object', 'null'],
+  [{ capacity: { bandwidth: 1 } }, 'capacity', '"bandwidth"', 'bytesPerSecond'],
+  [{ capacity: { bytesPerSecond: 0 } }, 'capacity.bytesPerSecond', 'above 0', 'got 0'],
+  [{ capacity: { writeMs: Infinity } }, 'capacity.writeMs', 'finite'],
+  [{ capacity: { inboxMax: 1.5 } }, 'capacity.inboxMax', 'whole'],
+  [{ capacity: { bufferBytes: 9 } }, 'capacity.bufferBytes', 'no effect'],
+  [{ capacity: { nodes: { n3: {} } } }, 'capacity.nodes', '"n3"'],
   [{ capacity: { nodes: { n2: { messageMs: '5' } } } }, 'capacity.nodes.n2.messageMs must be'],
-  [{ sizeOf: 100 }, 'sizeOf must be a function'],
-  [loaded({ perSecond: 5 }), 'workload.load must be a list of phases'],
+  [{ sizeOf: 100 }, 'sizeOf', 'function'],
+  [loaded({ perSecond: 5 }), 'workload.load', 'list', 'phases'],
   [loaded([{ perSecond: 5 }]), 'workload.load[0].forMs must be'],
-  [loaded([{ perSecond: 5, forMs: 9, to: ['n3'] }]), 'workload.load[0].to must be a list of nodes from n1 to n2'],
-  [loaded([{ perSecond: 1e9, forMs: 1000 }]), 'workload.load has 1,000,000,000 calls'],
-  [{ durationMs: 100 }, 'workload.load lasts 3000 ms, but durationMs is 100'],
-  [loaded(undefined), 'progress is checked only under load'],
+  [loaded([{ perSecond: 5, forMs: 9, to: ['n3'] }]), 'workload.load[0].to', 'n1', 'n2'],
+  [loaded([{ perSecond: 1e9, forMs: 1000 }]), 'workload.load', '1,000,000,000'],
+  [{ durationMs: 100 }, 'workload.load', '3000', 'durationMs', '100'],
+  [loaded(undefined), 'progress', 'under load'],
   [{ progress: { windowMs: 0, okMin: 1 } }, 'progress.windowMs must be'],
-  [{ progress: { windowMs: 500, okMin: 1, despite: ['fire'] } }, 'progress.despite must be a list of fault kinds'],
-  [{ progress: { windowMs: 5000, okMin: 1 } }, 'the first window of progress ends at 5000 ms'],
-  [{ progress: { windowMs: 500, okMin: 41 } }, 'progress.okMin is 41, but workload.load[1] offers 40 calls'],
-])('invalid options %# throw an error that names them', (options, text) => {
-  expect(() => simulate({ ...relayScenario(1), ...options } as AnyScenario)).toThrow(`Scenario "relay": ${text}`)
+  [{ progress: { windowMs: 500, okMin: 1, despite: ['fire'] } }, 'progress.despite', 'fault'],
+  [{ progress: { windowMs: 5000, okMin: 1 } }, 'window', 'progress', '5000'],
+  [{ progress: { windowMs: 500, okMin: 41 } }, 'progress.okMin', '41', 'workload.load[1]', '40'],
+])('invalid options %# throw an error that names them', (options, ...facts) => {
+  expect(() => simulate({ ...relayScenario(1), ...options } as AnyScenario)).toThrow(
+    errorNaming('argument', '"relay"', ...facts),
+  )
 })

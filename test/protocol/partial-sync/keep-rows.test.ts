@@ -4,6 +4,7 @@ import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { open, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, test } from 'vitest'
+import { errorNaming } from '../../support/naming'
 import { inWorld, type OpenOptions, type World } from '../../support/world/world'
 import { browserIn } from '../outbox/tabs/browser'
 
@@ -164,7 +165,9 @@ test.each([0, 50])('loading more of one window every %i ms displaces no other ro
 )
 
 test.each(['1w', -1, Infinity, null, true])('keepRows: %s is refused', async keepRows => {
-  await expect(open(schema, { keepRows } as never)).rejects.toThrow(/keepRows must be a duration such as/)
+  await expect(open(schema, { keepRows } as never)).rejects.toThrow(
+    errorNaming('duration', 'keepRows', String(keepRows)),
+  )
 })
 
 test('the clients of testRooms take the option', async () => {

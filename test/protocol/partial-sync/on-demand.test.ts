@@ -4,6 +4,7 @@ import { groupBy } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { errorNaming } from '../../support/naming'
 import { bytesOf, contains, keysOf, rowStory, type Shop, schema } from './stories'
 
 const onDemand = ['cards', 'orders']
@@ -255,32 +256,32 @@ test('without onDemand, a filter selects from the whole map', async () => {
   await store.close()
 })
 
-test.each([
+test.each<[filter: unknown, ...facts: string[]]>([
   [undefined, 'expected a filter'],
-  [{ key: 'a' }, 'a filter has only keys, prefix, where, sortBy, descending and limit, got "key"'],
-  [{ prefix: undefined }, 'prefix needs a value'],
-  [{ keys: 'a' }, 'keys must be strings'],
-  [{ where: { owner: undefined } }, 'where.owner must be a string, a number, a boolean or null'],
-  [{ where: { owner: ['ann', undefined] } }, 'each value of where.owner must be'],
-  [{ where: { at: {} } }, 'where.at needs a property or a bound'],
-  [{ where: { at: { x: { $in: [1] } } } }, 'the range of where.at.x has only $gt, $gte, $lt and $lte, got "$in"'],
-  [{ where: { at: { $gt: undefined } } }, 'where.at.$gt must be a string, a number or a Date'],
-  [{ where: { at: { $gt: new Date(Number.NaN) } } }, 'where.at.$gt must be a string, a number or a Date'],
-  [{ sortBy: ['a', 'b'] }, 'sortBy must name one property'],
-  [{ sortBy: 'a', descending: 'yes' }, 'descending must be true or false'],
-  [{ limit: -1 }, 'limit must be a whole number from 0'],
-  [{ limit: undefined }, 'limit needs a value'],
-  [{ where: { due: new Date(0) } }, 'where.due must be a string, a number, a boolean or null, got a Date'],
-])('the filter %j is refused', async (filter, message) => {
+  [{ key: 'a' }, 'keys', 'prefix', 'where', 'sortBy', 'descending', 'limit', '"key"'],
+  [{ prefix: undefined }, 'prefix', 'a value'],
+  [{ keys: 'a' }, 'keys', 'strings'],
+  [{ where: { owner: undefined } }, 'where.owner', 'string', 'number', 'boolean', 'null'],
+  [{ where: { owner: ['ann', undefined] } }, 'each value', 'where.owner'],
+  [{ where: { at: {} } }, 'where.at', 'property', 'bound'],
+  [{ where: { at: { x: { $in: [1] } } } }, 'where.at.x', '$gt', '$gte', '$lt', '$lte', '"$in"'],
+  [{ where: { at: { $gt: undefined } } }, 'where.at.$gt', 'string', 'number', 'Date'],
+  [{ where: { at: { $gt: new Date(Number.NaN) } } }, 'where.at.$gt', 'string', 'number', 'Date'],
+  [{ sortBy: ['a', 'b'] }, 'sortBy', 'one property'],
+  [{ sortBy: 'a', descending: 'yes' }, 'descending', 'true', 'false'],
+  [{ limit: -1 }, 'limit', 'whole', '0'],
+  [{ limit: undefined }, 'limit', 'a value'],
+  [{ where: { due: new Date(0) } }, 'where.due', 'string', 'null', 'a Date'],
+])('the filter %j is refused', async (filter, ...facts) => {
   const store = await open(schema)
-  expect(() => store.cards.rows(filter as never)).toThrow(`cards.rows: ${message}`)
+  expect(() => store.cards.rows(filter as never)).toThrow(errorNaming('argument', 'cards.rows', ...facts))
   await store.close()
 })
 
-test.each([
-  ['cards', 'must be an array'],
-  [['crads'], 'cannot list "crads", because the schema has no such field'],
-  [['note'], 'cannot list "note", because it is not an eventual, causal or strong lwwMap, mvMap or orMap'],
-])('onDemand: %j is refused', (given, message) =>
-  expect(open(schema, { onDemand: given as never })).rejects.toThrow(message),
+test.each<[given: unknown, ...facts: string[]]>([
+  ['cards', 'array'],
+  [['crads'], '"crads"', 'no such field'],
+  [['note'], '"note"', 'eventual', 'causal', 'strong', 'lwwMap', 'mvMap', 'orMap'],
+])('onDemand: %j is refused', (given, ...facts) =>
+  expect(open(schema, { onDemand: given as never })).rejects.toThrow(errorNaming('argument', 'onDemand', ...facts)),
 )

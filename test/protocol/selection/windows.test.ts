@@ -5,6 +5,7 @@ import { open, type RowWindow, rulesOf, type Store, type WindowQuery } from 'mel
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import * as rowState from '../../../src/protocol/partial-sync/state'
+import { errorNaming } from '../../support/naming'
 import type { OpenOptions } from '../../support/world/world'
 import { type Story, story } from '../outbox/stories'
 import { bytesOf, contains } from '../partial-sync/stories'
@@ -273,6 +274,6 @@ test('without onDemand, a window is computed locally, and an mvMap refuses sortB
   store.issues.change(issues => [1, 2, 3, 4].map(at => issues.set(`i${at}`, issue(at))))
   expect(summary(store.issues.rows(newest))).toBe('i4 i3 i2 of 4')
   expect(store.issues.rows({ where: { team: ['b', 'a'] } })).toBe(store.issues.rows({ where: { team: ['a', 'b'] } }))
-  expect(() => store.drafts.rows(newest as never)).toThrow('drafts.rows: sortBy cannot order an mvMap')
+  expect(() => store.drafts.rows(newest as never)).toThrow(errorNaming('argument', 'drafts.rows', 'sortBy', 'mvMap'))
   await store.close()
 })

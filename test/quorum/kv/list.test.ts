@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { newCluster } from '../../../src/quorum/kv/cluster'
 import { markersOf } from '../../../src/quorum/kv/markers'
 import { scanOf } from '../../../src/quorum/kv/scan'
+import { naming } from '../../support/naming'
 import { inVirtualTime } from '../../support/virtual-time'
 import { allKeys, delayed, emptiable, inMemory, never, okValue, routed, upTo, without } from '../support/kv'
 import { copies, listsKeys } from '../support/kv-contract'
@@ -141,7 +142,7 @@ test('backends with two functions do everything but find keys', async () => {
   const one = { ...servers, a: withTwoFunctions(servers.a!) }
   expect(okValue(await allKeys(quorumKv(one)))).toEqual(['1'])
   const kv = quorumKv({ ...one, b: withTwoFunctions(servers.b!) })
-  await expect(kv.list()).rejects.toThrow('scanKeys, which is missing in "a", "b"')
+  await expect(kv.list()).rejects.toThrow(naming('scanKeys', 'missing', '"a", "b"'))
   await expect(kv.repair()).rejects.toThrow('pass all keys')
   empty('a')
   expect(okValue(await (kv satisfies QuorumKv).repair(['1']))).toEqual(['a'])

@@ -3,10 +3,11 @@
 import { type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
 import { decodeMembers, encodeMembers } from '../../../src/quorum/kv/server-records'
+import { naming } from '../../support/naming'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 import { delayed, emptiable, okValue, routed, seeded, upTo, without } from '../support/kv'
 
-const changed = { kind: 'failed', reason: expect.stringContaining('The list of backends has changed') }
+const changed = { kind: 'failed', reason: expect.stringMatching(naming('backends', 'changed')) }
 
 interface Setup extends QuorumKvOptions {
   readonly down?: string

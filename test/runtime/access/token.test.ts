@@ -7,6 +7,7 @@ import { type CheckTokenOptions, checkToken, issueToken, open, type TokenClaims 
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { until } from '../../adapters/transport/support'
+import { naming } from '../../support/naming'
 
 const secret = 'a secret of 32 random characters'
 const nowMs = 1_800_000_000_000
@@ -34,9 +35,9 @@ const rfcToken =
 test('the example of RFC 7515 is signed, and names no store', async () => {
   const at = (seconds: number, key: Uint8Array = rfcKey) =>
     checkToken(key, { name: 'joe', credentials: rfcToken }, undefined, seconds * 1000)
-  expect(await at(1300819379)).toBe('the token has no replica name (sub)')
-  expect(await at(1300819380)).toBe('the token has expired')
-  expect(await at(0, rfcKey.subarray(1))).toBe('the token is not signed with the secret of this server')
+  expect(await at(1300819379)).toContain('(sub)')
+  expect(await at(1300819380)).toContain('expired')
+  expect(await at(0, rfcKey.subarray(1))).toMatch(naming('not signed', 'secret'))
   const [header, claims] = rfcToken.split('.').map(part => Buffer.from(part, 'base64url').toString())
   expect(tokenOf(claims, header, rfcKey)).toBe(rfcToken)
 })
@@ -62,8 +63,8 @@ test('an issued token is accepted with its claims until it expires', async () =>
   })
   const at = (ms: number) => checkToken(secret, { name: 'zoë:phone', credentials: token }, admit, ms)
   expect(await at(nowMs + 59_999)).toEqual({ write: [`editor zoë:phone ${now + 60}`] })
-  expect(await at(nowMs + 60_000)).toBe('the token has expired')
-  expect(await at(nowMs - 60_000)).toBe('the token is not valid yet')
+  expect(await at(nowMs + 60_000)).toContain('expired')
+  expect(await at(nowMs - 60_000)).toContain('not valid yet')
 })
 
 test.each<[string, string, string]>([

@@ -168,15 +168,9 @@ describe('the active connection', () => {
     const old = guest(node, hello('b', { life: 5 }))
     guest(node, hello('b', { life: 6 }))
     expect(old.end.closed).toBe('two stores must not have one name, and a later b is connected')
-    expect(guest(node, hello('b', { life: 4 })).end.closed).toBe(
-      'two stores must not have one name, and a later b is connected',
-    )
+    expect(guest(node, hello('b', { life: 4 })).end.closed).toBe(old.end.closed)
     expect(node.links.peers()).toEqual([{ name: 'b', life: 6, label: 'test', isDialed: false, hasOutbox: false }])
-    expect(node.told.filter(text => !text.startsWith('refused'))).toEqual([
-      '+b 5',
-      '-b: two stores must not have one name, and a later b is connected',
-      '+b 6',
-    ])
+    expect(node.told.filter(text => !text.startsWith('refused'))).toEqual(['+b 5', `-b: ${old.end.closed}`, '+b 6'])
   })
 
   test('one peer has at most four connections, and their total is limited too', () => {

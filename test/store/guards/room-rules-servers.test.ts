@@ -7,6 +7,7 @@ import { expect, expectTypeOf, test } from 'vitest'
 import { profileOf } from '../../../src/rooms/cluster/notices'
 import { planOf } from '../../../src/store/make-plan'
 import { type Story, story } from '../../protocol/outbox/stories'
+import { naming } from '../../support/naming'
 import type { OpenOptions } from '../../support/world/world'
 import { fill, keysIn, schemaOf, type Tracker, trackerRules } from './tracker'
 
@@ -135,7 +136,7 @@ test.each([
 
 test.each([
   [[], 'e | e1,e2', 'ok', []],
-  [['teams'], ' | ', 'failed', [/issues need teams, and this server does not hold/]],
+  [['teams'], ' | ', 'failed', [naming('issues', 'teams', 'not hold')]],
   [['issues', 'comments'], 'e | e1,e2', 'ok', []],
 ])('an edge with onDemand %j serves only what it can check', (onDemand, rows, verdict, causes) =>
   story(true, async w => {

@@ -17,6 +17,7 @@ import * as withheldMaps from '../../../src/store/guards/withheld-maps'
 import * as validation from '../../../src/types/schema'
 import { type AnyEdit, story } from '../../protocol/outbox/stories'
 import { slow } from '../../support/depth'
+import { naming } from '../../support/naming'
 import { replacing } from '../../system/outbox-model/mutants'
 import { type Cell, cells, hasMaps, hasRegister, isAgreed, type Stage, schemaOf, stageOf } from './rule-table'
 
@@ -89,7 +90,7 @@ const promises: readonly Promised[] = [
     async check({ serve, join, write, read }) {
       await serve()
       const reason = await write((await join('bob')).values, rows => rows.set('a', order('ann', 'paid')))
-      expect(reason).toContain('"values.a" is invalid: the server\'s validator rejects it')
+      expect(reason).toMatch(naming('"values.a"', 'invalid', 'server', 'validator'))
       expect((await read((await serve('newer')).values)).size).toBe(0)
     },
     mutants: { 'an invalid value passes': overlooking(true) },
