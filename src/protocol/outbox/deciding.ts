@@ -10,25 +10,30 @@ import { awaitAuthor, fillEntries, mustAwaitAuthor, stopAwaitingAuthors } from '
 import { receiveRepair, resumeRepairs, takeFields } from './repair/repair'
 import { resumeAuthority } from './repair/resume-authority'
 import { checkAtEdge } from './server/checks'
-import { decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './server/decide'
+import { releaseVoids } from './server/commit'
+import { decideHeld, receiveChanges, receiveSubmit } from './server/receive-submit'
 
 export const deciding: Deciding = {
-  receiveChanges,
+  // Submits
   receiveSubmit,
+  receiveChanges,
   releaseVoids,
-  receiveRepair,
-  resumeRepairs,
-  resumeAuthority,
-  takeFields,
   checkAtEdge,
+  // Escalations
+  requestHolds,
+  fillEntries,
+  mustAwaitAuthor,
+  awaitAuthor,
+  // Equal servers
   compareWith,
   receiveFromEqual,
   receiveNotice,
   advanceHolds: (context, settings, of) => advanceHolds(context, settings, of, decideHeld),
   repeatHolds,
+  // Repairs
+  receiveRepair,
+  resumeRepairs,
+  resumeAuthority,
+  takeFields,
   stopAwaitingAuthors,
-  requestHolds,
-  mustAwaitAuthor,
-  awaitAuthor,
-  fillEntries,
 }

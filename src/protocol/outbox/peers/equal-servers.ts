@@ -67,7 +67,7 @@ import { type Confirmed, confirmedWithLedger, forcedGains, withGains } from '../
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { addAndPublishVoids, lacksFor } from '../server/answer-follow'
 import { forgetsRemoval, problemOf } from '../server/checks'
-import { releaseVoids } from '../server/decide'
+import { releaseVoids } from '../server/commit'
 import { decodeDelta, limitError } from '../server/incoming'
 import { isTrusted } from '../server/other-servers'
 import { restartAuthority, startOver } from './direct-peers'

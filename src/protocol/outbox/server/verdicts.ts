@@ -1,0 +1,310 @@
+/**
+ * Finds the verdicts on the entries of one submit, and collects them as `Decisions`. Nothing here changes the store or
+ * sends a message: `decide.ts` does that afterwards.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+} from '../../../clocks/causal-context'
+import { countReplicas } from '../../../clocks/replica-map'
+import { DecodeError } from '../../../codec/format'
+import { merge } from '../../../replica/merge'
+import { type Delta, emptyDelta, type Replica } from '../../../replica/replica'
+import { refills } from '../../../replica/settle'
+import type { AnyCrdt } from '../../../types/contract'
+import { checkSinglyReason } from '../../base/change-filter'
+import { hasDots } from '../../base/ledger'
+import { contactOf, ledgerIn, syncedOf } from '../../kernel/outbox-context'
+import { dotsOf, type Entry } from '../../state/entry'
+import type { Checked } from '../../state/link'
+import { joinOf } from '../../state/pages'
+import { namesHeld } from '../../sync/core/leaf-fields'
+import type { Reason } from '../../wire/outbox-messages'
+import { isDecided } from '../client/shown'
+import type { Escalations, Inbound, Problem } from '../common/settings'
+import { isCostly } from '../rejections/author-versions'
+import { advanced, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
+import { mayVoid, problemOf, safeBlank, withValidStamps } from './checks'
+import { checkedDots, refuseForged, typeOf } from './incoming'
+import { hasEqualServers } from './other-servers'
+import type { RunLengths } from './run-lengths'
+import { runLengths } from './run-lengths'
+
+type Version = Replica<AnyCrdt>
+
+/** The outcome for the next entries of a submit. */
+type Verdict =
+  /** At least one more entry is accepted or void, now or since an earlier submit. */
+  { readonly kind: 'decided' } | Stop
+
+/** The reason why no further entry of a submit is decided now. */
+export type Stop =
+  /** None is left. */
+  | { readonly kind: 'end' }
+  /** The sender must first rebase the rest past a void. */
+  | { readonly kind: 'unsettled' }
+  /** The next entry is forbidden, and its sender may not cause a void. */
+  | { readonly kind: 'drop'; readonly reason: Reason }
+  /** The next entry cannot be accepted as it is, so the other servers must grant holds. */
+  | { readonly kind: 'holds' }
+  /** The dots of the next entry are known, but its content is lost. */
+  | { readonly kind: 'missing' }
+  /** The next entry needs a lost row, which its author may still restore. */
+  | { readonly kind: 'author' }
+
+/** The decisions about the entries of one submit, before any of them takes effect. */
+export interface Decisions {
+  readonly entries: readonly Entry[]
+  /** The number of leading entries that are decided. */
+  count: number
+  readonly lengths: RunLengths
+  /** The versions after those entries. */
+  pass: Pass<Version>
+  /** The changes that are merged now, and the replica with them. */
+  readonly ready: Checked[]
+  replica: Version
+  /** The changes that wait for a disk write: those from the first unsaved void on. */
+  readonly parked: Checked[]
+  /** The join of the parked changes that may remove something. */
+  removals: Delta<AnyCrdt>
+  /** The new voids, with their reasons. */
+  readonly reasons: Reason[]
+  /** The fields that those changes had written. */
+  readonly voided: Reason[]
+  /** The dots that were decided earlier. */
+  known: CausalContext
+  /** True if a timestamp was too far ahead. */
+  hasLowered: boolean
+  /** True if no other server can decide about these entries meanwhile. */
+  readonly isExclusive: boolean
+}
+
+export function startDecisions(inbound: Inbound, entries: readonly Entry[], isHeld: boolean): Decisions {
+  const { context, settings, from, of } = inbound
+  const { type } = settings[of]
+  const ledger = ledgerIn(context, of)
+  const replica = syncedOf(context, of)
+  const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
+  const privateMaps = [...(contactOf(context, from).event.readers?.keys() ?? [])]
+  return {
+    entries,
+    count: 0,
+    lengths: runLengths(type, entries),
+    pass: withLoss(type, startPass(replica, ledger.voids, entries, privateMaps, hasUndo), ledger),
+    ready: [],
+    replica,
+    parked: [],
+    removals: emptyDelta(type),
+    reasons: [],
+    voided: [],
+    known: emptyContext(),
+    hasLowered: false,
+    isExclusive: isHeld || !hasEqualServers(context, settings),
+  }
+}
+
+/**
+ * Adds the next entries to `decisions`. Some may be accepted although the result is a `Stop`, which is then about the
+ * one after them.
+ *
+ * @throws DecodeError if an entry is forged, or is not a whole change of one writer.
+ */
+export function decideNext(inbound: Inbound, decisions: Decisions): Verdict {
+  const { context, of } = inbound
+  const type = typeOf(inbound)
+  const ledger = ledgerIn(context, of)
+  const { now, trail } = decisions.pass
+  const entry = nextEntry(decisions)
+  const dots = checkedDots(entry)
+  if (isCostly(trail) || (!entry.isVoid && !contextsDisjoint(dots, ledger.voids))) return { kind: 'unsettled' }
+  if (contextsDisjoint(dots, now.seen)) return decideNew(inbound, decisions)
+  if (isDecided(type, now.seen, ledger, entry.delta)) {
+    // The merge adds nothing, but it detects a forked writer.
+    merge(type, now, entry.delta)
+    decisions.known = joinContexts(decisions.known, dots)
+    decisions.count++
+    return { kind: 'decided' }
+  }
+  if (contextLeq(dots, syncedOf(context, of).seen)) return { kind: 'missing' }
+  throw new DecodeError('malformed', 0, 'whole changes', 'a part of one')
+}
+
+/** Returns true if new changes can be accepted as they are. */
+export function isAcceptable(
+  inbound: Inbound,
+  before: Version,
+  after: Version,
+  delta: Delta<AnyCrdt>,
+  isJoined = false,
+): boolean {
+  if (withValidStamps(inbound, before, delta) !== delta) return false
+  return problemOf(inbound, before, after, delta, true, { isJoined }) === undefined
+}
+
+const nextEntry = ({ entries, count }: Decisions): Entry => entries[count] as Entry
+
+/** Accepts a run of new entries, and rejects the one that ends it early. */
+function decideNew(inbound: Inbound, decisions: Decisions): Verdict {
+  const { entries, lengths, count: start } = decisions
+  // A blank asks for its void.
+  if (nextEntry(decisions).isVoid) return reject(inbound, decisions, { reason: needsVoid, data: [] })
+  const run = entries.slice(start, lengths.endOf(start))
+  const rebase = rebaseRun(inbound, decisions, run)
+  switch (rebase.kind) {
+    case 'contested':
+      return { kind: 'holds' }
+    case 'failed':
+      return reject(inbound, decisions, { reason: rebase.reason, data: [] })
+    case 'rebased': {
+      const problem = acceptAllowed(inbound, decisions, rebase.steps)
+      lengths.accepted(start, decisions.count)
+      return problem === undefined ? { kind: 'decided' } : reject(inbound, decisions, problem)
+    }
+  }
+}
+
+/** Voids the next entry, unless that must wait or its sender may not cause a void. */
+function reject(inbound: Inbound, decisions: Decisions, problem: Problem): Verdict {
+  const { context, settings, of } = inbound
+  const escalations: Escalations = settings.deciding()
+  const entry = nextEntry(decisions)
+  if (escalations.mustAwaitAuthor(inbound, problem)) return { kind: 'author' }
+  if (!decisions.isExclusive) return { kind: 'holds' }
+  // A parked removal can still fail. The author's next one must not be rebased to nothing before that is known.
+  if (refills(typeOf(inbound), entry.delta.state, decisions.removals.state)) return { kind: 'unsettled' }
+  const reason = { dots: dotsOf(entry.delta), reason: problem.reason, data: problem.data }
+  const isKnown = contextLeq(reason.dots, ledgerIn(context, of).voids)
+  if (!isKnown && !mayVoid(inbound, entry)) return { kind: 'drop', reason }
+  addVoid(inbound, decisions, entry, isKnown ? undefined : reason)
+  return { kind: 'decided' }
+}
+
+/** An entry in its rebased form, and the versions after it. */
+interface Step {
+  readonly entry: Entry
+  readonly isRewritten: boolean
+  readonly pass: Pass<Version>
+}
+
+type Rebase =
+  /** At least the first entry has its final form. */
+  | { readonly kind: 'rebased'; readonly steps: readonly Step[] }
+  /** The first entry cannot be rebased. */
+  | { readonly kind: 'failed'; readonly reason: string }
+  /** The first entry needs another form, or another server has a hold on it. */
+  | { readonly kind: 'contested' }
+
+/** Rebases the leading entries that are new, and corrects their timestamps. The first one must be new and no blank. */
+function rebaseRun(inbound: Inbound, decisions: Decisions, entries: readonly Entry[]): Rebase {
+  const type = typeOf(inbound)
+  const { ledger, servers } = inbound.context.outbox[inbound.of]
+  const steps: Step[] = []
+  let { pass } = decisions
+  for (const entry of entries) {
+    const dots = dotsOf(entry.delta)
+    const isNew =
+      countReplicas(dots) === 1 && contextsDisjoint(dots, pass.now.seen) && contextsDisjoint(dots, ledger.voids)
+    if (entry.isVoid || !isNew || isCostly(pass.trail)) break
+    const form = rebased(type, pass, entry)
+    if (typeof form === 'string') {
+      if (steps.length === 0) return { kind: 'failed', reason: form }
+      break
+    }
+    const delta = withValidStamps(inbound, pass.now, form.delta)
+    if (!decisions.isExclusive && (delta !== entry.delta || !contextsDisjoint(dots, servers.holds))) {
+      if (steps.length === 0) return { kind: 'contested' }
+      break
+    }
+    decisions.hasLowered ||= delta.stamp < form.delta.stamp
+    const settled = delta === form.delta ? form : { ...form, delta }
+    // While `was` and `now` are the same version, give both the corrected entry, so that they never differ by
+    // timestamps alone.
+    pass = advanced(type, pass, pass.was === pass.now ? settled : entry, settled)
+    steps.push({ entry: settled, isRewritten: settled !== entry, pass })
+  }
+  return { kind: 'rebased', steps }
+}
+
+/**
+ * Accepts rebased entries up to the first forbidden one, and returns its problem. They are checked together, and
+ * bisected on failure. If a rule reads a field that they change, each is checked alone.
+ */
+function acceptAllowed(inbound: Inbound, decisions: Decisions, steps: readonly Step[]): Problem | undefined {
+  const type = typeOf(inbound)
+  let start = 0
+  let end = steps.length
+  let upTo = end
+  let isSingly = false
+  while (start < end) {
+    const run = steps.slice(start, upTo)
+    const { pass } = run.at(-1) as Step
+    const delta = joinOf(
+      type,
+      run.map(({ entry }) => entry),
+    )
+    refuseForged(type, decisions.pass.now, pass.now, delta)
+    const isJoined = run.length > 1
+    const problem = problemOf(inbound, decisions.pass.now, pass.now, delta, true, { isJoined })
+    if (problem === undefined) {
+      const isRewritten = run.some(step => step.isRewritten)
+      addChecked(decisions, pass, { delta, isVoid: false, isRewritten, isJoined }, false)
+      if (decisions.parked.length > 0 && hasDots(delta.ahead))
+        decisions.removals = merge(type, decisions.removals, delta)
+      decisions.count += run.length
+      start = upTo
+    } else if (!isJoined) return problem
+    else if (problem.reason === checkSinglyReason) isSingly = true
+    else end = upTo
+    upTo = isSingly ? start + 1 : Math.ceil((start + end) / 2)
+  }
+  return undefined
+}
+
+/** @param reason undefined if the ledger has this void already. */
+function addVoid(inbound: Inbound, decisions: Decisions, entry: Entry, reason: Reason | undefined): void {
+  const { context, settings, from, of } = inbound
+  const { type, isVolatile } = settings[of]
+  const { now } = decisions.pass
+  const { after, ...form } = safeBlank(inbound, now, withValidStamps(inbound, now, entry.delta))
+  const blank = { ...form, undoes: undefined, isVoid: true }
+  const pass = advanced(type, decisions.pass, entry, blank, after)
+  refuseForged(type, now, pass.now, blank.delta)
+  if (reason !== undefined) {
+    decisions.reasons.push({ ...reason, sender: from })
+    if (!entry.isVoid && !entry.isVetoed) noteFields(decisions.voided, reason.dots, namesHeld(type, entry.delta.state))
+  }
+  const isUnsaved = reason !== undefined || !contextsDisjoint(dotsOf(entry.delta), context.outbox[of].unsavedVoids)
+  addChecked(decisions, pass, blank, isUnsaved && !isVolatile)
+  decisions.lengths.voided(decisions.count)
+  decisions.count++
+}
+
+function addChecked(decisions: Decisions, pass: Pass<Version>, change: Checked, awaitsSave: boolean): void {
+  decisions.pass = pass
+  if (awaitsSave || decisions.parked.length > 0) decisions.parked.push(change)
+  else {
+    decisions.ready.push(change)
+    decisions.replica = pass.now
+  }
+}
+
+/** A sender can invent field names, and these are saved. */
+const namesLengthMax = 1000
+
+/**
+ * Records the fields of a rejected change, so that a follower that has it as accepted can still restore all other
+ * fields. Adjacent voids share a record.
+ */
+function noteFields(voided: Reason[], dots: CausalContext, data: readonly string[]): void {
+  const names = JSON.stringify(data)
+  if (names.length > namesLengthMax) return
+  const last = voided.at(-1)
+  const both = last && JSON.stringify(last.data) === names ? joinContexts(last.dots, dots) : undefined
+  const isOneRange = both?.values.flat().length === 2
+  if (isOneRange) voided.splice(-1, 1, { dots: both, reason: '', data })
+  else voided.push({ dots, reason: '', data })
+}
