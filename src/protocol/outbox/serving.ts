@@ -1,8 +1,6 @@
 /**
  * The lazy module for every store except a client whose only peer is its server. It routes messages and timers by role.
- *
- * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
- * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab.
+ * docs/internals/outbox.md explains the terms.
  */
 
 import { joinContexts } from '../../clocks/causal-context'
@@ -26,18 +24,21 @@ import type { StepContext } from '../kernel/part'
 import { rowsHooks } from '../kernel/row-hooks'
 import { receiveSyncMessage } from '../replicated/part'
 import { type Contact, newContact, type TimerName } from '../state/outbox-state'
-import type { Body } from '../wire/outbox-messages'
-import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
+import type { Body, Hello } from '../wire/outbox-messages'
+import { arrangeAll, endFollower, meet } from './arrange'
 import { endLink, endLinks, postAwait } from './client/follow'
 import { type Message, showJoined } from './client/receive'
 import { assumedHello, forget } from './client/roles'
 import { uploading } from './client/uploading'
 import type { Inbound, OutboxSettings, Serving } from './common/settings'
-import { hideUnknown, refusesEarlier, startOver } from './peers/direct-peers'
+import { refuseIfResetNeeded } from './earlier-releases'
+import { sendHello } from './hello'
+import { hideUnknown, startOver } from './peers/direct-peers'
 import { openMutual, receiveCheckedBody, receiveCheckedSync } from './peers/several-sources'
 import { answerFollow, closeSink, publishVoids } from './server/answer-follow'
 import { receiveChunk } from './server/incoming'
 import { addAwaited, reportSaved, watchSaved } from './server/saved-reports'
+import { termsOf } from './sources'
 import { advanceFirstCopy, tickFirstCopy } from './tabs/first-copy'
 import { receiveList } from './tabs/held-entries'
 import {
@@ -64,7 +65,8 @@ function route(context: StepContext, settings: OutboxSettings, contact: Contact,
   const { kind } = message.sync
   const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
   if (isDirect) {
-    if (event.hasOutbox || !refusesEarlier(context, from, message)) receiveSyncMessage(context, settings, from, message)
+    const isRefused = !event.hasOutbox && refuseIfResetNeeded(context, from, message)
+    if (!isRefused) receiveSyncMessage(context, settings, from, message)
   } else if (isFollower(context)) {
     if (source?.isOpen || isAcknowledging) receiveCheckedSync(context, settings, from, message)
   } else if (isSink && message.sync.kind === 'changes')
@@ -74,31 +76,34 @@ function route(context: StepContext, settings: OutboxSettings, contact: Contact,
 
 function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   const contact = contactOf(context, from)
-  if (body.kind === 'hello') {
-    // The peer has reconnected without this store noticing.
-    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
-    if (isRenewed) {
-      forget(context, settings, from)
-      setContact(context, from, { ...contact, ...newContact })
-    }
-    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
-    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
-    // Messages that were sent to the peer in its previous role are obsolete.
-    if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
-      // If the peer was taken for a second server, the upstream may not have compared all data. Only then are all
-      // handshakes repeated, since that also repeats a download.
-      const wasSecondServer =
-        isAuthorityPeer(contact) && (contact.source?.isOpen || upstreamOf(context)?.source?.isMutual)
-      if (isUpstream(context, from) || wasSecondServer) endLinks(context, settings)
-      else endLink(context, settings, from)
-    }
-    arrangeAll(context, settings, from)
-  } else if (body.kind === 'chunk') {
+  if (body.kind === 'hello') receiveHello(context, settings, from, body)
+  else if (body.kind === 'chunk') {
     const whole = context.outbox.role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
     if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().receiveFromEqual(context, settings, from, body)
   else if (isAuthority(context)) receiveFromFollower(context, settings, from, body)
   else if (isFollower(context)) receiveCheckedBody(context, settings, from, body)
+}
+
+function receiveHello(context: StepContext, settings: OutboxSettings, from: string, hello: Hello): void {
+  const before = contactOf(context, from)
+  // The peer has reconnected without this store noticing.
+  const isRenewed = hello.isAsking && before.hello !== undefined && before.event.role !== 'server'
+  if (isRenewed) {
+    forget(context, settings, from)
+    setContact(context, from, { ...before, ...newContact })
+  }
+  setContact(context, from, { hello, hasAsked: before.hasAsked || hello.isAsking })
+  if (isRenewed || (hello.isAsking && before.event.role !== undefined)) sendHello(context, settings, from)
+  // Messages that were sent to the peer in its previous role are obsolete.
+  if (isFollower(context) && before.hello !== undefined && before.hello.role !== hello.role) {
+    // If the peer was taken for a second server, the upstream may not have compared all data. Only then are all
+    // handshakes repeated, since that also repeats a download.
+    const wasSecondServer = isAuthorityPeer(before) && (before.source?.isOpen || upstreamOf(context)?.source?.isMutual)
+    if (isUpstream(context, from) || wasSecondServer) endLinks(context, settings)
+    else endLink(context, settings, from)
+  }
+  arrangeAll(context, settings, from)
 }
 
 /** Handles a follower's message, as its authority or as its neighbor. */
@@ -141,28 +146,43 @@ function receiveAsNeighbor(inbound: Inbound, body: Body): void {
 }
 
 function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {
-  if (name === 'tab') tickFirstCopy(context)
-  if (name === 'saved') reportSaved(context, settings)
-  else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
-  else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
-  else if (name === 'authors') settings.deciding().stopAwaitingAuthors(context)
-  else if (isFollower(context)) arrangeAll(context, settings)
+  switch (name) {
+    case 'saved':
+      reportSaved(context, settings)
+      break
+    case 'holds':
+      settings.deciding().repeatHolds(context, settings)
+      break
+    case 'repairs':
+      settings.deciding().resumeRepairs(context, settings)
+      break
+    case 'authors':
+      settings.deciding().stopAwaitingAuthors(context)
+      break
+    default:
+      if (name === 'tab') tickFirstCopy(context)
+      if (isFollower(context)) arrangeAll(context, settings)
+  }
 }
 
 function followUp(context: StepContext, settings: OutboxSettings): boolean {
   const gained = context.gained.shift()
-  if (gained?.delta)
-    for (const name of settings.peers().growCopies(context, settings[gained.of], gained.delta))
-      startOver(context, settings, name)
-  else if (gained) hideUnknown(context, settings, gained.of)
-  else if (advanceFirstCopy(context, settings)) {
+  if (gained !== undefined) {
+    const { of, delta } = gained
+    if (delta)
+      for (const name of settings.peers().growCopies(context, settings[of], delta)) startOver(context, settings, name)
+    else hideUnknown(context, settings, of)
+    return true
+  }
+  if (advanceFirstCopy(context, settings)) {
     arrangeAll(context, settings)
     return true
   }
-  return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
+  return advanceHolds(context, settings, 'eventual') || advanceHolds(context, settings, 'causal')
 }
 
-function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
+/** Loads `deciding.ts` only if there are holds. Returns false if there is nothing to do. */
+function advanceHolds(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
   const { waiting, asked } = serversOf(context, of)
   return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
 }

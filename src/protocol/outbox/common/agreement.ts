@@ -1,9 +1,4 @@
-/**
- * Decides whether the confirmed states (the data without pending changes) of two stores can be merged.
- *
- * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
- * whose content a server has lost (*missing*).
- */
+/** Decides whether the confirmed states of two stores can be merged, by comparing their dots and ledgers. */
 
 import {
   type CausalContext,
@@ -36,9 +31,8 @@ import { withoutMarkers } from '../../base/row-markers'
 import { editionOf } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
 
-// A *marker* records that a server has rewritten a change, by rebasing it or lowering its timestamp. Another server may
-// rewrite the same dots differently, and no merge would notice. It is stored as a void of the writer
-// `~rewritten<server>#<writer>`, with the counters of the changes.
+// Two servers may rewrite the same dots differently, and no merge would notice. So a rewrite leaves a marker, which is
+// stored as a void of the writer `~rewritten<server>#<writer>`, with the counters of the changes.
 
 /** Ids are hashed, because two of them do not fit into the id of a marker. */
 function hashOf(writer: ReplicaId): number {
@@ -64,7 +58,9 @@ const markersByWriter = /* @__PURE__ */ memoByIdentity((voids: CausalContext): R
   eachReplica(voids, (runs, id) => {
     if (!id.startsWith(rewriteName)) return
     const hash = replicaIdParts(id).incarnation
-    if (markers.get(hash)?.push([id, runs]) === undefined) markers.set(hash, [[id, runs]])
+    const ofWriter = markers.get(hash) ?? []
+    ofWriter.push([id, runs])
+    markers.set(hash, ofWriter)
   })
   return markers
 })
@@ -91,6 +87,7 @@ export function markersFor(voids: CausalContext, dots: CausalContext): CausalCon
   return commonDots(voids, replicaMapOf(wanted))
 }
 
+/** Returns true if a marker in `voids` names one of `dots`. */
 export const namesAny = (voids: CausalContext, dots: CausalContext): boolean => hasDots(markedDots(voids, dots))
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
@@ -114,10 +111,7 @@ export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): b
 export const haveSameDecisions = (a: Version, b: Version): boolean =>
   haveSameVerdicts(a, b) && !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
 
-/**
- * A *dispute* is a merge of two servers that decided differently about a change. Each adds a void with this writer name
- * to the ledger (`outbox/peers/equal-servers.ts`).
- */
+/** The writer name of the void that each dispute adds to the ledger (`outbox/peers/disputes.ts`). */
 export const disputeName = '~disputed'
 
 export const disputesIn = ({ ids }: CausalContext): readonly string[] =>

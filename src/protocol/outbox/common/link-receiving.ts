@@ -1,5 +1,5 @@
 /**
- * The transitions of a link's receiving side. `state/link.ts` describes the states and the terms. It also has `asked`,
+ * The transitions of a link's receiving side. `protocol/state/link.ts` describes the states. It also has `asked`,
  * the only one that every client loads.
  *
  * A *busy* side keeps entries that are not decided yet. Only `released` ends that, so no transition can lose them.

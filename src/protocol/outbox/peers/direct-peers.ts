@@ -1,11 +1,8 @@
 /**
- * Starts and ends plain anti-entropy with peers that use no outbox (the queue of changes that await a server's
- * verdict): other servers, stores without any server, and earlier releases. It refuses peers that would need an outbox.
- *
- * A *class* is all eventual fields, or all causal ones.
+ * Starts and ends plain anti-entropy with peers that use no outbox: other servers, stores without any server, and
+ * earlier releases. It refuses peers that would need an outbox.
  */
 
-import { contextsDisjoint } from '../../../clocks/causal-context'
 import type { Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
@@ -25,8 +22,6 @@ import {
 import type { StepContext } from '../../kernel/part'
 import { notifyMachines } from '../../replicated/part'
 import { copyFor, fieldsOf } from '../../state/partial-state'
-import { editionOf } from '../../storage/old-editions'
-import type { ClassMessage } from '../../wire/node-message'
 import { replaceConfirmed, stopSync } from '../client/follow'
 import type { OutboxSettings } from '../common/settings'
 import { closeSink, hiddenFrom } from '../server/answer-follow'
@@ -44,7 +39,8 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   // Load the sending code now, because a page that is closing must send at once.
   settings.sync.sending()
   if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
-    if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields, or their history')
+    if (!event.hasOutbox)
+      disconnect(context, name, 'Update Meldkit: this client may not read all fields, or their history.')
     else if (isVoter(context, name))
       disconnect(context, name, 'A member must be allowed to read all fields and their history.')
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().compareWith(context, settings, name)
@@ -59,12 +55,12 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
  * messages from this step, and restart their sync.
  */
 export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
-  const names = [...context.outbox.contacts].flatMap(([name, { isSink, isDirect }]) =>
-    (isSink || isDirect) &&
-    !sameFields(copyFor(context, of, name)?.hidden ?? noFields, hiddenFrom(context, settings[of], name))
-      ? name
-      : [],
-  )
+  const isAffected = (name: string): boolean => {
+    const { isSink, isDirect } = contactOf(context, name)
+    if (!isSink && !isDirect) return false
+    return !sameFields(copyFor(context, of, name)?.hidden ?? noFields, hiddenFrom(context, settings[of], name))
+  }
+  const names = peerNames(context).filter(isAffected)
   const kept = context.effects.splice(0).flatMap((effect): NodeEffect | [] => {
     if (effect.kind === 'send') return 'sync' in effect.message && names.includes(effect.to) ? [] : effect
     return effect.kind === 'broadcast' ? broadcastTo(effect, name => !names.includes(name)) : effect
@@ -76,33 +72,17 @@ export function hideUnknown(context: StepContext, settings: OutboxSettings, of: 
 /** Ends the sync with a peer that gets data from this store. It starts again with a comparison. */
 export function startOver(context: StepContext, settings: OutboxSettings, name: string): void {
   const { isSink, isDirect } = contactOf(context, name)
-  if (isSink) post(context, name, { kind: 'again' })
-  if (isSink) closeSink(context, settings, name)
+  if (isSink) {
+    post(context, name, { kind: 'again' })
+    closeSink(context, settings, name)
+  }
   if (!isDirect) return
   stopSync(context, settings, name)
   setContact(context, name, { isDirect: false })
   updateDirect(context, settings, name)
 }
 
-/** Disconnects a client of a release without the outbox. Its data stays on its disk. */
-function refuseEarlier(context: StepContext, peer: string, why: string): void {
-  disconnect(context, peer, `Update Meldkit: this client ${why}.`)
-}
-
-/** Returns why a client of an earlier release would have to replace its data, which it cannot. */
-function resetReason({ outbox }: StepContext, { to: of, sync }: ClassMessage): string | undefined {
-  if (sync.kind !== 'hello') return undefined
-  if (editionOf(sync.seen) !== '') return 'has data with retired writers'
-  return contextsDisjoint(sync.seen, outbox[of].repaired) ? undefined : 'has changes that the server has lost in part'
-}
-
-/** Returns true if it has disconnected a client of an earlier release because of its handshake. */
-export function refusesEarlier(context: StepContext, from: string, message: ClassMessage): boolean {
-  const why = resetReason(context, message)
-  if (why !== undefined) refuseEarlier(context, from, why)
-  return why !== undefined
-}
-
+/** Replaces an authority's confirmed state, and compares again with all peers. */
 export function restartAuthority(
   context: StepContext,
   settings: OutboxSettings,

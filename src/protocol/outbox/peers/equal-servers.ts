@@ -1,46 +1,18 @@
 /**
- * Syncs servers of equal rank. They use anti-entropy while their ledgers agree, and send each other new rejections
- * first.
- *
- * If they disagree, they merge their whole states, which can change the content of known changes. Such a *dispute*
- * leaves a marker in the ledger, and every replica without that marker then replaces its state.
- *
- * The *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank*
- * is the placeholder that replaces a rejected change: the same ids, no visible content. A *follower* is a client, or a
- * server that is the client of another.
+ * Syncs servers of equal rank. They use anti-entropy while their ledgers agree, and send each other new voids first. If
+ * they disagree, they merge their whole states (`disputes.ts`). docs/internals/outbox.md explains the terms.
  */
 
-import {
-  type CausalContext,
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  rangeContext,
-  sameContexts,
-  subtractContexts,
-} from '../../../clocks/causal-context'
-import { replicaId } from '../../../clocks/replica-id'
-import { type Delta, deltaOf } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
+import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../../clocks/causal-context'
+import { deltaOf } from '../../../replica/replica'
 import { classes, type DataClass } from '../../base/data-class'
-import { isEmpty, noFields } from '../../base/field-set'
-import {
-  commonDots,
-  emptyLedger,
-  hasDots,
-  type Ledger,
-  missingAnywhere,
-  voidsOnlyIn,
-  withVoids,
-} from '../../base/ledger'
-import { newInstanceId } from '../../kernel/effects'
+import { isEmpty } from '../../base/field-set'
+import { commonDots, emptyLedger, hasDots, withVoids } from '../../base/ledger'
 import {
   contactOf,
   disconnect,
   keepReasons,
   ledgerIn,
-  markDirty,
   post,
   setClass,
   setContact,
@@ -53,24 +25,15 @@ import { editionOf } from '../../storage/old-editions'
 import type { Body, BodyOf, Claim, Notice, Repair } from '../../wire/outbox-messages'
 import { claimOf, claimsOf, sendRepair, stopSync } from '../client/follow'
 import { submitAll } from '../client/submit'
-import {
-  disputeName,
-  disputesIn,
-  hasOtherForm,
-  haveSameDecisions,
-  haveSameDisputes,
-  haveSameMissing,
-  haveSameVerdicts,
-  isSameLedger,
-} from '../common/agreement'
-import { type Confirmed, confirmedWithLedger, forcedGains, withGains } from '../common/field-join'
+import { disputesIn, hasOtherForm, haveSameDecisions, haveSameDisputes, haveSameMissing } from '../common/agreement'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { addAndPublishVoids, lacksFor } from '../server/answer-follow'
-import { forgetsRemoval, problemOf } from '../server/checks'
+import { problemOf } from '../server/checks'
 import { releaseVoids } from '../server/commit'
 import { decodeDelta, limitError } from '../server/incoming'
 import { isTrusted } from '../server/other-servers'
-import { restartAuthority, startOver } from './direct-peers'
+import { startOver } from './direct-peers'
+import { adoptState, joinedState, newDispute } from './disputes'
 import { addHolds, heldInStream, receiveHeld, receiveHold, repeatHolds } from './holds'
 
 /** Sends a summary of this server's state. The sync starts when the peer's summary has arrived. */
@@ -84,15 +47,19 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
   else if (body.kind === 'hold') receiveHold(context, settings, from, body)
   else if (body.kind === 'held') receiveHeld(context, body)
   else if (body.kind === 'repair') receiveState({ context, settings, from, of: body.of }, body)
-  else if (body.kind === 'voids') {
-    const { of, dots, reasons } = body
-    keepReasons(
-      context,
-      of,
-      reasons.filter(reason => !contextLeq(reason.dots, ledgerIn(context, of).voids)),
-    )
-    if (!adoptVoids(context, settings, of, dots)) startOver(context, settings, from)
-  }
+  else if (body.kind === 'voids') receiveVoids(context, settings, from, body)
+}
+
+function receiveVoids(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  { of, dots, reasons }: BodyOf<'voids'>,
+): void {
+  const newReasons = reasons.filter(reason => !contextLeq(reason.dots, ledgerIn(context, of).voids))
+  keepReasons(context, of, newReasons)
+  const isAdopted = adoptVoids(context, settings, of, dots)
+  if (!isAdopted) startOver(context, settings, from)
 }
 
 /**
@@ -118,6 +85,7 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
 const canMerge = (a: Omit<Claim, 'lacks'>, b: Omit<Claim, 'lacks'>): boolean =>
   haveSameDecisions(a, b) && haveSameDisputes(a.ledger.voids, b.ledger.voids) && haveSameMissing(a.ledger, b.ledger)
 
+/** Handles a peer's summary: the two sync if they agree, and otherwise exchange whole states or disconnect. */
 function compare(
   context: StepContext,
   settings: OutboxSettings,
@@ -159,81 +127,9 @@ function receiveState(inbound: Inbound, { ledger, bytes }: Repair): void {
   const problem = problemOf(inbound, before, next.replica, version, false)
   if (problem !== undefined) throw limitError(problem.reason)
   const wasOpen = contactOf(context, from).isDirect
-  if (!(adoptState(context, settings, of, next, from) && wasOpen)) compareWith(context, settings, from)
-}
-
-/** The result of joining whole states. */
-interface Joined extends Confirmed {
-  /**
-   * Error messages about what the merge lost. Two different rebases of an accepted change need none, since both are
-   * valid.
-   */
-  readonly reports: readonly string[]
-}
-
-const twoVerdicts =
-  'decided differently about a change while they could not reach each other. ' +
-  'It now counts as rejected, but a part of its effect may remain. ' +
-  'Make both servers members to prevent this.'
-const forgottenRemoval =
-  'could not keep a removal, because one of them had lost its content. ' +
-  'The removed value may return when a client restores that content.'
-
-function joinedState(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  version: Delta<AnyCrdt>,
-  theirs: Ledger,
-): Joined {
-  const { type } = settings[of]
-  const ours = confirmedWithLedger(context, of)
-  const offer = { delta: version, ledger: theirs, lacks: noFields }
-  // Both servers must keep the same content, so the last dispute that only one of them knows decides.
-  const onlyOurs = disputesOnlyIn(ours.ledger, theirs)
-  const onlyTheirs = disputesOnlyIn(theirs, ours.ledger)
-  const [gains, hasConflict] = forcedGains(type, ours, offer, (onlyTheirs.at(-1) ?? '') > (onlyOurs.at(-1) ?? ''))
-  const { replica, ledger } = withGains(type, ours, offer, gains, noFields)
-  const versions = [
-    { seen: version.seen, ledger: theirs },
-    { seen: ours.replica.seen, ledger: ours.ledger },
-  ] as const
-  const isForgetting = forgetsRemoval(type, { replica, ledger }, ours.replica, version)
-  const reports = [...(haveSameVerdicts(...versions) ? [] : [twoVerdicts]), ...(isForgetting ? [forgottenRemoval] : [])]
-  // If one server's disputes strictly include the other's, its content wins, and no new marker is needed.
-  const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
-  const isNew = isForgetting || !haveSameDecisions(...versions) || (hasConflict && isTie)
-  const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)
-  return { replica, ledger: { ...ledger, voids }, reports }
-}
-
-const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(voidsOnlyIn(a, b))
-
-const newDispute = ({ moment }: StepContext): CausalContext =>
-  rangeContext(replicaId(disputeName, newInstanceId(moment)), 1, 1)
-
-/** Returns false if the result adds nothing. Otherwise all peers compare again. */
-function adoptState(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  next: Joined,
-  from: string,
-): boolean {
-  const { replica, ledger, reports } = next
-  const old = syncedOf(context, of)
-  const before = ledgerIn(context, of)
-  const isSame = replica.state === old.state && sameContexts(replica.seen, old.seen)
-  if (isSame && isSameLedger(ledger, before)) return false
-  // Clients of earlier releases cannot replace their data.
-  const isRewritten = !haveSameDisputes(ledger.voids, before.voids)
-  const repaired = joinContexts(context.outbox[of].repaired, isRewritten ? old.seen : missingAnywhere(ledger))
-  setClass(context, of, { ledger, repaired })
-  markDirty(context, settings[of], true)
-  restartAuthority(context, settings, of, replica)
-  for (const report of reports)
-    context.effects.push({ kind: 'error', text: `Store: this server and ${from} ${report}` })
-  return true
+  const isAdopted = adoptState(context, settings, of, next, from)
+  // Adopting a state restarts only the syncs that were open.
+  if (!isAdopted || !wasOpen) compareWith(context, settings, from)
 }
 
 /** Handles a notice from the stream of a relay engine. */
@@ -252,15 +148,10 @@ function receiveStreamed(
   const ours = claimOf(context, settings[of])
   const ledger = { ...ours.ledger, voids: dots }
   const other = 'another one on its relay engine'
-  if (version !== undefined && !canMerge(ours, { seen: version.seen, ledger }))
-    adoptState(
-      context,
-      settings,
-      of,
-      joinedState(context, settings, of, version, { ...emptyLedger, voids: dots }),
-      other,
-    )
-  else if (!adoptVoids(context, settings, of, dots)) {
+  if (version !== undefined && !canMerge(ours, { seen: version.seen, ledger })) {
+    const joined = joinedState(context, settings, of, version, { ...emptyLedger, voids: dots })
+    adoptState(context, settings, of, joined, other)
+  } else if (!adoptVoids(context, settings, of, dots)) {
     // The marker makes this server publish its state, from which the other servers detect the dispute.
     const marked = withVoids(ledgerIn(context, of), newDispute(context))
     adoptState(context, settings, of, { replica: syncedOf(context, of), ledger: marked, reports: [] }, other)

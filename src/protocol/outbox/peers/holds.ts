@@ -1,11 +1,9 @@
 /**
- * Keeps several servers from deciding differently about one submitted change (an *entry*). Each may accept it alone. To
- * reject it, rebase it or lower its timestamp, a server first needs a *hold* from every other server: a saved promise
- * not to decide about it alone.
+ * Keeps several servers from deciding differently about one entry. Each may accept it alone. To reject it, rebase it or
+ * lower its timestamp, a server first needs a hold from every other server: a saved promise not to decide about it
+ * alone.
  *
  * If two servers request the same entry, the lower name has priority (Ricart & Agrawala, CACM 1981).
- *
- * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change.
  */
 
 import {

@@ -1,14 +1,8 @@
 /**
- * A follower with several *sources* of confirmed state: unrelated servers, or neighbors while none reaches a server.
+ * A follower with several sources of confirmed state: unrelated servers, or neighbors while none reaches a server.
  *
  * Its ledger merges theirs, and so can reject a change that one of them has accepted and not yet delivered. The
  * handshake cannot detect that. So the follower keeps each source's ledger, and compares again whenever either changes.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
- * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
- * state again. A *link* is the state of the sync with one peer.
  */
 
 import {

@@ -1,10 +1,6 @@
 /**
  * The serving side of the handshake: compares a follower's confirmed state with this store's, starts the sync, and
- * publishes rejections.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. The
- * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
+ * publishes voids.
  */
 
 import {
@@ -86,6 +82,7 @@ export function closeSink(context: StepContext, settings: OutboxSettings, name: 
   if (!source?.isOpen) stopSync(context, settings, name)
 }
 
+/** Returns false for a follower's own upstream, and while it is still connecting to that. */
 export function canAnswer(context: StepContext, from: string): boolean {
   const { upstream } = context.outbox
   return upstream === undefined || (upstream !== from && isFollowing(context))
@@ -231,14 +228,12 @@ function verdictOn(
   settings: OutboxSettings,
   from: string,
   of: DataClass,
-  { claims, isMutual, canReset, hasRepaired }: Follow,
+  asked: Follow,
 ): Verdict | undefined {
-  const theirs = claims[of]
+  const theirs = asked.claims[of]
   const lacks = lacksFor(context, settings[of], from)
   const ledger = ledgerIn(context, of)
-  const { seen } = theirs
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
-  const isEmpty = !hasDots(ours.seen)
   // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
   const none = emptyContext()
   const verdict: Verdict = {
@@ -246,14 +241,51 @@ function verdictOn(
     seen: none,
     ledger: emptyLedger,
     lacks,
-    isEmpty,
+    isEmpty: !hasDots(ours.seen),
     reasons: [],
     doubtful: none,
   }
-  const hasNews =
-    isAuthority(context) && !isMutual
-      ? hasLostContent(theirs, ours)
-      : !(isMutual && !hasUpstream(context)) && hasMore(theirs, ours, withMarkedMaps(theirs.lacks, of))
+  const hasNews = hasContentToReturn(context, of, asked, ours)
+  const canKeep = canKeepState(context, settings, of, asked, ours)
+  const published = publishedLedger(context, of)
+  const newVoids = voidsOnlyIn(published, theirs.ledger)
+  if (canKeep && !hasNews) {
+    const reasons = reasonsFor(context, of, from, newVoids)
+    const shown = withoutHidden(published, lacks)
+    const doubtful = hiddenDoubts(context, settings[of], shown)
+    return { ...verdict, ledger: shown, reasons, doubtful }
+  }
+  if (!asked.canReset) return undefined
+  if (hasNews && !asked.hasRepaired) {
+    // If this store has lost content, a delta is not enough, so the follower must send its whole state.
+    const known = hasMissing(ledger) ? emptyContext() : ours.seen
+    const voids = commonDots(newVoids, theirs.seen)
+    return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
+  }
+  const passedOn = sameFields(lacks, theirs.lacks) ? refusalsForTabs(context, of) : []
+  return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
+}
+
+/** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */
+function hasContentToReturn(context: StepContext, of: DataClass, { claims, isMutual }: Follow, ours: Claim): boolean {
+  const theirs = claims[of]
+  if (isAuthority(context) && !isMutual) return hasLostContent(theirs, ours)
+  if (isMutual && !hasUpstream(context)) return false
+  return hasMore(theirs, ours, withMarkedMaps(theirs.lacks, of))
+}
+
+/** Returns true if a follower can merge this store's changes into the confirmed state that it has. */
+function canKeepState(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  { claims, isMutual, canReset }: Follow,
+  ours: Claim,
+): boolean {
+  const theirs = claims[of]
+  const { seen } = theirs
+  const { lacks, ledger } = ours
+  const isEmpty = !hasDots(ours.seen)
   const fits = hasDots(seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&
@@ -270,23 +302,7 @@ function verdictOn(
     settings.peers().needsReset(syncedOf(context, of), seen)
   // `fits` skips the comparison for an empty store, which may already have voids.
   const hasRejected = isEmpty && !contextsDisjoint(seen, ledger.voids)
-  const published = publishedLedger(context, of)
-  const newVoids = voidsOnlyIn(published, theirs.ledger)
-  if (fits && fitsLedger && !hasNews && !isStale && !hasRejected) {
-    const reasons = reasonsFor(context, of, from, newVoids)
-    const shown = withoutHidden(published, lacks)
-    const doubtful = hiddenDoubts(context, settings[of], shown)
-    return { ...verdict, ledger: shown, reasons, doubtful }
-  }
-  if (!canReset) return undefined
-  // If this store has lost content, a delta is not enough, so the follower must send its whole state.
-  const known = hasMissing(ledger) ? emptyContext() : ours.seen
-  if (hasNews && !hasRepaired) {
-    const voids = commonDots(newVoids, seen)
-    return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
-  }
-  const passedOn = sameFields(lacks, theirs.lacks) ? refusalsForTabs(context, of) : []
-  return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
+  return fits && fitsLedger && !isStale && !hasRejected
 }
 
 /** Returns the dots that a hidden field may lack, although the ledger that a follower gets has them as complete. */

@@ -1,11 +1,4 @@
-/**
- * A server's checks of a submitted change: permissions, rules, limits and timestamps.
- *
- * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them. An *edge* is a server that is itself a follower. The *ledger* lists
- * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
- * that replaces a rejected change: the same ids, no visible content.
- */
+/** A server's checks of a submitted change: permissions, rules, limits and timestamps. */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../../clocks/causal-context'
 import { hlcTick, perMs, type Stamp } from '../../../clocks/hlc'
@@ -91,7 +84,7 @@ function lostRowCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>, befo
 
 /**
  * Returns a rejection if a change refers to content that the server has lost. It would have no effect, even after a
- * *repair*, in which a client returns that content.
+ * repair has returned that content.
  *
  * Delivery is causal, so an insertion can only be waiting because its adjacent element is lost. The ledger may not list
  * that element, because a refused repair records no missing dots.

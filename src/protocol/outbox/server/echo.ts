@@ -1,6 +1,6 @@
 /**
  * Spares a client the *echo* of a long upload: the copy of its own changes that anti-entropy would send back as their
- * confirmation. `outbox/client/own-confirmations.ts` has the client's side. *Dots* are the ids of changes.
+ * confirmation. `outbox/client/own-confirmations.ts` has the client's side.
  */
 
 import { type CausalContext, contextLeq, contextsDisjoint, joinContexts } from '../../../clocks/causal-context'

@@ -1,8 +1,4 @@
-/**
- * Decodes the changes that a client submits, checks their size, and refuses forged ones.
- *
- * *Dots* are the ids of changes: a writer and a counter.
- */
+/** Decodes the changes that a client submits, checks their size, and refuses forged ones. */
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import { countReplicas } from '../../../clocks/replica-map'

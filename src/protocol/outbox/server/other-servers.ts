@@ -4,10 +4,10 @@ import { classes, type DataClass } from '../../base/data-class'
 import { contactOf, isEqualServer, peerNames } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { OutboxSettings } from '../common/settings'
-
 import { permissionProblem } from './checks'
 import { otherVoters } from './saved-reports'
 
+/** Returns the connected servers that may send voids and holds. */
 export const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>
   peerNames(context).filter(name => isTrusted(context, settings, name))
 

@@ -1,6 +1,6 @@
 /**
- * An *edge* is a server that is itself the client of another. Its row rules would take a row that it lacks for a new
- * one. So it loads those maps whole, and leaves their changes with its clients until it has them.
+ * Makes an edge wait for its maps with row rules. Those rules would take a row that it lacks for a new one. So it loads
+ * the maps whole, and leaves their changes with its clients until it has them.
  */
 
 import { contextLeq } from '../../../clocks/causal-context'

@@ -1,7 +1,6 @@
 /**
- * Notifies followers (clients, and servers that are clients of this one) when their changes are saved: by the only
- * server, by a majority of the members, or in the stream of a relay engine. Changes are identified by their dots:
- * writer id and counter.
+ * Notifies followers when their changes are saved: by the only server, by a majority of the members, or in the stream
+ * of a relay engine.
  */
 
 import {
@@ -65,8 +64,12 @@ function savedAmong(
     )
   const counterAt = (name: string, id: ReplicaId): number =>
     getOf(getOf(rows, name as ReplicaId) ?? emptyReplicaMap(), id) ?? 0
+  const majorityCounter = (id: ReplicaId): number | undefined => {
+    const descending = voters.map(name => counterAt(name, id)).sort((a, b) => b - a)
+    return descending[Math.floor(voters.length / 2)]
+  }
   return {
-    dots: upTo(id => voters.map(name => counterAt(name, id)).sort((a, b) => b - a)[voters.length >> 1]),
+    dots: upTo(majorityCounter),
     by: voters.map(name => ({ name, dots: upTo(id => counterAt(name, id)) })),
   }
 }
@@ -91,25 +94,27 @@ export function addAwaited({ context, settings, from: name, of }: Inbound, dots:
  * Sends `saved` to the followers that wait for it. With several members, it is sent for a majority and again for all.
  */
 export function reportSaved(context: StepContext, settings: OutboxSettings): void {
-  const count = votersOf(context.members).length
-  const report = (name: string, of: DataClass): boolean => {
-    const { awaits, awaitsAll = emptyContext() } = contactOf(context, name)[of]
-    const all = joinContexts(awaits, awaitsAll)
-    if (!hasDots(all)) return false
-    const { dots, by } = savedAmong(context, settings, of, all)
-    const byAll =
-      by.length > 0 && by.length < count
-        ? emptyContext()
-        : by.reduce((common, row) => commonDots(common, row.dots), dots)
-    if (contextsDisjoint(dots, awaits) && !hasDots(byAll)) return true
-    post(context, name, { kind: 'saved', of, dots, by })
-    noteOnLink(context, name, of, { awaits: subtractContexts(awaits, dots), awaitsAll: subtractContexts(dots, byAll) })
-    return !contextLeq(all, byAll)
+  const awaiting: string[] = []
+  for (const name of context.outbox.awaiting) {
+    if (!isConnected(context, name)) continue
+    const outcomes = classes.map(of => reportTo({ context, settings, from: name, of }))
+    if (outcomes.includes('waiting')) awaiting.push(name)
   }
-  const isWaiting = (name: string): boolean =>
-    isConnected(context, name) && classes.map(of => report(name, of)).includes(true)
-  const awaiting = context.outbox.awaiting.filter(isWaiting)
   setOutbox(context, { awaiting })
+}
+
+/** Sends one follower what is newly saved of one class. It is `waiting` if it needs a further report. */
+function reportTo({ context, settings, from: name, of }: Inbound): 'waiting' | 'done' {
+  const { awaits, awaitsAll = emptyContext() } = contactOf(context, name)[of]
+  const all = joinContexts(awaits, awaitsAll)
+  if (!hasDots(all)) return 'done'
+  const { dots, by } = savedAmong(context, settings, of, all)
+  const lacksMember = by.length > 0 && by.length < votersOf(context.members).length
+  const byAll = lacksMember ? emptyContext() : by.reduce((common, row) => commonDots(common, row.dots), dots)
+  if (contextsDisjoint(dots, awaits) && !hasDots(byAll)) return 'waiting'
+  post(context, name, { kind: 'saved', of, dots, by })
+  noteOnLink(context, name, of, { awaits: subtractContexts(awaits, dots), awaitsAll: subtractContexts(dots, byAll) })
+  return contextLeq(all, byAll) ? 'done' : 'waiting'
 }
 
 /** Sends or schedules the reports if a step has saved more, and a follower waits. */

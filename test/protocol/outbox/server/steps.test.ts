@@ -1,4 +1,4 @@
-// Single steps of a server, with their exact messages. *Dots* are the ids of changes: a writer and a counter.
+// Single steps of a server, with their exact messages.
 
 import { lwwMap, replica, struct } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
@@ -21,7 +21,7 @@ import { postInOrder, submitTo } from '../../../../src/protocol/outbox/client/su
 import { uploading } from '../../../../src/protocol/outbox/client/uploading'
 import { parked } from '../../../../src/protocol/outbox/common/link-receiving'
 import type { Inbound } from '../../../../src/protocol/outbox/common/settings'
-import { refusesEarlier } from '../../../../src/protocol/outbox/peers/direct-peers'
+import { refuseIfResetNeeded } from '../../../../src/protocol/outbox/earlier-releases'
 import {
   addHolds,
   advanceHolds,
@@ -237,9 +237,9 @@ test.each([1, 2])(
   count => {
     const { context } = server()
     setClass(context, of, { repaired: dots(2) })
-    expect(refusesEarlier(context, 'ann', { to: of, sync: { kind: 'hello', seen: dots(1, count) } } as never)).toBe(
-      count > 1,
-    )
+    expect(
+      refuseIfResetNeeded(context, 'ann', { to: of, sync: { kind: 'hello', seen: dots(1, count) } } as never),
+    ).toBe(count > 1)
     expect(context.effects).toMatchObject(count > 1 ? [{ kind: 'disconnect', peer: 'ann' }] : [])
   },
 )
