@@ -44,8 +44,25 @@ const protocolFolders: Stack = {
   'outbox/common': { holds: 'what all roles share' },
   'outbox/client': { holds: 'submitting pending changes, and following a server' },
   'outbox/rejections': { holds: 'rebasing pending changes after a rejection' },
-  'outbox/server': { holds: 'verdicts on submitted changes' },
-  'outbox/peers': { holds: 'equal servers, and stores without a server' },
+  'outbox/server': {
+    holds: 'verdicts on submitted changes',
+    offers: [
+      // The handlers of events.
+      'receive-submit',
+      'commit',
+      'answer-follow',
+      'saved-reports',
+      // The checks that also apply to repairs, equal servers and neighbors.
+      'incoming',
+      'checks',
+      'other-servers',
+      'ruled-maps',
+    ],
+  },
+  'outbox/peers': {
+    holds: 'equal servers, and stores without a server',
+    offers: ['direct-peers', 'equal-servers', 'holds', 'several-sources'],
+  },
   'outbox/repair': { holds: 'recovery after a server has lost data' },
   'outbox/tabs': { holds: 'clients that sync through each other' },
   outbox: { holds: 'the part that dispatches events by role, and the lazy modules' },
