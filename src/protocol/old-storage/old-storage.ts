@@ -23,7 +23,7 @@ import { fieldsOf, lacksOf } from '../state/partial-state'
 import { schemasOf } from '../state/schema-state'
 import { numbersOf } from '../storage/load'
 import { unlessDamaged } from '../storage/load-members'
-import { editionOf, withoutEdition } from '../storage/old-editions'
+import { hasConflictingEdition, hasRetiredWriters, withoutEdition } from '../storage/old-editions'
 import { noLimits, readBlobs, withBlobs } from '../wire/blobs'
 import { texts } from '../wire/formats'
 import { restoreWriters } from './retired-writers'
@@ -80,9 +80,8 @@ function mergeDeferred(context: StepContext, settings: ClassSettings): void {
   const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))
   const stays = ({ number, version, lacks }: DeferredMerge): boolean => {
     const { replica } = context[of].sync
-    const edition = editionOf(replica.seen)
-    if (!isReady || (edition !== '' && edition !== editionOf(version.seen))) return true
-    const all = merge(type, deltaOf(replica), edition === '' ? withoutEdition(type, version) : version)
+    if (!isReady || hasConflictingEdition(replica.seen, version.seen)) return true
+    const all = merge(type, deltaOf(replica), hasRetiredWriters(replica.seen) ? version : withoutEdition(type, version))
     // A field that the version lacked must not look as if its content was removed.
     const state = withFieldsOf(
       type,

@@ -25,6 +25,21 @@ export function editionOf(seen: CausalContext): ReplicaId | '' {
   return next !== undefined && isSummary(next) ? next : ''
 }
 
+export const hasRetiredWriters = (seen: CausalContext): boolean => editionOf(seen) !== ''
+
+export const haveSameEdition = (a: CausalContext, b: CausalContext): boolean => editionOf(a) === editionOf(b)
+
+/**
+ * Returns true if `ours` has retired writers, and `theirs` is of another edition. Merging the changes of those writers
+ * again would count them twice.
+ */
+export const hasConflictingEdition = (ours: CausalContext, theirs: CausalContext): boolean =>
+  hasRetiredWriters(ours) && !haveSameEdition(ours, theirs)
+
+/** Returns a version without its summary writer, unless `ours` has the same one. */
+export const inEditionOf = (ours: CausalContext, type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> =>
+  haveSameEdition(ours, version.seen) ? version : withoutEdition(type, version)
+
 /**
  * Returns true if a version can be merged into a replica: it has the same edition, or only writers that cannot be
  * retired there.

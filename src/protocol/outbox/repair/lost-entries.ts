@@ -28,7 +28,7 @@ import { lacksFor } from '../server/answer-follow'
 import { missingCause, problemOf, safeBlank, withValidStamps } from '../server/checks'
 import { requestResend, sendDrop, typeOf } from '../server/incoming'
 import { adoptRepair } from './adopt-repair'
-import { otherVerdicts } from './repair'
+import { otherVerdicts } from './allowed-fields'
 import { withIncludedDots } from './row-versions'
 import { authorTimeoutMs } from './waiting-repairs'
 

@@ -60,7 +60,7 @@ import { setLacks } from '../../replicated/lacks'
 import type { NodeState } from '../../state/node-state'
 import type { Reset } from '../../state/outbox-state'
 import type { Outbox } from '../../state/pages'
-import { editionOf } from '../../storage/old-editions'
+import { hasRetiredWriters, haveSameEdition } from '../../storage/old-editions'
 import { replaced } from '../../storage/record-log'
 import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { BodyOf } from '../../wire/outbox-messages'
@@ -107,8 +107,7 @@ export function compareTakenOver(
   const theirs = followerOf(previous, of)
   // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
   // on disk until it can be merged.
-  const isQuarantined =
-    hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
+  const isQuarantined = hasDots(theirs.unverified) && hasDots(stored.seen) && !haveSameEdition(stored.seen, memory.seen)
   if (isQuarantined)
     settings.oldStorage().deferMerge(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
   // If the two disagree, keep the one with changes that the server may lack.
@@ -153,7 +152,7 @@ export function repairOrReset(
       noteOnLink(context, from, of, { offered: replica.seen })
     }
     const withRows = rowsHooks(context)?.beforeRepair(context, from, of)
-    const isWhole = withRows || !hasDots(seen) || hasMissing(ledger) || editionOf(replica.seen) !== ''
+    const isWhole = withRows || !hasDots(seen) || hasMissing(ledger) || hasRetiredWriters(replica.seen)
     const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
     // Only the whole state reveals to the upstream that a counter total includes a rejected amount.
     const delta = news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(withRows ?? replica)

@@ -16,7 +16,7 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { NodeState } from '../../state/node-state'
-import { editionOf } from '../../storage/old-editions'
+import { haveSameEdition } from '../../storage/old-editions'
 import { replaceConfirmed } from '../client/follow'
 import { isSameLedger } from '../common/agreement'
 import { confirmedWithLedger, withAllGains } from '../common/field-join'
@@ -37,7 +37,7 @@ export function resumeAuthority(
   const { rowVersions, refusedRows } = serversOf(previous, of)
   setServers(context, of, { refusedRows })
   const isSame = isSameLedger(stored.ledger, memory.ledger) && rowVersions === undefined
-  if (isSame || editionOf(stored.replica.seen) !== editionOf(memory.replica.seen)) return
+  if (isSame || !haveSameEdition(stored.replica.seen, memory.replica.seen)) return
   const offer = { delta: deltaOf(stored.replica), ledger: stored.ledger, lacks: noFields }
   const { replica, ledger } = withAllGains(settings[of].type, memory, offer)
   const unsaved = subtractContexts(missingAnywhere(memory.ledger), stored.replica.seen)

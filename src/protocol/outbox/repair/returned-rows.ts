@@ -65,7 +65,7 @@ export interface ReturnedRows {
  * @param held has the other fields of the offer already, and lists its new dots as missing in these maps.
  * @param refusalOf returns the reason if the sender may restore nothing of a map.
  */
-export function withReturnedRows(
+export function takeReturnedRows(
   inbound: Inbound,
   held: Confirmed,
   offer: Offer,

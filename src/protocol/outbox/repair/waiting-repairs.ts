@@ -1,47 +1,92 @@
 /**
- * Lets a *repair* (a client's return of lost changes) wait for the rows that its rules read. A lost membership or
- * parent may be held only by another client. The allowed part of the repair is applied at once, so two clients that
- * need each other's rows both succeed.
+ * Lets a repair wait, for one of two reasons:
+ *
+ * - Another server may still deliver the complete changes.
+ * - Its rules read rows that only another client holds, such as a lost membership or parent. The allowed part of the
+ *   repair is applied at once, so two clients that need each other's rows both succeed.
  */
 
 import { emptyContext } from '../../../clocks/causal-context'
 import { hasDots } from '../../base/ledger'
 import { nowMs } from '../../kernel/effects'
-import { contactOf, isFollower, serversOf, setServers, syncedOf } from '../../kernel/outbox-context'
+import {
+  contactOf,
+  findContact,
+  isFollower,
+  noteOnLink,
+  serversOf,
+  setServers,
+  startTimer,
+  syncedOf,
+} from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
 import type { DeferredRepair } from '../../state/link'
 import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Repair } from '../../wire/outbox-messages'
+import { isFollowing } from '../client/roles'
 import type { Inbound } from '../common/settings'
 import { typeOf } from '../server/incoming'
 import { hasEqualServers } from '../server/other-servers'
+import { otherVoters } from '../server/saved-reports'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 export const authorTimeoutMs = 30_000
+/** The interval at which waiting repairs are looked at. */
+export const pollMs = 100
+/** The wait for other servers while they sync with this one, and otherwise. */
+export const shortWaitMs = 2000
+const longWaitMs = 30_000
+
+/** Keeps a repair for `resumeRepairs`. */
+export function deferRepair({ context, from, of }: Inbound, deferred: DeferredRepair): void {
+  noteOnLink(context, from, of, { deferred })
+  startTimer(context, 'repairs', pollMs)
+}
 
 /**
- * Returns the wait of a repair whose rules have refused something after reading some fields, or undefined.
+ * Returns how long a repair waits for other servers. An edge also delays a complete repair, because applying it would
+ * restart all its connections.
+ */
+export function serversDelayMs({ context, settings }: Inbound, { unverified }: Repair, isWhole: boolean): number {
+  const isEdge = isFollower(context)
+  if (isWhole) return isEdge && isFollowing(context) && !hasDots(unverified) ? shortWaitMs : 0
+  if (!isEdge && !hasEqualServers(context, settings)) return 0
+  return syncsWithAll(context) ? shortWaitMs : longWaitMs
+}
+
+/** Returns true if the other servers are known and sync with this one, so that their changes arrive soon. */
+export function syncsWithAll(context: StepContext): boolean {
+  if (isFollower(context)) return isFollowing(context)
+  const others = otherVoters(context)
+  return others.length > 0 && others.every(name => findContact(context, name)?.isDirect)
+}
+
+/**
+ * Defers a repair whose rules have refused something after reading some fields, if those may still change.
  *
  * @param state the confirmed state before this attempt.
  */
 export function waitForRows(
-  { context, settings, from, of }: Inbound,
+  inbound: Inbound,
   repair: Repair,
   fields: readonly string[],
   state: unknown,
   last: DeferredRepair | undefined,
-): DeferredRepair | undefined {
-  if (fields.length === 0 || hasDots(repair.unverified) || contactOf(context, from).isSink) return undefined
-  if (isFollower(context) || settings.options.isRelayed || hasEqualServers(context, settings)) return undefined
+): void {
+  const { context, settings, from, of } = inbound
+  if (fields.length === 0 || hasDots(repair.unverified) || contactOf(context, from).isSink) return
+  if (isFollower(context) || settings.options.isRelayed || hasEqualServers(context, settings)) return
   const now = nowMs(context)
   const { forAuthors = { untilMs: now + authorTimeoutMs, senders: [] } } = serversOf(context, of)
   const { untilMs } = last ?? forAuthors
-  if (untilMs <= now) return undefined
+  if (untilMs <= now) return
   setServers(context, of, { forAuthors })
   // Each attempt compares all rows of the client, so they get rarer in a busy room.
   const pauseMs = 2 * (last?.needs?.pauseMs ?? 50)
   const needs = { fields, state, pauseMs, fromMs: now + pauseMs }
   // The transport may reuse its buffer.
-  return { repair: { ...repair, bytes: new Uint8Array(repair.bytes) }, news: emptyContext(), untilMs, needs }
+  const copy = { ...repair, bytes: new Uint8Array(repair.bytes) }
+  deferRepair(inbound, { repair: copy, news: emptyContext(), untilMs, needs })
 }
 
 /** Returns true if another attempt may restore more. */

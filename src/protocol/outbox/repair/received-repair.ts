@@ -1,0 +1,108 @@
+/** Decodes a repair, and compares it with this server's state. Nothing here has an effect. */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
+import { type FieldSet, sameFields, unite } from '../../base/field-set'
+import { commonDots, filterWriters, hasDots, voidsOnlyIn } from '../../base/ledger'
+import { withMarkedMaps, withoutMarkers } from '../../base/row-markers'
+import { contactOf, isFollower, ownerOf } from '../../kernel/outbox-context'
+import { hasConflictingEdition, inEditionOf } from '../../storage/old-editions'
+import type { Repair } from '../../wire/outbox-messages'
+import { haveSameVerdicts } from '../common/agreement'
+import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
+import type { Inbound } from '../common/settings'
+import { lacksFor } from '../server/answer-follow'
+import { permissionProblem, withValidStamps } from '../server/checks'
+import { decodeDelta, typeOf } from '../server/incoming'
+import { withIncludedDots } from './row-versions'
+
+/** A repair, with the facts about it that hold whichever of its fields are taken. */
+export interface ReceivedRepair {
+  readonly repair: Repair
+  /** This server's confirmed state. */
+  readonly before: Confirmed
+  /** The same, with the sender's dots marked as returned where rows here include them already. */
+  readonly held: Confirmed
+  /** The sender's state, with valid timestamps, limited to the fields that it can restore. */
+  readonly offer: Offer
+  /** The dots that only the sender has. */
+  readonly news: CausalContext
+  /** The fields that the sender does not hold. `offer.lacks` adds those that it may no longer read. */
+  readonly lacked: FieldSet
+  readonly isRestamped: boolean
+  /** True if this server has retired writers whose changes the offer may count a second time. */
+  readonly isRetired: boolean
+  /** True if this edge has offered the same changes to its own server before. */
+  readonly isRepeated: boolean
+  /** The reason if the sender may restore nothing. */
+  readonly refusal: string | undefined
+  /** The fields of the changes that the sender has as accepted, and this server has voided. Undefined stands for all. */
+  readonly disputed: readonly string[] | undefined
+}
+
+/** Throws `DecodeError` if the bytes are malformed. */
+export function decodeRepair(inbound: Inbound, repair: Repair): ReceivedRepair {
+  const { context, from, of } = inbound
+  const before = confirmedWithLedger(context, of)
+  const { seen } = before.replica
+  const sent = decodeDelta(inbound, repair.bytes)
+  const unstamped = inEditionOf(seen, typeOf(inbound), sent)
+  const delta = withValidStamps(inbound, before.replica, unstamped)
+  const held = withIncludedDots(inbound, before, delta)
+  // A sender without edit history still has the visible content. One with only some rows of a map returns those one by
+  // one (`returned-rows.ts`).
+  const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
+  const offer = offerOf(inbound, repair, held, delta, lacked)
+  const news = subtractContexts(delta.seen, seen)
+  const { offered } = contactOf(context, from)[of]
+  const isRetired = hasConflictingEdition(seen, sent.seen)
+  return {
+    repair,
+    before,
+    held,
+    offer,
+    news,
+    lacked,
+    isRestamped: delta.state !== unstamped.state,
+    isRetired,
+    isRepeated: isFollower(context) && offered !== undefined && hasDots(news) && contextLeq(news, offered),
+    refusal: permissionProblem(inbound, []) ?? (isRetired ? 'The server has retired writers.' : undefined),
+    disputed: disputedFields(inbound, held, offer),
+  }
+}
+
+function offerOf(
+  { context, settings, from, of }: Inbound,
+  repair: Repair,
+  held: Confirmed,
+  delta: Offer['delta'],
+  lacked: FieldSet,
+): Offer {
+  // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
+  const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
+  const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
+  const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
+  const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
+  if (!sameFields(lacks, lacked)) return { delta, ledger, lacks }
+  // A client of an earlier release could not change the fields that it lacked.
+  const complete = filterWriters(repair.unverified, id => ownerOf(id) === ownerOf(from))
+  return { delta, ledger, lacks, complete }
+}
+
+function disputedFields(
+  { context, of }: Inbound,
+  { replica, ledger }: Confirmed,
+  offer: Offer,
+): readonly string[] | undefined {
+  const dots = commonDots(voidsOnlyIn(ledger, offer.ledger), offer.delta.seen)
+  const known = (context.outbox[of].voided ?? []).filter(each => !contextsDisjoint(each.dots, dots))
+  const voids = known.reduce((all, reason) => joinContexts(all, reason.dots), offer.ledger.voids)
+  const theirs = { seen: offer.delta.seen, ledger: { ...offer.ledger, voids } }
+  return haveSameVerdicts(theirs, { seen: replica.seen, ledger }) ? known.flatMap(({ data }) => data) : undefined
+}
