@@ -41,16 +41,11 @@ import { addAwaited, reportSaved, watchSaved } from './server/saved-reports'
 import { termsOf } from './sources'
 import { advanceFirstCopy, tickFirstCopy } from './tabs/first-copy'
 import { receiveList } from './tabs/held-entries'
-import {
-  addProvisional,
-  mustWait,
-  needsDecided,
-  passRepair,
-  receiveEntries,
-  submitToAll,
-  tendNeighbors,
-} from './tabs/neighbors'
+import { passRepair } from './tabs/merge-repair'
+import { tendNeighbors } from './tabs/neighbors'
 import { meetTab, tabsPart } from './tabs/part'
+import { addProvisional, receiveEntries } from './tabs/receive-entries'
+import { mustWait, needsDecided, submitToAll } from './tabs/send-entries'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 

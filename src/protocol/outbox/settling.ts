@@ -5,7 +5,8 @@
 import type { Settling } from './common/settings'
 import { settleAll } from './rejections/rebase-entry'
 import { dropEntry, settleOutbox } from './rejections/rebase-outbox'
-import { compareTakenOver, finishReset, repairOrReset, restartSync } from './repair/reset'
+import { finishReset, repairOrReset, restartSync } from './repair/reset'
+import { compareTakenOver } from './repair/take-over'
 
 export const settling: Settling = {
   settleOutbox,

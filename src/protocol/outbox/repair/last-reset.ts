@@ -1,6 +1,6 @@
 /**
- * After a data loss, a client sends its state as a *repair*, and then fetches the server's in a *reset*. This file
- * keeps the server's answer between the two, which is needed again after a break and by other tabs.
+ * Keeps the server's answer between a repair and the reset that follows it. It is needed again after a break, and by
+ * other tabs.
  */
 
 import { sameContexts } from '../../../clocks/causal-context'

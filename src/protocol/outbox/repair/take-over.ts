@@ -1,0 +1,57 @@
+/** Compares a tab's state with the storage that it takes over, if their ledgers or hidden fields may conflict. */
+
+import { contextLeq } from '../../../clocks/causal-context'
+import { deltaOf, type Replica } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import type { DataClass } from '../../base/data-class'
+import { sameFields } from '../../base/field-set'
+import { hasDots } from '../../base/ledger'
+import { baseOf, confirmedOf, followerOf, setClass, setFollower } from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
+import { setLacks } from '../../replicated/lacks'
+import type { NodeState } from '../../state/node-state'
+import type { Outbox } from '../../state/pages'
+import { haveSameEdition } from '../../storage/old-editions'
+import { claimOf } from '../client/follow'
+import { agree, joinLedgers } from '../common/agreement'
+import type { Base, OutboxSettings } from '../common/settings'
+import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
+
+/**
+ * Reconciles a storage that a tab takes over with the tab's in-memory state, and sets the ledger. Returns both
+ * outboxes, settled against that ledger, and the version to keep if the two cannot be merged.
+ */
+export function compareTakenOver(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  previous: NodeState,
+): readonly [stored: Outbox, memory: Outbox, winner: Replica<AnyCrdt> | undefined] {
+  const stored = { ...claimOf(context, settings[of]), version: baseOf(context, of) }
+  const base = currentBase(previous, settings[of])
+  const memory = { ...base, seen: base.version.seen }
+  const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
+  const ours = followerOf(context, of)
+  const theirs = followerOf(previous, of)
+  // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
+  // on disk until it can be merged.
+  const isQuarantined = hasDots(theirs.unverified) && hasDots(stored.seen) && !haveSameEdition(stored.seen, memory.seen)
+  if (isQuarantined)
+    settings.oldStorage().deferMerge(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
+  // If the two disagree, keep the one with changes that the server may lack.
+  const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
+  const winner = !canMerge && !isQuarantined && hasDots(memory.seen) && isNewer ? memory : stored
+  const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger
+  setClass(context, of, { ledger })
+  // If the stored ledger stays, a void that this store has reported arrives again.
+  setFollower(context, of, { reported: theirs.reported })
+  const settled = (outbox: Outbox, base: Base): Outbox => {
+    setFollower(context, of, { outbox })
+    settleAfterReset(context, settings, of, base, { ...winner, ledger })
+    return followerOf(context, of).outbox
+  }
+  const second = settled(theirs.outbox, memory)
+  const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
+  setLacks(context, settings, of, winner.lacks)
+  return [first, second, canMerge ? undefined : confirmedOf(winner === memory ? previous : context, of)]
+}
