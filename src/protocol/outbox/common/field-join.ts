@@ -1,9 +1,6 @@
 /**
- * Merges two versions field by field, for a *repair*, in which a client returns data that its server has lost. Each
- * field is joined with the dots whose content it really has.
- *
- * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
- * whose content a server has lost (*missing*).
+ * Merges two versions field by field, after a server has lost data. Each field is joined with the dots whose content it
+ * really has.
  */
 
 import {
@@ -62,13 +59,14 @@ export type Gain = FieldParts & { readonly next: unknown }
 export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
   subtractContexts(seen, missingIn(ledger, field))
 
-type Contexts = readonly [ours: CausalContext, theirs: CausalContext]
-
 /** Returns the dots that a version and an offer really have in a field. */
-const contextsIn = ({ replica, ledger }: Confirmed, offer: Offer, field: string): Contexts => [
-  knownIn(replica.seen, ledger, field),
-  knownIn(offer.delta.seen, offer.ledger, field),
-]
+function contextsIn(
+  { replica, ledger }: Confirmed,
+  offer: Offer,
+  field: string,
+): { readonly ours: CausalContext; readonly theirs: CausalContext } {
+  return { ours: knownIn(replica.seen, ledger, field), theirs: knownIn(offer.delta.seen, offer.ledger, field) }
+}
 
 /** Returns true if an offer has dots in a field which the version lacks there. */
 export function hasNewDots(held: Confirmed, offer: Offer, field: string): boolean {
@@ -81,7 +79,7 @@ export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly 
   const { delta } = offer
   return fieldsAcross(type, held.replica.state, delta.state).flatMap(field => {
     if (!hasNewDots(held, offer, field.name)) return []
-    const [ours, theirs] = contextsIn(held, offer, field.name)
+    const { ours, theirs } = contextsIn(held, offer, field.name)
     const seen = delta.names ? namedSeen(theirs) : theirs
     const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
     return next === field.parts[0] ? [] : [{ ...field, next }]
@@ -97,14 +95,12 @@ export function forcedGains(
   held: Confirmed,
   offer: Offer,
   takesTheirs: boolean,
-): readonly [gains: readonly Gain[], hasConflict: boolean] {
+): { readonly gains: readonly Gain[]; readonly hasConflict: boolean } {
   let hasConflict = false
   const gains = fieldsAcross(type, held.replica.state, offer.delta.state).flatMap(field => {
-    const [ours, theirs] = contextsIn(held, offer, field.name)
-    const {
-      type,
-      parts: [own, offered],
-    } = field
+    const { ours, theirs } = contextsIn(held, offer, field.name)
+    const { type } = field
+    const [own, offered] = field.parts
     const kept: unknown = type.join(own, offered, ours, theirs, null)
     const taken: unknown = type.join(offered, own, theirs, ours, null)
     const differs = kept !== taken && hashOfState(type, kept) !== hashOfState(type, taken)
@@ -112,7 +108,7 @@ export function forcedGains(
     const next = differs && takesTheirs ? taken : kept
     return next === own ? [] : [{ ...field, next }]
   })
-  return [gains, hasConflict]
+  return { gains, hasConflict }
 }
 
 /**
@@ -126,7 +122,7 @@ export function withGains(
   gains: readonly Gain[],
   refused: FieldSet,
 ): Confirmed {
-  const { replica, ledger } = held
+  const { replica } = held
   const { delta } = offer
   const untaken = unite(offer.lacks, refused)
   const fields = fieldsAcross(type, replica.state, delta.state).map(({ name }) => name)
@@ -137,6 +133,29 @@ export function withGains(
   const seen = joinContexts(replica.seen, dots)
   const marks = marksWithin(delta.chains, delta.chains, dots)
   const chains = joinChains(replica.chains, marks, seen)
+  const next = withReturned(ledgerAfter(held, offer, { fields, untaken, dots, seen }), returnedBy(offer, gains))
+  const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead
+  const joined = gains.reduce(
+    (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.next),
+    replica.state as unknown,
+  )
+  const state = withoutRemovals(type, joined, seen, next, removed)
+  const stamp = Math.max(replica.stamp, latestStamp(marks))
+  const version = makeDelta<AnyCrdt>(false, seen, subtractContexts(removed, seen), chains, stamp, state)
+  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: next }
+}
+
+interface Taking {
+  /** The fields of the two states, and those of them that are not taken. */
+  readonly fields: readonly string[]
+  readonly untaken: FieldSet
+  /** The offer's dots that count as seen, and all seen dots afterwards. */
+  readonly dots: CausalContext
+  readonly seen: CausalContext
+}
+
+/** Returns the ledger with the offer's new voids, and with the dots that each field lacks on both sides. */
+function ledgerAfter({ replica, ledger }: Confirmed, offer: Offer, { fields, untaken, dots, seen }: Taking): Ledger {
   const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
   const ownFields = [...fields, ...ledger.missing.keys()]
   const listed = [...ownFields, ...offer.ledger.missing.keys(), ...untaken.names]
@@ -151,16 +170,7 @@ export function withGains(
   }
   // A sender must not be able to fill the ledger with invented field names.
   const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
-  const next = withReturned(ledgerOf(voids, names, missingOf), returnedBy(offer, gains))
-  const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead
-  const joined = gains.reduce(
-    (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.next),
-    replica.state as unknown,
-  )
-  const state = withoutRemovals(type, joined, seen, next, removed)
-  const stamp = Math.max(replica.stamp, latestStamp(marks))
-  const version = makeDelta<AnyCrdt>(false, seen, subtractContexts(removed, seen), chains, stamp, state)
-  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: next }
+  return ledgerOf(voids, names, missingOf)
 }
 
 /** Returns the returned dots that come with some fields of an offer. */

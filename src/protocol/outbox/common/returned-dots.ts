@@ -1,7 +1,6 @@
 /**
- * A server that has lost a change lists its ids (*dots*) as *missing* until it has all of that change again. A single
- * row can restore some of its writes earlier. Their dots are then *returned*: joins count them as seen, and other
- * changes can edit their content. The remaining missing dots are *lost*.
+ * Separates the missing dots that single rows have returned from those that are still lost. Joins count returned dots
+ * as seen, and other changes can edit their content. They stay missing until the server has all of their change again.
  *
  * The ledger lists returned dots as markers (`agreement.ts`), so versions with and without them never merge.
  */

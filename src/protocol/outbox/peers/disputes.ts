@@ -63,7 +63,7 @@ export function joinedState(
   // Both servers must keep the same content, so the last dispute that only one of them knows decides.
   const onlyOurs = disputesOnlyIn(ours.ledger, theirs)
   const onlyTheirs = disputesOnlyIn(theirs, ours.ledger)
-  const [gains, hasConflict] = forcedGains(type, ours, offer, (onlyTheirs.at(-1) ?? '') > (onlyOurs.at(-1) ?? ''))
+  const { gains, hasConflict } = forcedGains(type, ours, offer, (onlyTheirs.at(-1) ?? '') > (onlyOurs.at(-1) ?? ''))
   const { replica, ledger } = withGains(type, ours, offer, gains, noFields)
   const versions = [
     { seen: version.seen, ledger: theirs },

@@ -1,8 +1,14 @@
 /** Installs a confirmed state in which a client has restored lost changes (`repair.ts`), and informs the peers. */
 
-import { emptyContext, joinContexts, sameContexts, subtractContexts } from '../../../clocks/causal-context'
+import {
+  type CausalContext,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
 import { merge } from '../../../replica/merge'
-import type { Delta } from '../../../replica/replica'
+import type { Delta, Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { noFields } from '../../base/field-set'
 import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from '../../base/ledger'
@@ -24,16 +30,15 @@ import { publishVoids } from '../server/answer-follow'
  * repeat their handshake.
  */
 export function adoptRepair(
-  { context, settings, of }: Inbound,
+  inbound: Inbound,
   before: Confirmed,
   after: Confirmed,
   delta?: Delta<AnyCrdt>,
   unverified = emptyContext(),
 ): void {
-  const { type } = settings[of]
+  const { context, settings, of } = inbound
   const { replica, ledger } = after
   const { replica: old, ledger: oldLedger } = before
-  const names = listedFields(oldLedger, ledger, noFields)
   const voids = voidsOnlyIn(ledger, oldLedger)
   const returned = markedDots(voids, commonDots(missingAnywhere(oldLedger), old.seen))
   const isSame = haveSameMissing(oldLedger, ledger) && !hasDots(returned)
@@ -41,41 +46,63 @@ export function adoptRepair(
   // Imported (`unverified`) dots do not count as lost. Other clients get them only from this server, so they agree with
   // it until the missing content is restored.
   const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), old.seen), unverified)
-  const filled = (replica.state === old.state ? [] : names).map(field =>
-    subtractContexts(missingIn(oldLedger, field), missingIn(ledger, field)),
-  )
+
   const { follower } = context.outbox[of]
   const checksChanges = follower === undefined || context.outbox.decides
   if (follower !== undefined) adoptLedger(context, settings, of, ledger)
   else if (hasDots(voids) || !isSame) {
-    setClass(context, of, {
-      ledger,
-      repaired: [lost, returned, ...filled].reduce(joinContexts, context.outbox[of].repaired),
-    })
+    const repaired = [lost, returned, ...filledDots(before, after)].reduce(joinContexts, context.outbox[of].repaired)
+    setClass(context, of, { ledger, repaired })
     markDirty(context, settings[of], true)
   }
+
   if (isSame) {
     if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
-    const news =
-      delta?.names && sameContexts(joinContexts(old.seen, delta.seen), replica.seen)
-        ? delta
-        : newsFor(type, replica, old)
-    keepOwn(context, settings[of], merge(type, old, news), news)
+    addWholeChanges(inbound, old, replica, delta)
   } else if (follower === undefined) restartAuthority(context, settings, of, replica)
   else {
-    // A follower offers the result to its own server.
-    endLinks(context, settings)
     const taken = checksChanges ? subtractContexts(replica.seen, old.seen) : emptyContext()
-    setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
-    markDirty(context, settings[of], true)
-    replaceConfirmed(context, settings[of], replica)
-    rebuildShown(context, settings[of])
-    arrange(context, settings)
+    restartFollower(inbound, replica, joinContexts(follower.unverified, taken))
   }
+
   // A client with a `read` list does not show which fields are incomplete. A later repair may.
   const named = incompleteIn(oldLedger)
   const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
   if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
+}
+
+/** Returns for each field the dots that are no longer missing there. */
+function filledDots(before: Confirmed, after: Confirmed): CausalContext[] {
+  if (after.replica.state === before.replica.state) return []
+  return listedFields(before.ledger, after.ledger, noFields).map(field =>
+    subtractContexts(missingIn(before.ledger, field), missingIn(after.ledger, field)),
+  )
+}
+
+function addWholeChanges(
+  { context, settings, of }: Inbound,
+  old: Replica<AnyCrdt>,
+  repaired: Replica<AnyCrdt>,
+  delta: Delta<AnyCrdt> | undefined,
+): void {
+  const { type } = settings[of]
+  const isAllTaken = delta?.names && sameContexts(joinContexts(old.seen, delta.seen), repaired.seen)
+  const news = isAllTaken ? delta : newsFor(type, repaired, old)
+  keepOwn(context, settings[of], merge(type, old, news), news)
+}
+
+/** Replaces a follower's confirmed state. Its next handshake offers the result to its own server. */
+function restartFollower(
+  { context, settings, of }: Inbound,
+  replica: Replica<AnyCrdt>,
+  unverified: CausalContext,
+): void {
+  endLinks(context, settings)
+  setFollower(context, of, { unverified, isExact: false })
+  markDirty(context, settings[of], true)
+  replaceConfirmed(context, settings[of], replica)
+  rebuildShown(context, settings[of])
+  arrange(context, settings)
 }
 
 const incompleteIn = ({ missing }: Ledger): string[] =>

@@ -1,9 +1,4 @@
-/**
- * Handles submitted changes (*entries*) that a server has accepted and then lost, or that need such lost content.
- *
- * A *void* is a rejected change. A *blank* is the placeholder that replaces a rejected change: the same ids, no visible
- * content. A *veto* asks the server to reject an entry.
- */
+/** Handles submitted entries that a server has accepted and then lost, or that need such lost content. */
 
 import { contextLeq, contextsDisjoint } from '../../../clocks/causal-context'
 import type { Delta } from '../../../replica/replica'
@@ -96,21 +91,27 @@ export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
     const entry = lost[at] as Entry
     if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
     const alone = filled(inbound, held, entry)
-    if ('replica' in alone) held = alone
-    else if (held !== before) break
-    else {
-      const together = filledTogether(inbound, held, lost.slice(at))
-      if (together === undefined) {
-        if (mustAwaitAuthor(inbound, alone)) awaitAuthor(inbound)
-        else sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
-        return
-      }
-      held = together
+    if (alone.kind === 'filled') {
+      held = alone.next
+      continue
     }
+    // Keep what is restored so far. The sender submits the rest again.
+    if (held !== before) break
+    const together = filledTogether(inbound, held, lost.slice(at))
+    if (together === undefined) {
+      if (mustAwaitAuthor(inbound, alone.problem)) awaitAuthor(inbound)
+      else sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone.problem })
+      return
+    }
+    held = together
   }
   note(context, 'missing fields filled')
   adoptRepair(inbound, before, held)
 }
+
+type Filling =
+  | { readonly kind: 'filled'; readonly next: Confirmed }
+  | { readonly kind: 'refused'; readonly problem: Problem }
 
 /** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
 function filled(
@@ -118,23 +119,22 @@ function filled(
   held: Confirmed,
   { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
   isJoined = false,
-): Confirmed | Problem {
+): Filling {
   const type = typeOf(inbound)
   // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
   const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
   // The sender has altered a void or vetoed entry since it was accepted.
   if (inbound.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
-    return { reason: otherVerdicts, data: [] }
+    return { kind: 'refused', problem: { reason: otherVerdicts, data: [] } }
   const fitting = withValidStamps(inbound, held.replica, delta)
   const offer = { delta: isBlank ? blankFor(inbound, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
   const known = withIncludedDots(inbound, held, offer.delta)
   const next = withAllGains(type, known, offer)
-  if (isBlank) return next
-  return (
+  if (isBlank) return { kind: 'filled', next }
+  const problem =
     problemOf(inbound, held.replica, next.replica, delta, false, { isJoined }) ??
-    missingCause(type, known.ledger, delta, next.replica) ??
-    next
-  )
+    missingCause(type, known.ledger, delta, next.replica)
+  return problem === undefined ? { kind: 'filled', next } : { kind: 'refused', problem }
 }
 
 /**
@@ -147,8 +147,8 @@ function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Ent
   const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
   const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
   for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
-    const next = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false }, true)
-    if ('replica' in next) return next
+    const run = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false }, true)
+    if (run.kind === 'filled') return run.next
   }
   return undefined
 }

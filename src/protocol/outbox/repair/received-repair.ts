@@ -42,7 +42,9 @@ export interface ReceivedRepair {
   readonly isRepeated: boolean
   /** The reason if the sender may restore nothing. */
   readonly refusal: string | undefined
-  /** The fields of the changes that the sender has as accepted, and this server has voided. Undefined stands for all. */
+  /**
+   * The fields of the changes that the sender has as accepted, and this server has voided. Undefined stands for all.
+   */
   readonly disputed: readonly string[] | undefined
 }
 

@@ -2,7 +2,7 @@
  * Takes back the rows that a server has lost, from a client that holds only some rows of a map. Each row is joined and
  * checked alone. A row that the client lacks stays as it is.
  *
- * `outbox/common/returned-dots.ts` explains the terms. A *cell* is the CRDT state of one row.
+ * A *cell* is the CRDT state of one row.
  */
 
 import {
@@ -141,7 +141,7 @@ function compareRows(inbound: Inbound, { replica, ledger }: Confirmed, offer: Of
   const { seen } = offer.delta
   const stale = rowsHooks(context)?.staleRowsOf(context, from, of)
   const staleKeys = new Set(stale?.keyHashes)
-  const covered = [lostIn(offer.ledger, name), stale?.dots ?? seen].reduce(subtractContexts, seen)
+  const covered = subtractContexts(subtractContexts(seen, lostIn(offer.ledger, name)), stale?.dots ?? seen)
   const known = knownIn(replica.seen, ledger, name)
   const lost = lostIn(ledger, name)
   const newer: NewerRow[] = []
@@ -183,7 +183,8 @@ const extraRoundsMax = 4
 
 /** Takes the allowed rows of all maps. A refused row gets another check: its rule may have missed a later one. */
 function takeAll(checkings: readonly Checking[]): void {
-  let count = checkings.reduce((sum, each) => sum + takeAllowed(each, each.newer), 0)
+  let count = 0
+  for (const each of checkings) count += takeAllowed(each, each.newer)
   for (let round = 0; count > 0 && round < checkings.length + extraRoundsMax; round++) {
     count = 0
     for (const each of checkings) {
@@ -250,7 +251,9 @@ function refuseRows({ context, of }: Inbound, map: string, refused: ReadonlyMap<
   const byReason = new Map<string, CausalContext[]>()
   for (const [{ dots }, { reason: given }] of refused) {
     const reason = byReason.has(given) || byReason.size < reasonsMax ? given : 'The server refuses them.'
-    if (byReason.get(reason)?.push(dots) === undefined) byReason.set(reason, [dots])
+    const listed = byReason.get(reason)
+    if (listed === undefined) byReason.set(reason, [dots])
+    else listed.push(dots)
   }
   const refusals = Array.from(byReason, ([reason, all]) => ({ dots: joinAll(all), reason, data: [map] }))
   const { refusedRows = emptyContext() } = serversOf(context, of)

@@ -1,5 +1,5 @@
 /**
- * Lets a new tab take its first copy of the data from the *holder*, the tab with the storage's lock.
+ * Lets a new tab take its first copy of the data from the tab that holds the storage's lock.
  *
  * The tab follows the holder as if it had no server, and turns to its server once it has caught up. That handshake is
  * then as cheap as one after a reload.
@@ -21,7 +21,7 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
-import type { FirstCopy, Sibling, WithTabs } from '../../state/tab-state'
+import type { FirstCopy, WithTabs } from '../../state/tab-state'
 import { awaitsTab } from '../client/queries'
 import { isNewTab } from '../client/roles'
 import type { OutboxSettings } from '../common/settings'
@@ -45,12 +45,14 @@ export const viewHash = ({ traffic }: StepContext): number => hashOf(traffic.loc
 
 const hasServer = (context: StepContext): boolean => allContacts(context).some(each => isServer(context.outbox, each))
 
-const holderIn = ({ tabs }: Context): [string, Sibling] | undefined =>
-  [...tabs.siblings].find(([, { isHolder }]) => isHolder)
+export const holderOf = ({ tabs }: Context): string | undefined =>
+  [...tabs.siblings].find(([, { isHolder }]) => isHolder)?.[0]
 
 /** Returns the holder if it is a client with the same user, permissions and `onDemand`. */
 function donorIn(context: Context): string | undefined {
-  const [name, holder] = holderIn(context) ?? []
+  const name = holderOf(context)
+  if (name === undefined) return undefined
+  const holder = context.tabs.siblings.get(name)
   const hello = findContact(context, name)?.hello
   return hello?.role === 'follower' && !hello.decides && holder?.view === viewHash(context) ? name : undefined
 }
@@ -81,12 +83,15 @@ export function advanceFirstCopy(context: StepContext, settings: OutboxSettings)
   const node = context as Context
   const copy = copyIn(context)
   const donor = donorIn(node)
-  const isOver = donor === undefined ? Boolean(copy.donor ?? holderIn(node)) : hasCaughtUp(node, settings, donor)
+  const hasMetHolder = copy.donor !== undefined || holderOf(node) !== undefined
+  const isOver = donor === undefined ? hasMetHolder : hasCaughtUp(node, settings, donor)
   if (isOver || !isFollower(context) || !hasServer(context)) {
     cancelTimer(context, ['outbox', 'tab'])
     setOutbox(context, { timers: { ...context.outbox.timers, tab: false } })
-  } else if (donor !== copy.donor) setCopy(context, { ...copy, donor })
-  else return false
+    return true
+  }
+  if (donor === copy.donor) return false
+  setCopy(context, { ...copy, donor })
   return true
 }
 

@@ -1,6 +1,6 @@
 /**
  * A tab without a socket may have the only copy of changes that the server has lost. If its neighbor cannot merge that
- * *repair*, it forwards it. The tab gets no answer, and so keeps its state, until the neighbor has the server's result.
+ * repair, it forwards it. The tab gets no answer, and so keeps its state, until the neighbor has the server's result.
  */
 
 import { contextLeq } from '../../../clocks/causal-context'

@@ -1,5 +1,5 @@
 /**
- * Keeps two followers that meet from sending each other the pending changes (*entries*) that both hold. Without a
+ * Keeps two followers that meet from sending each other the entries that both hold. Without a
  * server, that is all their data.
  *
  * Each lists its entries in two `taken` messages, right after its first `hello`. The other submits only after those.

@@ -29,7 +29,7 @@ import type { MessageCodec } from '../../wire/node-message'
 import { requestSavedReports } from '../client/follow'
 import { unsentDots } from '../client/queries'
 import { type UsedFilters, usedFiltersFormat, withReport } from './filters'
-import { hashOf, viewHash } from './first-copy'
+import { hashOf, holderOf, viewHash } from './first-copy'
 
 interface Bodies {
   readonly hello: Sibling & { readonly storage: number; readonly isAsking: boolean }
@@ -146,29 +146,40 @@ function forget(context: Context, peer: string): void {
 }
 
 function receive(context: Context, isHolder: boolean, from: string, message: TabsMessage): void {
-  const { siblings, saved } = context.tabs
-  if (message.kind === 'hello') {
-    if (!mayBeSibling(context, from) || message.storage !== storageHash(context)) return
-    // Two holders have two storages.
-    if (isHolder && message.isHolder) return
-    // The peer has reconnected without this store noticing.
-    if (message.isAsking && siblings.has(from)) sendHello(context, from, isHolder, false)
-    forget(context, from)
-    setTabs(context, {
-      siblings: new Map(siblings).set(from, {
-        isHolder: message.isHolder,
-        view: message.view,
-        writers: message.writers.slice(0, writersMax),
-      }),
-    })
-  } else if (message.kind === 'fetch') {
-    if (siblings.has(from)) for (const of of classes) requestSavedReports(context, of, message.dots[of])
-  } else if (message.kind === 'filters') {
-    if (siblings.has(from)) setTabs(context, { filters: withReport(context.tabs, from, message) })
-  } else if (siblings.get(from)?.isHolder) {
-    const { dots, isWhole } = message
-    setTabs(context, { saved: isWhole || !saved ? dots : byClass(of => joinContexts(saved[of], dots[of])) })
+  const sibling = context.tabs.siblings.get(from)
+  switch (message.kind) {
+    case 'hello':
+      receiveHello(context, isHolder, from, message)
+      break
+    case 'fetch':
+      if (sibling) for (const of of classes) requestSavedReports(context, of, message.dots[of])
+      break
+    case 'filters':
+      if (sibling) setTabs(context, { filters: withReport(context.tabs, from, message) })
+      break
+    case 'saved':
+      if (sibling?.isHolder) receiveSaved(context, message)
+      break
+    default:
+      message satisfies never
   }
+}
+
+function receiveHello(context: Context, isHolder: boolean, from: string, hello: Bodies['hello']): void {
+  const { siblings } = context.tabs
+  if (!mayBeSibling(context, from) || hello.storage !== storageHash(context)) return
+  // Two holders have two storages.
+  if (isHolder && hello.isHolder) return
+  // The peer has reconnected without this store noticing.
+  if (hello.isAsking && siblings.has(from)) sendHello(context, from, isHolder, false)
+  forget(context, from)
+  const sibling = { isHolder: hello.isHolder, view: hello.view, writers: hello.writers.slice(0, writersMax) }
+  setTabs(context, { siblings: new Map(siblings).set(from, sibling) })
+}
+
+function receiveSaved(context: Context, { dots, isWhole }: Bodies['saved']): void {
+  const { saved } = context.tabs
+  setTabs(context, { saved: isWhole || !saved ? dots : byClass(of => joinContexts(saved[of], dots[of])) })
 }
 
 /** Returns true if the holder keeps every field that a sibling has. Otherwise an id on disk may lack its content. */
@@ -203,7 +214,6 @@ function reportSaved(context: Context, options: NodeOptions, before: NodeState):
 
 const isWithin = (a: Dots, b: Dots): boolean => classes.every(of => contextLeq(a[of], b[of]))
 const hasAny = (dots: Dots): boolean => classes.some(of => hasDots(dots[of]))
-const holderOf = ({ tabs }: Context): string | undefined => [...tabs.siblings].find(([, each]) => each.isHolder)?.[0]
 
 /** Returns the changes that no server has. */
 function onlyHere(context: Context, options: NodeOptions, of: DataClass): CausalContext {
