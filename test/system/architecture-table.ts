@@ -63,8 +63,14 @@ const protocolFolders: Stack = {
     holds: 'equal servers, and stores without a server',
     offers: ['direct-peers', 'equal-servers', 'holds', 'several-sources'],
   },
-  'outbox/repair': { holds: 'recovery after a server has lost data' },
-  'outbox/tabs': { holds: 'clients that sync through each other' },
+  'outbox/repair': {
+    holds: 'recovery after a server has lost data',
+    offers: ['repair', 'take-fields', 'lost-entries', 'resume-authority', 'reset', 'take-over'],
+  },
+  'outbox/tabs': {
+    holds: 'clients that sync through each other',
+    offers: ['neighbors', 'send-entries', 'held-entries', 'first-copy', 'part', 'filters'],
+  },
   outbox: { holds: 'the part that dispatches events by role, and the lazy modules' },
   'partial-sync': { holds: 'syncing single rows' },
   'old-storage': { holds: 'opening the storages of an earlier release' },

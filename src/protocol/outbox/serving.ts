@@ -3,11 +3,9 @@
  * docs/internals/outbox.md explains the terms.
  */
 
-import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
 import type { DataClass } from '../base/data-class'
 import {
-  confirmedOf,
   contactOf,
   isAuthority,
   isAuthorityPeer,
@@ -15,19 +13,17 @@ import {
   isFollower,
   isFollowerPeer,
   isUpstream,
-  noteOnLink,
   serversOf,
   setContact,
   upstreamOf,
 } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
-import { rowsHooks } from '../kernel/row-hooks'
 import { receiveSyncMessage } from '../replicated/part'
 import { type Contact, newContact, type TimerName } from '../state/outbox-state'
 import type { Body, Hello } from '../wire/outbox-messages'
 import { arrangeAll, endFollower, meet } from './arrange'
-import { endLink, endLinks, postAwait } from './client/follow'
-import { type Message, showJoined } from './client/receive'
+import { endLink, endLinks } from './client/follow'
+import type { Message } from './client/receive'
 import { assumedHello, forget } from './client/roles'
 import { uploading } from './client/uploading'
 import type { Inbound, OutboxSettings, Serving } from './common/settings'
@@ -41,10 +37,8 @@ import { addAwaited, reportSaved, watchSaved } from './server/saved-reports'
 import { termsOf } from './sources'
 import { advanceFirstCopy, tickFirstCopy } from './tabs/first-copy'
 import { receiveList } from './tabs/held-entries'
-import { passRepair } from './tabs/merge-repair'
-import { tendNeighbors } from './tabs/neighbors'
+import { receiveAsNeighbor, tendNeighbors } from './tabs/neighbors'
 import { meetTab, tabsPart } from './tabs/part'
-import { addProvisional, receiveEntries } from './tabs/receive-entries'
 import { mustWait, needsDecided, submitToAll } from './tabs/send-entries'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
@@ -119,25 +113,6 @@ function receiveAsAuthority(inbound: Inbound, body: Body): void {
   if (body.kind === 'submit') settings.deciding().receiveSubmit(inbound, body)
   else if (body.kind === 'repair') settings.deciding().receiveRepair(inbound, body)
   else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(inbound, body.dots)
-}
-
-function receiveAsNeighbor(inbound: Inbound, body: Body): void {
-  const { context, settings, from, of } = inbound
-  const { upstream, decides } = context.outbox
-  if (body.kind === 'taken')
-    noteOnLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
-  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
-  else if (body.kind === 'submit') receiveEntries(inbound, body)
-  else if (body.kind === 'repair') {
-    const { seen } = confirmedOf(context, of)
-    if (decides) settings.deciding().receiveRepair(inbound, body)
-    else passRepair(inbound, body)
-    showJoined(context, settings)
-    rowsHooks(context)?.afterRepair(context, from, of, confirmedOf(context, of).seen !== seen)
-  } else if (body.kind === 'await' && upstream !== undefined) {
-    addAwaited(inbound, body.dots)
-    postAwait(context, of, body.dots)
-  }
 }
 
 function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {

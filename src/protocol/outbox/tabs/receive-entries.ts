@@ -47,7 +47,7 @@ import { needsDecided } from './send-entries'
 
 type Shown = ReturnType<typeof confirmedOf>
 
-/** What the entries of one submit have added so far. */
+/** The follower with the entries of one submit that are taken so far. */
 interface Intake {
   shown: Shown
   outbox: Outbox
