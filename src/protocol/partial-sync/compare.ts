@@ -6,11 +6,12 @@
 import { champEntries } from '../../core/collections/champ'
 import { send } from '../kernel/effects'
 import type { Compare, Compared, RowsMessage } from '../wire/row-messages'
+import { knowsWindows } from './earlier-releases'
 import { bucketOf, cellsIn, digestsOf, type RowMap, type RowsSettings, rowBuckets } from './fields'
 import { isCurrent } from './progress'
 import type { Serving } from './servable'
 import { setSink } from './sinks'
-import { cachedMaps, knowsWindows, type RowsContext, rowId, setCache } from './state'
+import { cachedMaps, type RowsContext, rowId, type Stream, setCache } from './state'
 import type { Entry, RowUpdate } from './updates'
 
 export const rowsPerBucket = 8
@@ -19,20 +20,17 @@ const comparedRowsMin = 64
 /** Each takes 11 bytes. */
 const comparedRowsMax = 100_000
 
-/** Requests finer hashes if a first patch has many rows that the follower may hold. Returns true if it has. */
-export function requestComparison({ context, peer, sink, stream }: Serving, updates: readonly RowUpdate[]): boolean {
-  if (stream.mode !== 'first' || stream.compared !== undefined || !knowsWindows(context, peer)) return false
+/** Returns a request for finer hashes, if a first patch has many rows that the follower may hold. */
+export function comparisonFor(serving: Serving, updates: readonly RowUpdate[]): Compare | undefined {
+  const { context, peer, sink, stream } = serving
+  if (stream.mode !== 'first' || stream.comparison.state !== 'none' || !knowsWindows(context, peer)) return undefined
   const large = updates.filter(({ map, whole }) => {
     const { hashes = [] } = sink.want?.held.find(each => each.map === map.name) ?? {}
     return hashes.length >= comparedRowsMin / rowsPerBucket && whole.length >= comparedRowsMin
   })
-  if (large[0] === undefined) return false
+  if (large[0] === undefined) return undefined
   const maps = large.flatMap(({ cleared = [] }) => cleared)
-  send<RowsMessage>(context, peer, {
-    to: 'rows',
-    body: { kind: 'compare', of: large[0].map.of, round: stream.round, maps },
-  })
-  return true
+  return { kind: 'compare', of: large[0].map.of, round: stream.round, maps }
 }
 
 /** Returns the rows that a follower reports as held. A kept row is not, because only a patch makes it stay. */
@@ -61,9 +59,10 @@ export function answerComparison(context: RowsContext, settings: RowsSettings, f
 export function receiveComparison(context: RowsContext, peer: string, { of, round, maps }: Compared): void {
   const streams = context.rows.sinks.get(peer)?.streams
   const stream = streams?.[of]
-  if (streams === undefined || stream?.round !== round || stream.compared !== 'requested') return
+  if (streams === undefined || stream?.round !== round || stream.comparison.state !== 'requested') return
   const compared = stream.maps
     .flatMap(({ name }) => maps.find(({ map }) => map === name) ?? [])
     .filter(({ buckets, hashes }) => Math.max(buckets.length, hashes.length) <= comparedRowsMax)
-  setSink(context, peer, { streams: { ...streams, [of]: { ...stream, compared } } })
+  const answered: Stream = { ...stream, comparison: { state: 'answered', maps: compared } }
+  setSink(context, peer, { streams: { ...streams, [of]: answered } })
 }

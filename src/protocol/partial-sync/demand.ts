@@ -33,6 +33,7 @@ import { lacksOf } from '../state/partial-state'
 import { bucketBitsMax, type Refused, type RowsBody, type RowsMessage, type Want } from '../wire/row-messages'
 import { pinnedRows } from './cache'
 import { reportedRows, rowsPerBucket } from './compare'
+import { knowsWindows } from './earlier-releases'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { resumesFor } from './progress'
 import { forwardRefusals, sourcesOf } from './servable'
@@ -40,7 +41,6 @@ import {
   cachedMaps,
   filtersOf,
   haveSameIds,
-  knowsWindows,
   onlyIn,
   type RowsContext,
   type RowsState,

@@ -7,7 +7,7 @@ import type { DataClass } from '../base/data-class'
 import type { NodeEffect } from '../kernel/node-event'
 import { broadcastTo, findContact } from '../kernel/outbox-context'
 import { type Step, servingOf } from './patch'
-import { servable } from './servable'
+import { prepareFilters } from './servable'
 import { setSink } from './sinks'
 import type { RowsContext, Unsent } from './state'
 import { readerOf } from './updates'
@@ -17,10 +17,10 @@ export function restartIfLate(context: RowsContext, peer: string, step: Step): v
   const { of } = step
   const sink = context.rows.sinks.get(peer)
   const stream = sink?.streams?.[of]
-  if (!sink?.isHeld || !sink.restartSync || stream?.mode !== 'first' || stream.compared === 'requested') return
-  if (!findContact(context, peer)?.isSink) return
+  if (!sink?.isHeld || !sink.restartSync || stream?.mode !== 'first') return
+  if (stream.comparison.state === 'requested' || !findContact(context, peer)?.isSink) return
   const serving = servingOf({ context, peer }, step, sink, stream)
-  if (!stream.maps.every(map => servable(serving, readerOf(context, peer, map)))) {
+  if (!stream.maps.every(map => prepareFilters(serving, readerOf(context, peer, map)))) {
     step.waiting.add(peer)
     return
   }

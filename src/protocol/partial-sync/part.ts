@@ -1,6 +1,6 @@
 /**
  * The part that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such a
- * map.
+ * map. docs/internals/partial-rows.md explains the protocol and its terms.
  */
 
 import { ok } from '../../core/base/outcome'
@@ -11,7 +11,8 @@ import { isConnected, isFollower } from '../kernel/outbox-context'
 import type { Part } from '../kernel/part'
 import type { RowsHooks } from '../kernel/row-hooks'
 import { type Filter, filterOf, isCovered } from '../selection/filter'
-import { type RowsMessage, rowsCodec } from '../wire/row-messages'
+import type { NodeState } from '../state/node-state'
+import { type RowsBody, type RowsMessage, rowsCodec } from '../wire/row-messages'
 import { answerComparison, receiveComparison } from './compare'
 import {
   hasRows,
@@ -81,58 +82,31 @@ export function rowsPart(settings: RowsSettings): Part {
     },
     request: (context, event) => request(context, settings, event),
     message(context, from, { body }) {
-      if (!isConnected(context, from)) return
-      if (body.kind === 'patch') receivePart(context, settings, from, body)
-      else if (body.kind === 'want') receiveWant(context, settings, from, body)
-      else if (body.kind === 'filters') receiveFilters(context, from, body)
-      else if (body.kind === 'refused') receiveRefusals(context, from, body)
-      else if (body.kind === 'compare') answerComparison(context, settings, from, body)
-      else if (body.kind === 'compared') receiveComparison(context, from, body)
-      else if (body.kind === 'resume') receiveResume(context, from, body)
-      else if (body.kind === 'repair' || body.kind === 'returning') keepForRepair(context, settings, from, body)
-      else if (body.kind !== 'interest') receiveSeries(context, from, body)
-      else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
+      if (isConnected(context, from)) receive(context, settings, from, body)
     },
-    timer(context, [, name, id]) {
-      if (name === 'idle') endIdle(context, settings, id as string)
-      else if (name === 'pause') endPause(context, id as DataClass)
-      else if (name === 'lost') reportStillLost(context)
-      else if (name === 'work') doWork(context, settings, id as DataClass)
-      else if (name === 'series') expireSeries(context)
-      else if (name === 'hellos') deliverHellos(context, id as string)
-    },
+    timer: (context, [, name, id]) => runTimer(context, settings, name, id),
     refuses: deferHello,
     connected: (context, { peer }) => forget(context, peer),
     disconnected: forget,
     beforeEvent(context: RowsContext, before) {
       context.outboxBefore = before.outbox
     },
-    followUp(context: RowsContext) {
-      // Copy the merged deltas now, because the plug-in for eventual and causal data empties this list next.
-      for (const gain of context.gained) {
-        const isOfRows = cachedMaps(context, settings, gain.of).length === 0
-        if (isOfRows) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)
-      }
-      return updateRows(context, settings, 'eventual') || updateRows(context, settings, 'causal')
-    },
-    afterEvent(context, before) {
-      sendPatches(context, settings, before)
-      for (const of of classes) scheduleWork(context, of)
-      if (!isFollower(context)) return
-      for (const of of classes) trackProgress(context, of, before)
-      shareFilters(context, settings, before)
-      requestRows(context, settings, before)
-      if (context.outbox.isServing) requestDots(context)
-      informNeighbors(context, settings, before)
-      for (const of of classes) saveRows(context, settings, of)
-    },
+    followUp: context => followUp(context, settings),
+    afterEvent: (context, before) => afterEvent(context, settings, before),
     cacheBytes: ({ rows }) => cacheBytesOf(rows),
     handOver: ({ rows, partial }) => [{ kind: 'previous rows', to: 'rows', rows, lacks: partial.lacks }],
     backup: state =>
       classes.flatMap(of => {
-        const [records] = changedRecords(state, settings, of, emptyRows()[of].disk)
+        const { records } = changedRecords(state, settings, of, emptyRows()[of].disk)
         return records.flatMap(({ key, value }) => (value && state.rows[of].position > 0 ? { key, value } : []))
       }),
+    ...hooksOf(settings),
+  }
+  return part as unknown as Part
+}
+
+function hooksOf(settings: RowsSettings): RowsHooks {
+  return {
     serve: (context, ...rest) => serve(context as RowsContext, settings, ...rest),
     mention,
     canResume,
@@ -156,7 +130,77 @@ export function rowsPart(settings: RowsSettings): Part {
       return loaded.every(filter => hasRows(context as RowsContext, settings, filter))
     },
   }
-  return part as unknown as Part
+}
+
+function receive(context: RowsContext, settings: RowsSettings, from: string, body: RowsBody): void {
+  switch (body.kind) {
+    case 'patch':
+      receivePart(context, settings, from, body)
+      break
+    case 'want':
+      receiveWant(context, settings, from, body)
+      break
+    case 'filters':
+      receiveFilters(context, from, body)
+      break
+    case 'refused':
+      receiveRefusals(context, from, body)
+      break
+    case 'compare':
+      answerComparison(context, settings, from, body)
+      break
+    case 'compared':
+      receiveComparison(context, from, body)
+      break
+    case 'resume':
+      receiveResume(context, from, body)
+      break
+    case 'series':
+    case 'resumed':
+      receiveSeries(context, from, body)
+      break
+    case 'repair':
+    case 'returning':
+      keepForRepair(context, settings, from, body)
+      break
+    case 'interest':
+      if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
+      break
+    default:
+      body satisfies never
+  }
+}
+
+/** The timer `send` needs no handler: it causes a step, and `afterEvent` sends. */
+function runTimer(context: RowsContext, settings: RowsSettings, name: unknown, id: unknown): void {
+  if (name === 'idle') endIdle(context, settings, id as string)
+  else if (name === 'pause') endPause(context, id as DataClass)
+  else if (name === 'lost') reportStillLost(context)
+  else if (name === 'work') doWork(context, settings, id as DataClass)
+  else if (name === 'series') expireSeries(context)
+  else if (name === 'hellos') deliverHellos(context, id as string)
+}
+
+/** Updates the cached rows. Returns true if that has changed something. */
+function followUp(context: RowsContext, settings: RowsSettings): boolean {
+  // Copy the merged deltas now, because the part for eventual and causal data empties this list next.
+  for (const gain of context.gained) {
+    const hasWholeMaps = cachedMaps(context, settings, gain.of).length === 0
+    if (hasWholeMaps) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)
+  }
+  return updateRows(context, settings, 'eventual') || updateRows(context, settings, 'causal')
+}
+
+function afterEvent(context: RowsContext, settings: RowsSettings, before: NodeState): void {
+  sendPatches(context, settings, before)
+  for (const of of classes) scheduleWork(context, of)
+  if (!isFollower(context)) return
+  for (const of of classes) trackProgress(context, of, before)
+  shareFilters(context, settings, before)
+  requestRows(context, settings, before)
+  if (context.outbox.isServing) requestDots(context)
+  informNeighbors(context, settings, before)
+  for (const of of classes) saveRows(context, settings, of)
 }
 
 function request(

@@ -1,6 +1,7 @@
 /** Builds the patch that updates the rows of a follower. Each class has its own patches. */
 
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   countDots,
@@ -18,6 +19,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
 import { fieldSet } from '../base/field-set'
 import { markedMaps } from '../base/row-markers'
+import { send } from '../kernel/effects'
 import { baseOf } from '../kernel/outbox-context'
 import { type Filter, isSameCut } from '../selection/filter'
 import { select } from '../selection/selection'
@@ -25,8 +27,8 @@ import { type Change, changeBetween } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { hiddenFor, syncWith } from '../state/partial-state'
 import { bytesOf } from '../sync/core/item-size'
-import type { PatchEnd } from '../wire/row-messages'
-import { requestComparison } from './compare'
+import type { PatchEnd, RowsMessage } from '../wire/row-messages'
+import { comparisonFor } from './compare'
 import {
   addWriters,
   dotsBy,
@@ -40,8 +42,8 @@ import {
   withCells,
 } from './fields'
 import { withRowDiffs } from './row-diffs'
-import { selectorOf, versionOf } from './selectors'
-import { type Serving, servable } from './servable'
+import { ensureSelector, versionOf } from './selectors'
+import { prepareFilters, type Serving } from './servable'
 import {
   cachedMaps,
   filtersOf,
@@ -148,7 +150,7 @@ export function servingOf(
     sink,
     stream,
     cached,
-    selector: selectorOf(context, of),
+    selector: ensureSelector(context, of),
     change: step.changeSince(base),
     gain: base === step.before ? step.gain : undefined,
   }
@@ -162,11 +164,11 @@ interface Selected extends Pick<Stream, 'served' | 'holdings'> {
 /** Returns undefined if the patch must wait. */
 function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>): Selected | undefined {
   const { context, peer, sink, stream, selector, change } = serving
-  const { maps, mode, served, compared } = stream
-  if (compared === 'requested') return undefined
+  const { maps, mode, served, comparison } = stream
+  if (comparison.state === 'requested') return undefined
   const readers = maps.map(map => readerOf(context, peer, map))
   const wanted = readers.map(
-    reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || servable(serving, reader),
+    reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || prepareFilters(serving, reader),
   )
   if (wanted.includes(undefined)) return undefined
   const holdings = new Map<RowMap, Holding>()
@@ -181,7 +183,7 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
     const last = mode === 'next' ? stream.holdings.get(map) : undefined
     const selection = select(selector, change, rule, given, last?.selection)
     const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
-    const finer = compared?.find(each => each.map === map.name)
+    const finer = comparison.state === 'answered' ? comparison.maps.find(each => each.map === map.name) : undefined
     const update = last
       ? nextUpdate(reader, serving, last, selection, writers)
       : firstUpdate(reader, serving, selection, digests, finer)
@@ -197,80 +199,113 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
   }
 }
 
-/** Returns the next patch of a stream, `later` if that must wait, or undefined if there is nothing to send. */
-export function patchFor(
-  sending: Sending,
-  step: Step,
-  sink: Sink,
-  stream: Stream,
-): { readonly parts: readonly Unsent[]; readonly stream: Stream } | 'later' | undefined {
+export type NextPatch =
+  /** Without parts, only the stream has changed. */
+  | { readonly kind: 'patch'; readonly parts: readonly Unsent[]; readonly stream: Stream }
+  /** The patch waits for an index, for rows of the upstream, for hashes, or for room in the connection. */
+  | { readonly kind: 'later' }
+  /** The step does not affect the follower. */
+  | { readonly kind: 'nothing' }
+
+/** Makes the next patch of a stream, or first requests the hashes that it needs. */
+export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stream): NextPatch {
   const { context, peer } = sending
-  const { of, now, cached } = step
-  const { round, maps, mode, served, unsent } = stream
-  const base = stream.base ?? step.before
-  if (step.waiting.has(peer)) return 'later'
+  if (step.waiting.has(peer)) return { kind: 'later' }
   const serving = servingOf(sending, step, sink, stream)
-  const writers = new Set(unsent.ids)
+  const writers = new Set(stream.unsent.ids)
   const selected = selectRows(serving, sending.isNamed, writers)
-  if (selected === undefined) return 'later'
-  const { updates, served: filters, holdings } = selected
-  if (requestComparison(serving, updates)) return { parts: [], stream: { ...stream, compared: 'requested' } }
-  if (mode === 'offer' && !stream.isDue && !haveChanged(maps, step) && filters === served) return undefined
-  if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served) {
-    const isSame = !stream.isDue && holdings === stream.holdings
-    return isSame ? undefined : { parts: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+  if (selected === undefined) return { kind: 'later' }
+
+  const { updates, served, holdings } = selected
+  const request = comparisonFor(serving, updates)
+  if (request !== undefined) {
+    send<RowsMessage>(context, peer, { to: 'rows', body: request })
+    return { kind: 'patch', parts: [], stream: { ...stream, comparison: { state: 'requested' } } }
   }
+
+  const { mode, maps, isDue, hasPatch } = stream
+  const hasSameFilters = served === stream.served
+  if (mode === 'offer' && !isDue && !haveChanged(maps, step) && hasSameFilters) return { kind: 'nothing' }
+  if (mode === 'next' && hasPatch && updates.length + writers.size === 0 && hasSameFilters) {
+    if (!isDue && holdings === stream.holdings) return { kind: 'nothing' }
+    return { kind: 'patch', parts: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+  }
+
   // The follower's next timestamps must be later than those of the deletions that it has missed.
-  if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
-  const diffed = withRowDiffs(step.type, base, now, updates, step.editBytesMax)
-  const { parts, delta, edits } = diffed
+  if (mode !== 'offer' && !hasPatch) addLatestWriter(writers, step.now)
+  const diffed = withRowDiffs(step.type, stream.base ?? step.before, step.now, updates, step.editBytesMax)
+  const content = diffed
     ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
     : contentFor(step, updates, writers)
-  const { seen: needed } = syncWith(context, of, peer).replica
-  const end: PatchEnd = {
+  const { seen: needed } = syncWith(context, step.of, peer).replica
+  const end = patchEndOf(sending, step, stream, selected, needed, content.edits)
+  const parts = unsentParts(step.of, stream.round, content, end)
+  return { kind: 'patch', parts, stream: streamAfter(stream, selected, needed, step.now) }
+}
+
+/** @param needed The dots that anti-entropy has for the follower. The patch waits for them. */
+function patchEndOf(
+  sending: Sending,
+  { of, now, cached }: Step,
+  stream: Stream,
+  { updates, served }: Selected,
+  needed: CausalContext,
+  edits: Uint8Array | undefined,
+): PatchEnd {
+  const { mode, maps } = stream
+  const cleared = updates.flatMap(update => update.cleared ?? [])
+  return {
     mode,
-    position: cached.length > 0 ? context.rows[of].position : countDots(now.seen),
+    position: cached.length > 0 ? sending.context.rows[of].position : countDots(now.seen),
     needs: subtractContexts(needed, stream.needed),
     edits,
     dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
-    cleared: updates
-      .flatMap(({ cleared }) => cleared ?? [])
-      .concat(mode === 'first' ? withheld(sending, of, maps) : []),
-    added: newIn(filters, mode === 'next' ? served : noFilters),
-    removed: mode === 'next' ? onlyIn(served, filters) : [],
+    cleared: mode === 'first' ? cleared.concat(withheld(sending, of, maps)) : cleared,
+    added: newIn(served, mode === 'next' ? stream.served : noFilters),
+    removed: mode === 'next' ? onlyIn(stream.served, served) : [],
   }
-  const sent = joinContexts(stream.sent, dotsBy(now.seen, unsent.ids))
+}
+
+/** The last part has the edits and the end. */
+function unsentParts(of: DataClass, round: number, { parts, delta }: PatchContent, end: PatchEnd): Unsent[] {
   let left = parts.reduce((sum, { bytes }) => sum + bytes, 0)
-  return {
-    parts: parts.map(({ rows, bytes }, at) => {
-      const isLast = at === parts.length - 1
-      left -= bytes
-      const bytesAfter = parts.length > 1 ? left : undefined
-      return {
-        kind: 'part',
-        of,
-        round,
-        rows,
-        edits: isLast ? delta : undefined,
-        bytes,
-        bytesAfter,
-        end: isLast ? end : undefined,
-      }
-    }),
-    stream: {
+  return parts.map(({ rows, bytes }, at) => {
+    const isLast = at === parts.length - 1
+    left -= bytes
+    return {
+      kind: 'part',
+      of,
       round,
-      maps,
-      mode: mode === 'offer' ? mode : 'next',
-      hasPatch: true,
-      served: filters,
-      holdings,
-      base: undefined,
-      isDue: false,
-      needed,
-      unsent: emptyContext(),
-      sent,
-      series: stream.series,
-    },
+      rows,
+      edits: isLast ? delta : undefined,
+      bytes,
+      bytesAfter: parts.length > 1 ? left : undefined,
+      end: isLast ? end : undefined,
+    }
+  })
+}
+
+/** Returns a stream after a patch that leads to the version `now`. */
+function streamAfter(
+  { round, maps, mode, sent, unsent, series }: Stream,
+  { served, holdings }: Selected,
+  needed: CausalContext,
+  now: Delta<AnyCrdt>,
+): Stream {
+  return {
+    round,
+    maps,
+    mode: mode === 'offer' ? mode : 'next',
+    hasPatch: true,
+    served,
+    holdings,
+    base: undefined,
+    isDue: false,
+    needed,
+    unsent: emptyContext(),
+    sent: joinContexts(sent, dotsBy(now.seen, unsent.ids)),
+    series,
+    comparison: { state: 'none' },
   }
 }
 

@@ -10,8 +10,9 @@ import { confirmedOf, findContact, followerOf } from '../kernel/outbox-context'
 import type { NodeState } from '../state/node-state'
 import type { OutboxMessage } from '../wire/outbox-messages'
 import type { PatchPart, Resume, Resumed, SeriesStart } from '../wire/row-messages'
-import { knowsSeries, seriesMs } from './series'
-import { type Pause, type RowsContext, setCache, setRows, type WithRows } from './state'
+import { knowsSeries } from './earlier-releases'
+import { seriesMs } from './series'
+import { type Pause, type Progress, type RowsContext, setCache, setRows, type WithRows } from './state'
 
 /** The most parts that are kept besides those of the longest patch. They pile up if changes outrun the connection. */
 const partsMax = 1024
@@ -43,34 +44,41 @@ export function receiveSeries(context: RowsContext, from: string, body: SeriesSt
   }
 }
 
-/** Counts a part that has arrived. Returns true if it was made for an earlier handshake. */
-export function countPart(context: RowsContext, from: string, { of, round }: PatchPart): boolean {
+/** Returns true if the part that arrives next was made for an earlier handshake. */
+export function isOutdatedPart({ rows }: RowsContext, from: string, { of, round }: PatchPart): boolean {
+  const { progress } = rows[of]
+  return progress?.from === from && progress.round === round && progress.count < progress.outdated
+}
+
+/** Counts a part that has arrived. One of another handshake ends the series. */
+export function countPart(context: RowsContext, from: string, { of, round }: PatchPart): void {
   const { progress } = context.rows[of]
-  if (progress?.from !== from) return false
-  const isNext = progress.round === round
-  setCache(context, of, { progress: isNext ? { ...progress, count: progress.count + 1 } : undefined })
-  return isNext && progress.count < progress.outdated
+  if (progress?.from !== from) return
+  setCache(context, of, { progress: progress.round === round ? { ...progress, count: progress.count + 1 } : undefined })
 }
 
 /** Pauses a series whose sync has ended in this step, and ends one that can no longer continue. */
 export function trackProgress(context: RowsContext, of: DataClass, before: NodeState): void {
   const { progress } = context.rows[of]
   if (progress === undefined || (progress.pause === undefined && isCurrent(context, progress))) return
-  const { rows } = before as NodeState & Partial<WithRows>
-  // The state before the step counts. If a part has arrived since, it may be the reason for the end.
-  const pause =
-    progress.pause ??
-    (rows?.[of].progress === progress && {
-      patches: rows.patches.filter(patch => patch.of === of && patch.round === progress.round),
-      table: rows[of].table,
-      seen: confirmedOf(before, of).seen,
-      lacks: before.partial.lacks,
-      isReset: before.outbox[of].follower?.reset !== undefined,
-    })
-  if (pause === false || !canContinue(context, of, pause)) setCache(context, of, { progress: undefined })
+  const pause = progress.pause ?? pauseOf(before, of, progress)
+  if (pause === undefined || !canContinue(context, of, pause)) setCache(context, of, { progress: undefined })
   else if (pause !== progress.pause) {
     setCache(context, of, { progress: { ...progress, pause } })
     setTimer(context, ['rows', 'pause', of], seriesMs)
+  }
+}
+
+/** The state before the step counts. Returns undefined if a part has arrived since: it may have ended the sync. */
+function pauseOf(before: NodeState & Partial<WithRows>, of: DataClass, progress: Progress): Pause | undefined {
+  const { rows } = before
+  if (rows?.[of].progress !== progress) return undefined
+  return {
+    patches: rows.patches.filter(patch => patch.of === of && patch.round === progress.round),
+    table: rows[of].table,
+    seen: confirmedOf(before, of).seen,
+    lacks: before.partial.lacks,
+    isReset: before.outbox[of].follower?.reset !== undefined,
   }
 }
 

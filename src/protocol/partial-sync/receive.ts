@@ -24,7 +24,7 @@ import type { ClassMessage } from '../wire/node-message'
 import type { PatchEnd, PatchPart } from '../wire/row-messages'
 import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
-import { countPart, isCurrent } from './progress'
+import { countPart, isCurrent, isOutdatedPart } from './progress'
 import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
 
 export function receivePart(context: RowsContext, settings: RowsSettings, from: string, part: PatchPart): void {
@@ -37,7 +37,8 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
     const edits = end?.edits && decode(type, end.edits, limits)
     const { patches } = context.rows
     const begun = findLast(patches, each => each.from === from && each.of === of && each.round === round && !each.end)
-    const isOutdated = countPart(context, from, part)
+    const isOutdated = isOutdatedPart(context, from, part)
+    countPart(context, from, part)
     const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end, isOutdated }
     setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
   } catch (error) {

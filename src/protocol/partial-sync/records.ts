@@ -100,7 +100,7 @@ export function changedRecords(
   settings: RowsSettings,
   of: DataClass,
   disk: CacheDisk,
-): readonly [readonly Written[], CacheDisk] {
+): { readonly records: readonly Written[]; readonly disk: CacheDisk } {
   const { table, loaded, position, stale } = node.rows[of]
   const { type } = settings[of]
   const maps = mapsOf(settings, of)
@@ -118,7 +118,10 @@ export function changedRecords(
     records.set(keyOf(of, name), version && encodeQuickly(type, version))
   }
   const keys = new Set(records.size > 0 ? disk.keys : [])
-  for (const [key, value] of records) value === undefined ? keys.delete(key) : keys.add(key)
+  for (const [key, value] of records) {
+    if (value === undefined) keys.delete(key)
+    else keys.add(key)
+  }
   const next = { saved: { table, loaded, position, stale }, keys: records.size > 0 ? keys : disk.keys, digits }
   for (const { key, value } of filterRecords(of, next.saved, saved)) records.set(key, value)
   if (position !== saved?.position)
@@ -128,7 +131,7 @@ export function changedRecords(
     )
   if (!saved || stale !== saved.stale)
     records.set(staleKey(of), stale && checked(mark, to => staleRows.write(to, stale)))
-  return [Array.from(records, ([key, value]) => ({ key, value })), next]
+  return { records: Array.from(records, ([key, value]) => ({ key, value })), disk: next }
 }
 
 /**
@@ -140,7 +143,7 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
   const isSaved =
     table === saved?.table && loaded === saved.loaded && position === saved.position && stale === saved.stale
   if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
-  const [records, next] = changedRecords(context, settings, of, disk)
+  const { records, disk: next } = changedRecords(context, settings, of, disk)
   for (const { key, value } of records) persist(context, key, value)
   setCache(context, of, { disk: next })
 }
@@ -150,44 +153,66 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
  * compared the rows.
  */
 export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
-  const { type } = settings[of]
   const maps = mapsOf(settings, of)
+  const { parts, filters, position, keys, digits, damaged, hasCarried } = readRecords(context, settings, of, start)
+  const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
+  const windows = savedWindows(start, of, stampOf({ position, table }))
+  const all = windows?.length ? filtersOf([...filters.values(), ...windows]) : filters
+  const known = [...all.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
+  const isIntact = known.length === all.size && damaged.length === 0
+  const loaded = isIntact ? all : filtersOf(known)
+  if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
+  // Unless the records hold exactly what was loaded, all are written again.
+  const isExact = isIntact && !hasCarried && windows !== undefined
+  const record = isExact ? start.records.get(staleKey(of)) : undefined
+  const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
+  const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
+  setCache(context, of, { table, loaded, position, stale, disk, seen: syncedOf(context, of).seen })
+}
+
+/** The content of the records `rows/<class>/…`. */
+interface RowRecords {
+  readonly parts: Delta<AnyCrdt>[]
+  filters: Filters
+  position: number
+  /** The keys of the records with rows, and the most digits in one. */
+  readonly keys: Set<string>
+  digits: number
+  readonly damaged: string[]
+  /** True if a record has a map that only another version of the schema declares. */
+  hasCarried: boolean
+}
+
+function readRecords(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): RowRecords {
+  const { type } = settings[of]
   const prefix = keyOf(of, '')
-  const parts: Delta<AnyCrdt>[] = []
-  const keys = new Set<string>()
-  const damaged = [] as string[]
-  let loaded = noFilters
-  let position = 0
-  let digits = 1
-  let isExact = true
+  const found: RowRecords = {
+    parts: [],
+    filters: noFilters,
+    position: 0,
+    keys: new Set(),
+    digits: 1,
+    damaged: [],
+    hasCarried: false,
+  }
   for (const key of [...start.records.keys(), ...start.damaged]) {
     if (!key.startsWith(prefix)) continue
     const name = key.slice(prefix.length)
     const bytes = start.records.get(key) ?? new Uint8Array()
     try {
-      if (name === 'filters') loaded = filtersOf(opened(bytes, mark, loadedFilters.read, noLimits))
-      else if (name === 'position') position = opened(bytes, mark, number.read)
+      if (name === 'filters') found.filters = filtersOf(opened(bytes, mark, loadedFilters.read, noLimits))
+      else if (name === 'position') found.position = opened(bytes, mark, number.read)
       else {
-        keys.add(key)
-        digits = Math.max(digits, name.length)
+        found.keys.add(key)
+        found.digits = Math.max(found.digits, name.length)
         const part = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
-        parts.push(part)
-        isExact &&= carriedIn(type, part.state).length === 0
+        found.parts.push(part)
+        found.hasCarried ||= carriedIn(type, part.state).length > 0
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      damaged.push(key)
+      found.damaged.push(key)
     }
   }
-  const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
-  const windows = savedWindows(start, of, stampOf({ position, table }))
-  if (windows === undefined) isExact = false
-  else if (windows.length > 0) loaded = filtersOf([...loaded.values(), ...windows])
-  const known = [...loaded.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
-  if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
-  if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
-  const record = isExact ? start.records.get(staleKey(of)) : undefined
-  const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
-  const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
-  setCache(context, of, { table, loaded, position, stale, disk, seen: syncedOf(context, of).seen })
+  return found
 }

@@ -9,12 +9,12 @@ import { decode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
-import { knowsTransfers } from '../base/traffic'
 import { send } from '../kernel/effects'
 import { baseOf, confirmedOf, contactOf, isServer } from '../kernel/outbox-context'
 import { schemasOf } from '../state/schema-state'
 import type { RepairRows, Returning, RowsMessage, StaleRows } from '../wire/row-messages'
 import { sharesRows } from './demand'
+import { knowsRepairRows } from './earlier-releases'
 import { cellsIn, hasMap, type RowsSettings, tableOf, versionOfCells } from './fields'
 import { updateRows } from './receive'
 import { cachedMaps, filtersOf, type RowsContext, setRows } from './state'
@@ -26,7 +26,7 @@ export function beforeRepair(
   of: DataClass,
 ): Delta<AnyCrdt> | undefined {
   const contact = contactOf(context, to)
-  if (!knowsTransfers(contact.event) || cachedMaps(context, settings, of).length === 0) return undefined
+  if (!knowsRepairRows(context, to) || cachedMaps(context, settings, of).length === 0) return undefined
   const { type } = settings[of]
   const { table, loaded, position, stale } = context.rows[of]
   const post = (body: RepairRows | Returning): void => send<RowsMessage>(context, to, { to: 'rows', body })

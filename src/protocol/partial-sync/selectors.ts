@@ -38,7 +38,8 @@ export function versionOf(
   }
 }
 
-export function selectorOf(context: RowsContext, of: DataClass): Selector {
+/** Returns the selector of a class, and creates it on first use. */
+export function ensureSelector(context: RowsContext, of: DataClass): Selector {
   const { selectors } = context.rows
   const selector = selectors[of] ?? newSelector()
   if (selectors[of] === undefined) setRows(context, { selectors: { ...selectors, [of]: selector } })
@@ -55,7 +56,7 @@ export function scheduleWork(context: RowsContext, of: DataClass): void {
 
 export function doWork(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   setRows(context, { working: context.rows.working.filter(each => each !== of) })
-  context.hasFinishedWork = work(selectorOf(context, of), versionOf(context, settings, of))
+  context.hasFinishedWork = work(ensureSelector(context, of), versionOf(context, settings, of))
 }
 
 /** Returns the memory of the indexes and windows. */

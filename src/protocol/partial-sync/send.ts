@@ -23,11 +23,20 @@ import type { ClassMessage, NodeMessage } from '../wire/node-message'
 import type { RowsMessage } from '../wire/row-messages'
 import type { RowMap, RowsSettings } from './fields'
 import { restartIfLate } from './late-start'
-import { haveChanged, patchFor, type Sending, type Step, stepOf } from './patch'
+import { haveChanged, makePatch, type NextPatch, type Sending, type Step, stepOf } from './patch'
 import { longBytes, pin } from './series'
 import { waitingPeers } from './servable'
 import { mention, setSink } from './sinks'
-import { type Holder, type RowsContext, type Sink, setRows, streamsOf, type Unsent } from './state'
+import {
+  type Holder,
+  type RowsContext,
+  type RowsState,
+  type Sink,
+  setRows,
+  streamsOf,
+  type Unsent,
+  type WithRows,
+} from './state'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
@@ -37,6 +46,28 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   const steps = classes.map(of => stepOf(context, settings, earlier, of))
   for (const { of, before, hasChanged, changeSince } of steps)
     if (hasChanged && selectors[of]) follow(selectors[of], changeSince(before).to)
+  mentionAwaitedDots(context, earlier)
+  for (const peer of context.rows.due) for (const step of steps) restartIfLate(context, peer, step)
+
+  const { sinks } = context.rows
+  const named = namedPeers(context, earlier)
+  const peers = new Set(named)
+  if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
+  for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)
+  if (peers.size === 0) return
+
+  const served = [...peers].filter(peer => sinks.get(peer)?.streams && findContact(context, peer)?.isSink)
+  const ready = new Set(served.filter(peer => hasRoom(context, peer)))
+  for (const peer of ready) if (sinks.get(peer)?.isHeld) press(context, settings, peer, false)
+  const patched = patchFollowers(context, settings, steps, { sinks, served, ready, named })
+  storePatched(context, patched)
+  for (const peer of patched.due) press(context, settings, peer, true)
+  if (patched.sent.size > 0) reorder(context, patched.sent)
+  scheduleNextSend(context, patched, ready)
+}
+
+/** Adds the dots that followers await to their next patches. */
+function mentionAwaitedDots(context: RowsContext, earlier: NodeState): void {
   const isDeciding = classes.some(of => syncedOf(context, of) !== syncedOf(earlier, of))
   for (const peer of context.outbox.awaiting) {
     const contact = findContact(context, peer)
@@ -44,37 +75,47 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (contact !== undefined && (contact !== old || isDeciding))
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }
-  for (const peer of context.rows.due) for (const step of steps) restartIfLate(context, peer, step)
-  const { sinks } = context.rows
-  const named = context.hasFinishedWork ? [...context.rows.due, ...waitingPeers(context)] : context.rows.due
-  const hasLoaded = classes.some(
-    of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
-  )
-  const peers = new Set(hasLoaded ? sinks.keys() : named)
-  if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
-  for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)
-  if (peers.size === 0) return
-  const served = [...peers].filter(peer => sinks.get(peer)?.streams && findContact(context, peer)?.isSink)
-  const ready = new Set(served.filter(peer => hasRoom(context, peer)))
-  for (const peer of ready) if (sinks.get(peer)?.isHeld) press(context, settings, peer, false)
+}
+
+/** Returns the followers for which more than the rows may have changed in this step. */
+function namedPeers(context: RowsContext, earlier: NodeState & Partial<WithRows>): ReadonlySet<string> {
+  const { rows } = context
+  const hasLoaded = classes.some(of => rows[of].loaded !== earlier.rows?.[of].loaded)
+  if (hasLoaded) return new Set(rows.sinks.keys())
+  return new Set(context.hasFinishedWork ? [...rows.due, ...waitingPeers(context)] : rows.due)
+}
+
+/** The followers that a step may affect. */
+interface Followers extends Pick<RowsState, 'sinks'> {
+  readonly served: readonly string[]
+  /** Those whose connection has room. */
+  readonly ready: ReadonlySet<string>
+  readonly named: ReadonlySet<string>
+}
+
+/** All sinks after the patches of a step, and the messages that leave now for each affected one. */
+interface Patched extends Pick<RowsState, 'sinks' | 'due'> {
+  readonly sent: ReadonlyMap<string, readonly NodeEffect[]>
+}
+
+function patchFollowers(
+  context: RowsContext,
+  settings: RowsSettings,
+  steps: readonly Step[],
+  { sinks, served, ready, named }: Followers,
+): Patched {
   const messages = ready.size < served.length ? byClass(of => receiversOf(context, of, 0)) : undefined
   const downloads = byClass(of => receiversOf(context, of, longBytes))
-  const namedPeers = new Set(named)
   const sent = new Map<string, NodeEffect[]>()
   const due: string[] = []
   const builder = {}
   let next = sinks
   for (const peer of served) {
     const sink = sinks.get(peer) as Sink
-    const sending = { context, peer, isNamed: hasLoaded || namedPeers.has(peer) }
+    const sending = { context, peer, isNamed: named.has(peer) }
     // Other fields that this step sends need the rows of the same version, even if the connection is full.
-    const patched = addPatches(
-      sending,
-      steps,
-      sink,
-      of => ready.has(peer) || messages?.[of].has(peer) === true,
-      downloads,
-    )
+    const isNow = (of: DataClass): boolean => ready.has(peer) || messages?.[of].has(peer) === true
+    const patched = addPatches(sending, steps, sink, isNow, downloads)
     if (patched === sink && !sending.isNamed) continue
     const effects = queuedMessages(context, settings, peer, patched)
     const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
@@ -84,16 +125,22 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (isHeld) due.push(peer)
     if (sink.hellos.length > 0 && isLoading(sink) && !isLoading(patched)) setTimer(context, ['rows', 'hellos', peer], 0)
   }
+  return { sinks: next, due, sent }
+}
+
+function storePatched(context: RowsContext, { sinks, due, sent }: Patched): void {
   const holders = context.rows.holders?.map(holder =>
-    sent.has(holder.peer) ? holderOf(holder.peer, next.get(holder.peer) as Sink, holder.map) : holder,
+    sent.has(holder.peer) ? holderOf(holder.peer, sinks.get(holder.peer) as Sink, holder.map) : holder,
   )
-  setRows(context, { sinks: next, due, holders })
-  for (const peer of due) press(context, settings, peer, true)
-  if (sent.size > 0) reorder(context, sent)
-  // The end of backpressure is an event, and so is the arrival of rows. Room in a lane is not.
+  setRows(context, { sinks, due, holders })
+}
+
+/** The end of backpressure is an event, and so is the arrival of rows. Room in a lane is not, so it needs a timer. */
+function scheduleNextSend(context: RowsContext, { sinks, due, sent }: Patched, ready: ReadonlySet<string>): void {
+  const waitsForRoom = (peer: string): boolean =>
+    !ready.has(peer) && !contactOf(context, peer).isSlow && !isLoading(sinks.get(peer) as Sink)
   if (due.some(peer => sent.get(peer)?.length)) setTimer(context, ['rows', 'send'], 0)
-  else if (due.some(peer => !ready.has(peer) && !contactOf(context, peer).isSlow && !isLoading(next.get(peer) as Sink)))
-    setTimer(context, ['rows', 'send'], pollMs)
+  else if (due.some(waitsForRoom)) setTimer(context, ['rows', 'send'], pollMs)
 }
 
 /** How often a full connection is checked for room. */
@@ -223,15 +270,16 @@ function addPatches(
     if (stream === undefined || !(step.hasChanged || isNamed || hasLongFields)) continue
     // The first patch of a handshake precedes the sync handshake, after which the follower counts as synced.
     const isFirst = !stream.hasPatch
-    const made = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
-    const patch = made ?? (hasLongFields ? { stream, parts: [] } : undefined)
-    if (patch === undefined || (patch === 'later' && !step.hasChanged)) continue
-    if (patch === 'later') streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
-    else {
-      const pinned = pin(context, peer, step, patch, hasLongFields)
-      streams = { ...streams, [of]: pinned.stream }
-      queue = stream.mode === 'first' ? [...pinned.queue, ...queue] : [...queue, ...pinned.queue]
+    const next: NextPatch = isFirst || isNow(of) ? makePatch(sending, step, sink, stream) : { kind: 'later' }
+    if (next.kind === 'later') {
+      if (step.hasChanged) streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
+      continue
     }
+    // Long messages with other fields start a series, also without a patch.
+    if (next.kind === 'nothing' && !hasLongFields) continue
+    const pinned = pin(context, peer, step, next.kind === 'patch' ? next : { stream, parts: [] }, hasLongFields)
+    streams = { ...streams, [of]: pinned.stream }
+    queue = stream.mode === 'first' ? [...pinned.queue, ...queue] : [...queue, ...pinned.queue]
   }
   return streams === sink.streams ? sink : { ...sink, streams, queue }
 }

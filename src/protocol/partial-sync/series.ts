@@ -1,5 +1,5 @@
 /**
- * Lets a follower continue its patches after a break. From its first long patch on, a stream is a *series*: its parts
+ * Lets a follower continue its patches after a break. From its first long patch on, a stream is a series: its parts
  * are numbered, and the sender keeps the latest patches with their versions. `progress.ts` is the follower's side.
  */
 
@@ -9,15 +9,15 @@ import { encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { classes, type DataClass } from '../base/data-class'
-import { knowsTransfers } from '../base/traffic'
 import { setTimer } from '../kernel/effects'
 import type { NodeEffect } from '../kernel/node-event'
-import { baseOf, byClass, findContact } from '../kernel/outbox-context'
+import { baseOf, byClass } from '../kernel/outbox-context'
 import type { Filter } from '../selection/filter'
 import { mayRead, rightsIn } from '../selection/rights'
 import type { Version } from '../selection/version'
 import { hiddenFor } from '../state/partial-state'
 import type { Resume, RowsBody, RowsMessage } from '../wire/row-messages'
+import { knowsSeries } from './earlier-releases'
 import { cellsIn, eachCell, type RowMap, type RowsSettings, stateOf } from './fields'
 import { versionOf } from './selectors'
 import {
@@ -39,10 +39,6 @@ export const longBytes = 16 * 1024
 /** A full connection gets no new patches, so few are in flight. */
 const patchesMax = 64
 const parkedMax = 1024
-
-/** Returns true if a peer's release knows the messages of a series. */
-export const knowsSeries = (context: RowsContext, peer: string): boolean =>
-  knowsTransfers(findContact(context, peer)?.event)
 
 /** The session changes whenever known dots get other content, as in a repair or a reset. */
 const termsOf = (context: RowsContext, peer: string, of: DataClass): string =>

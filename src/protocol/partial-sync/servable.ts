@@ -8,12 +8,13 @@ import { findContact } from '../kernel/outbox-context'
 import { isFollowing } from '../outbox/client/roles'
 import { type Filter, isBasic, isCovered, withoutLimit } from '../selection/filter'
 import { testablePart } from '../selection/filter-set'
-import { isReady } from '../selection/selection'
+import { prepareFilter } from '../selection/selection'
 import type { RowsMessage } from '../wire/row-messages'
+import { knowsWindows } from './earlier-releases'
 import type { RowMap } from './fields'
 import { scheduleWork } from './selectors'
 import { filtersIn, setSink } from './sinks'
-import { knowsWindows, type RowsContext, refusalOf, type Sink, type Stream, streamsOf } from './state'
+import { type RowsContext, refusalOf, type Sink, type Stream, streamsOf } from './state'
 import { type PatchSpan, type Reader, readerOf } from './updates'
 
 /** Returns the filter to load for a follower's filter. The upstream's window would count rows that this store hides. */
@@ -38,8 +39,11 @@ export interface Serving extends PatchSpan {
   readonly cached: readonly RowMap[]
 }
 
-/** Returns the filters on one map that a follower can get now, or undefined if its first patch must wait. */
-export function servable(serving: Serving, reader: Reader): readonly Filter[] | undefined {
+/**
+ * Starts the work that a follower's filters on one map need. Returns those that it can get now, or undefined if its
+ * first patch must wait.
+ */
+export function prepareFilters(serving: Serving, reader: Reader): readonly Filter[] | undefined {
   const { context, sink, stream, cached, selector, change } = serving
   const { map, rule } = reader
   const { loaded } = context.rows[map.of]
@@ -50,7 +54,7 @@ export function servable(serving: Serving, reader: Reader): readonly Filter[] | 
     const source = cached.includes(map) ? sourceOf(reader, wanted) : undefined
     const filter = (source === wanted && loaded.get(wanted.id)) || wanted
     if (source && !isCovered(source, loaded)) isWaiting ||= isFollowing(context) && !refusalOf(context.rows, source)
-    else if (stream.served.has(filter.id) || isReady(selector, change.to, rule, filter)) filters.push(filter)
+    else if (stream.served.has(filter.id) || prepareFilter(selector, change.to, rule, filter)) filters.push(filter)
     else isWaiting = true
   }
   // The timer wakes this follower, also if a search for another one does the work first.

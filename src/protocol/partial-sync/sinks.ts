@@ -106,49 +106,70 @@ export function serve(
   follow: Follow,
   restartSync: Sink['restartSync'],
 ): void {
-  const { round, claims, isMutual } = follow
   // A client that has taken this edge for an authority follows again when it learns better. Rows would only delay that.
   if (context.outbox.isEdge && isFollower(context) && classes.some(of => follow.sessions[of] !== 0)) return
-  const isOffer = isMutual && isFollower(context) && !hasUpstream(context)
+  const mode = follow.isMutual && isFollower(context) && !hasUpstream(context) ? 'offer' : 'first'
   const { want, resumes } = context.rows.sinks.get(peer) ?? newSink
   const queue: Sink['queue'][number][] = []
-  const streamOf = (of: DataClass): Stream | undefined => {
-    const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
-    const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
-    if (names.length === 0) return undefined
-    const maps = mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
-    // Drop the buffered deltas, so that the peer catches up in one message. With several, it would show the other
-    // fields of a change before its rows.
-    if (isFollower(context)) {
-      const sync = withoutStaleProgress(context[of].sync, peer, fields => !canResume(context, peer, of, fields))
-      context[of] = { ...context[of], sync: withoutBuffer(sync) }
-    }
-    const { seen } = claims[of]
-    const mode = isOffer ? 'offer' : 'first'
-    const unsent = want?.dots[of] ?? emptyContext()
-    const stream: Stream = {
-      round,
-      maps,
-      mode,
-      hasPatch: false,
-      served: noFilters,
-      holdings: new Map(),
-      base: undefined,
-      isDue: true,
-      needed: seen,
-      unsent,
-      sent: seen,
-      series: undefined,
-    }
+  const streams = byClass(of => {
+    const maps = mapsSentAsRows(context, settings, peer, of)
+    if (maps === undefined) return undefined
+    if (isFollower(context)) dropBufferedDeltas(context, peer, of)
+    const stream = newStream(follow, of, maps, mode, want?.dots[of] ?? emptyContext())
     const resumed = resume(context, settings, of, peer, stream, resumes[of])
     for (const item of resumed?.queue ?? []) queue.push(item)
     return resumed?.stream ?? stream
-  }
+  })
   // The hashes in a request from an earlier handshake are outdated.
-  const current = want?.round === round ? want : want && { ...want, held: [] }
-  const streams = byClass(streamOf)
+  const current = want?.round === follow.round ? want : want && { ...want, held: [] }
   setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {}, restartSync })
   context.hasNewDemand = true
+}
+
+/**
+ * Returns the marked maps that a peer may read. Undefined if neither store has a marker, so that it needs no patches.
+ */
+function mapsSentAsRows(
+  context: RowsContext,
+  settings: RowsSettings,
+  peer: string,
+  of: DataClass,
+): RowMap[] | undefined {
+  const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
+  const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
+  if (names.length === 0) return undefined
+  return mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
+}
+
+/** Makes a peer catch up in one message. With several, it would show the other fields of a change before its rows. */
+function dropBufferedDeltas(context: RowsContext, peer: string, of: DataClass): void {
+  const sync = withoutStaleProgress(context[of].sync, peer, fields => !canResume(context, peer, of, fields))
+  context[of] = { ...context[of], sync: withoutBuffer(sync) }
+}
+
+function newStream(
+  { round, claims }: Follow,
+  of: DataClass,
+  maps: readonly RowMap[],
+  mode: Stream['mode'],
+  unsent: CausalContext,
+): Stream {
+  const { seen } = claims[of]
+  return {
+    round,
+    maps,
+    mode,
+    hasPatch: false,
+    served: noFilters,
+    holdings: new Map(),
+    base: undefined,
+    isDue: true,
+    needed: seen,
+    unsent,
+    sent: seen,
+    series: undefined,
+    comparison: { state: 'none' },
+  }
 }
 
 export function mention(context: RowsContext, peer: string, of: DataClass, dots: CausalContext): void {

@@ -10,9 +10,7 @@ import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { classes, type DataClass } from '../base/data-class'
 import { markedMaps } from '../base/row-markers'
-import { knowsTransfers } from '../base/traffic'
 import type { NodeEffect } from '../kernel/node-event'
-import { findContact } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { RestartSync } from '../kernel/row-hooks'
 import { type Filter, type Filters, isSameCut } from '../selection/filter'
@@ -47,10 +45,6 @@ export const haveSameIds = (a: Filters, b: Filters): boolean =>
   a === b || (a.size === b.size && onlyIn(a, b).length === 0)
 
 export const noFilters: Filters = /* @__PURE__ */ new Map()
-
-/** Returns true if a peer's release knows filters that are not basic. They came with the same level as transfers. */
-export const knowsWindows = (context: StepContext, peer: string): boolean =>
-  knowsTransfers(findContact(context, peer)?.event)
 
 /** Returns why this store cannot load a filter, or undefined if it can. */
 export const refusalOf = ({ refused, refusedUpstream }: RowsState, { id }: Filter): string | undefined =>
@@ -172,7 +166,7 @@ export interface Stream {
   readonly maps: readonly RowMap[]
   /** The mode of the next patch. */
   readonly mode: PatchEnd['mode']
-  /** False until the first patch of this handshake is made. */
+  /** False until the first patch of this handshake is made. A resumed stream has the mode `next` without one. */
   readonly hasPatch: boolean
   /** The filters whose rows it has, with the cuts that it knows. */
   readonly served: Filters
@@ -187,9 +181,15 @@ export interface Stream {
   readonly unsent: CausalContext
   readonly sent: CausalContext
   readonly series: Series | undefined
-  /** Before its first patch: the hashes of single rows (`compare.ts`). */
-  readonly compared?: 'requested' | readonly RowHashes[]
+  readonly comparison: Comparison
 }
+
+/** The comparison of single rows (`compare.ts`). It happens at most once, before a stream's first patch. */
+export type Comparison =
+  | { readonly state: 'none' }
+  /** The first patch waits for the follower's hashes. */
+  | { readonly state: 'requested' }
+  | { readonly state: 'answered'; readonly maps: readonly RowHashes[] }
 
 /** A part of a patch, before it is encoded. */
 export interface Unsent {

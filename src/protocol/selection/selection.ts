@@ -33,8 +33,8 @@ export interface Selection {
   readonly counts: ReadonlyMap<string, Count>
 }
 
-/** Returns true if `select` needs no long work for a new filter. Otherwise the selector starts that work. */
-export function isReady(selector: Selector, version: Version, rule: ReadRule, filter: Filter): boolean {
+/** Starts the long work that `select` needs for a new filter. Returns true if none is left. */
+export function prepareFilter(selector: Selector, version: Version, rule: ReadRule, filter: Filter): boolean {
   if (filter.cut !== undefined) return true
   return prepare(selector, version, rightsIn(version, rule), testablePart(version.infoOf(rule.field), filter))
 }

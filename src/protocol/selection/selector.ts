@@ -1,8 +1,8 @@
 /**
  * The caches that all clients of a room share: indexes, and recent counts of large windows. They change no result.
  *
- * Long work is done in slices. A protocol asks `isReady` before it selects the rows of a new filter, calls `follow`
- * after each change, and calls `work` from a timer while `hasWork` is true.
+ * Long work is done in slices. A protocol calls `prepareFilter` before it selects the rows of a new filter, calls
+ * `follow` after each change, and calls `work` from a timer while `hasWork` is true.
  */
 
 import { memoByIdentity } from '../../core/base/memo'

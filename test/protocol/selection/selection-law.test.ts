@@ -12,7 +12,7 @@ import {
   eachMoved,
   eachRow,
   isAffected,
-  isReady,
+  prepareFilter,
   type Selection,
   select,
 } from '../../../src/protocol/selection/selection'
@@ -205,7 +205,8 @@ const law = fc.property(
         const { user, rule, held, last } = client
         // One client never waits, so that work is also done at once.
         const served = client.wanted.filter(
-          ([, each]) => at === 1 || last?.selection.wanted.includes(each) || isReady(selector, version, rule, each),
+          ([, each]) =>
+            at === 1 || last?.selection.wanted.includes(each) || prepareFilter(selector, version, rule, each),
         )
         const wanted = served.map(([, filter]) => filter)
         const step = changeBetween(last?.version ?? version, version)

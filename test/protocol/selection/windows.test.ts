@@ -4,7 +4,7 @@ import { causal, eventual, lwwMap, lwwRegister, mvMap, orMap, struct } from 'mel
 import { open, type RowWindow, rulesOf, type Store, type WindowQuery } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
-import * as rowState from '../../../src/protocol/partial-sync/state'
+import * as earlierReleases from '../../../src/protocol/partial-sync/earlier-releases'
 import { errorNaming } from '../../support/naming'
 import type { OpenOptions } from '../../support/world/world'
 import { type Story, story } from '../outbox/stories'
@@ -205,7 +205,7 @@ test(
 test(
   'an earlier release gets only the conditions that it knows, and the client finishes',
   story(true, async w => {
-    const spy = vi.spyOn(rowState, 'knowsWindows').mockReturnValue(false)
+    const spy = vi.spyOn(earlierReleases, 'knowsWindows').mockReturnValue(false)
     onTestFinished(() => spy.mockRestore())
     const { store, frames } = await (await tracker(w)).client()
     const list = store.issues.rows({ ...newest, prefix: 'i1', where: { team: 'ENG', created: { $lt: 18 } } })

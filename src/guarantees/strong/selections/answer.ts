@@ -1,7 +1,7 @@
 /** Answers a client's reads with selections: the parts of maps that its filters and read rules let through. */
 
 import { cutText, filterOf } from '../../../protocol/selection/filter'
-import { isReady } from '../../../protocol/selection/selection'
+import { prepareFilter } from '../../../protocol/selection/selection'
 import { connectionOf, deny, timeOf } from '../../membership/operations'
 import { addPin, pinnedBytesMin, pinnedFor } from '../../membership/pins'
 import { withState } from '../../row-log/patch'
@@ -99,7 +99,7 @@ function prepare(context: SelectionContext, request: RowRequest, use: FieldUse):
     const field = mapOf(name)
     const rule = readersOf(context, from)?.get(field) ?? { field }
     const filter = filters.get(name) ?? filterOf(field, {})
-    if (canWait && !isReady(selector, version, rule, filter)) return false
+    if (canWait && !prepareFilter(selector, version, rule, filter)) return false
     setSelection(context, key, from, name, selectRows(selector, version, rule, filter))
   }
   const pinned = selections.get(name)?.id ? undefined : pinnedFor(context, context.sentAnswers, from, name)

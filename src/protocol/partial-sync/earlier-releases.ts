@@ -1,0 +1,16 @@
+/** What the peers of earlier releases lack. All of it came with handshake level 6, together with transfers. */
+
+import { knowsTransfers } from '../base/traffic'
+import { findContact } from '../kernel/outbox-context'
+import type { StepContext } from '../kernel/part'
+
+const hasLevel6 = (context: StepContext, peer: string): boolean => knowsTransfers(findContact(context, peer)?.event)
+
+/** Returns true if a peer knows filters that are not basic, their refusal, and the comparison of single rows. */
+export const knowsWindows = (context: StepContext, peer: string): boolean => hasLevel6(context, peer)
+
+/** Returns true if a peer knows the messages of a series. */
+export const knowsSeries = (context: StepContext, peer: string): boolean => hasLevel6(context, peer)
+
+/** Returns true if a peer knows the rows that accompany a repair. */
+export const knowsRepairRows = (context: StepContext, peer: string): boolean => hasLevel6(context, peer)
