@@ -37,7 +37,7 @@ export type PeerEvent =
        * True if the peer's release has the outbox protocol, in which a server accepts or rejects each pending change.
        */
       readonly hasOutbox?: boolean | undefined
-      /** The feature level of the peer's release (`runtime/connections/handshake.ts`). */
+      /** The feature level of the peer's release (`runtime/connections/earlier-releases.ts`). */
       readonly level?: number | undefined
       /** The time that the peer took to answer the handshake. */
       readonly roundTripMs?: number | undefined

@@ -23,9 +23,10 @@ import { expectEnd, stateStart } from '../sync/core/brief'
 import { noBytes } from '../sync/core/item-size'
 import type { Broadcast } from '../sync/core/sync'
 import type { SyncMessage, SyncSession } from '../sync/core/sync-message'
+import { encodeForEarlier } from './earlier-releases'
 import type { NodeMessage } from './node-message'
 import type { OutboxMessage } from './outbox-messages'
-import { type Codecs, decodeMessage, encodeForEarlier, encodeMessage } from './wire'
+import { type Codecs, decodeMessage, encodeMessage } from './wire'
 import { cutIds, readTable, type WriterTable, withIds, writeTable } from './writer-table'
 
 /** Encodes and decodes the messages of one connection, each direction in its order. */

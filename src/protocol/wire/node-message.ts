@@ -59,8 +59,8 @@ export interface MessageCodec<Message = NodeMessage> {
   /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
   read(from: BlobReader, limits: Limits, kind: string | undefined): Message
   /**
-   * Adapts a message for release 0ea9a66 if `isLate`, else for 4cafbd4. Both disconnect if a value contains a date, and
+   * Adapts a message for release 0ea9a66, or else for 4cafbd4. Both disconnect if a value contains a date, and
    * the latter also if it contains bytes. Returns undefined to drop the message.
    */
-  forEarlier?(message: Message, isLate: boolean): Message | undefined
+  forEarlier?(message: Message, is0ea9a66: boolean): Message | undefined
 }

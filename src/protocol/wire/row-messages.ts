@@ -99,7 +99,7 @@ export interface PatchEnd extends Omit<FilterChange, 'kind'> {
   readonly cleared: readonly { readonly map: string; readonly count: number; readonly buckets: readonly number[] }[]
 }
 
-/** A position in a *series*: the numbered parts of the patches of one class, which can outlast a connection. */
+/** A position in a series: the numbered parts of the patches of one class, which can outlast a connection. */
 export interface SeriesPosition {
   readonly of: DataClass
   /** The sequence number of the follower's `follow`. */

@@ -60,7 +60,7 @@ const numberedNames: readonly string[] = /* @__PURE__ */ numbered.map(known => k
 const byName = kindsMax - 1
 
 /** A message that every release skips. */
-const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byName))
+export const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byName))
 
 /** Equal messages encode to equal bytes. */
 export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array {
@@ -86,21 +86,6 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
     writeKind(to, kind, kind).head.uint(denying.indexOf(message.to))
   else writeKind(to, message.to, kind)
   codec.write(to, message)
-}
-
-/**
- * Encodes a message for an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas carry their own marker if they
- * need a newer release (`types/struct.ts`).
- */
-export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: boolean): Uint8Array {
-  // Release 4cafbd4 does not know parts, so the whole fragment replaces the first part.
-  if (!isLate && 'sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
-    const sync = { ...message.sync, kind: 'fragment', bytes: message.sync.whole } as const
-    return encodeMessage({ to: message.to, sync }, codecs)
-  }
-  const adapt = codecs(message.to)?.forEarlier
-  const adapted = adapt === undefined ? message : adapt(message, isLate)
-  return adapted === undefined ? skipped : encodeMessage(adapted, codecs)
 }
 
 /**

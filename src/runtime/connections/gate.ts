@@ -7,11 +7,11 @@
 import { idOf, namesUser } from '../access/owner'
 import type { Connection } from '../adapter'
 import { isThenable } from '../context'
-import { roomNameIn } from '../persistence/identity'
 import { encodeGrant, everything, type Grant, grantOf, type Hello, isRefusal } from './handshake'
 import type { Gate, Link } from './link'
 import type { Admission } from './link-options'
 import type { NodeLinks } from './links'
+import { whyTooOld } from './old-clients'
 
 /** Without `authorize`, every peer is accepted, and only `permit` restricts it. */
 export function gateOf(authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>): Gate {
@@ -61,19 +61,11 @@ function replacesUser({ name, given }: Link, next: Grant): boolean {
 }
 
 function sendPermissions(link: Link): void {
-  const { given, knowsPermissions, level } = link
-  const room = link.setup.own?.room
+  const { given, knowsPermissions } = link
+  const tooOld = whyTooOld(link)
   // `permit` may have changed the user before the client's `owner` frame arrived.
   if (isForOtherUser(link, given)) link.refuseUser()
-  // An earlier release would take hidden fields for missing ones.
-  else if (!knowsPermissions && (Array.isArray(given?.read) || given?.history === false))
-    link.stop(
-      'this client can read only some fields, which its release of Meldkit does not support: update it',
-      'refused',
-    )
-  // A client of an earlier release does not remember its room, so it could restore the data of a deleted one.
-  else if (level < 2 && room !== undefined && roomNameIn(room) !== room)
-    link.stop('Update Meldkit: this client may have the data of a deleted room with this name.', 'refused')
+  else if (tooOld !== undefined) link.stop(tooOld, 'refused')
   else if (knowsPermissions && link.sent !== given) {
     link.sent = given
     link.write('permissions', encodeGrant(given))

@@ -4,6 +4,7 @@ import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
 import { DecodeError } from '../../codec/format'
 import type { Json } from '../../codec/value'
+import { ownLevel } from './earlier-releases'
 
 /** A peer's `Permissions` with all defaults filled in. */
 export interface Grant {
@@ -59,14 +60,6 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
   writer.value((grant ?? null) as unknown as Json)
   return writer.copy()
 }
-
-/**
- * The feature level of this release. Level 1 adds short message forms. Level 2 adds room names, and tables that
- * abbreviate writer ids. Level 3 adds pending changes that a server accepts or rejects. Level 4 adds `owner` frames.
- * Level 5 adds the `rules` frame, and deadlines in the requests of clients. Level 6 adds acknowledged pieces, and
- * windows of rows.
- */
-const ownLevel = 6
 
 /**
  * The body of a welcome: the peer's permissions, the level of this release, and the sender's room if it has one.

@@ -102,7 +102,7 @@ export class Link {
   received: Grant | undefined
   /** Undefined until the peer's welcome. Earlier releases end a connection at a `permissions` frame. */
   knowsPermissions: boolean | undefined
-  /** The feature level of the peer's release, from its welcome (`handshake.ts`). */
+  /** The feature level of the peer's release, from its welcome (`earlier-releases.ts`). */
   level = 0
   /** True if the peer has announced that it checks the content of changes. */
   hasRules = false

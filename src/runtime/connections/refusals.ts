@@ -12,6 +12,7 @@ import type { Connection } from '../adapter'
 import { FewMap, FewSet } from '../collections'
 import type { StoreOptions } from '../options'
 import { type Clock, logWarning, quietly } from '../platform'
+import { endings } from './earlier-releases'
 import type { LinkEnd } from './link-options'
 
 export interface RefusalsHost {
@@ -27,14 +28,6 @@ export interface RefusalsHost {
 const acceptedMs = 2000
 /** How many connections and reasons are remembered. */
 const countMax = 100
-
-/** The close reasons that are not refusals, for earlier releases and transports that pass no close code. */
-const endings = [
-  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|too many connections to one peer)$/,
-  /^the (peer has stopped|connection was lost|server closes|node is closed|network changed.*)$/,
-  /^(the other side (has closed|has started again|is gone)|no (connection|address) in time|no handshake within .*)$/,
-  /^(nothing was (heard|received) for .*|more than .* wait.*|(read|write) E[A-Z]+)$/,
-]
 
 /** Matches the reasons for a duplicate replica name (`links.ts`). */
 const isOfNames = /must not have one name|another node is called/

@@ -58,7 +58,7 @@ export class Lanes {
     const name = laneOf(message, isLong)
     const lane = name && (this.#find(name) ?? this.#add(name))
     const estimate = estimateIn(message)
-    if (estimate) this.#estimates = (this.#estimates ?? new Map()).set(...estimate)
+    if (estimate) this.#estimates = (this.#estimates ?? new Map()).set(estimate.transfer, estimate.bytes)
     this.#window.shrinkIfUnused(link.setup.timers)
     const mustQueue = isLong || (lane !== undefined && hasWaiting(lane))
     // Admission bounds the short calls in flight, so they need no window.

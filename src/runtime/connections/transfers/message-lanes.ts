@@ -43,8 +43,8 @@ export function estimateIn({
   to,
   sync,
   bytesAfter,
-}: AnyMessage): readonly [transfer: string, bytes: number] | undefined {
-  if (bytesAfter !== undefined) return [sync === undefined ? to : 'outbox', bytesAfter]
+}: AnyMessage): { readonly transfer: string; readonly bytes: number } | undefined {
+  if (bytesAfter !== undefined) return { transfer: sync === undefined ? to : 'outbox', bytes: bytesAfter }
   const ofSync = (sync as PartOfTransfer | undefined)?.bytesAfter
-  return ofSync === undefined ? undefined : [to, ofSync]
+  return ofSync === undefined ? undefined : { transfer: to, bytes: ofSync }
 }
