@@ -18,7 +18,7 @@ import type { ClassState, Stored } from '../state/class-state'
 import { lacksOf, partialWith } from '../state/partial-state'
 import { schemasOf } from '../state/schema-state'
 import { load, recordsMax } from '../storage/load'
-import { outboxSaved, writeOutbox } from '../storage/outbox-records'
+import { finishOutboxWrite, writeOutbox } from '../storage/outbox-records'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from '../storage/record-log'
 import type { SyncEffect, SyncEvent, SyncView } from '../sync/core/sync'
 
@@ -247,7 +247,7 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
   const { of } = settings
   const { disk } = context[of]
   const { writing } = disk
-  const isOutboxSaved = outboxSaved(context, of, token)
+  const isOutboxSaved = finishOutboxWrite(context, of, token)
   if (writing === undefined || writing.token > token) {
     if (isOutboxSaved) write(context, settings)
     return

@@ -204,7 +204,7 @@ export function requestReplicated(
 const noMemory = { elsewhere: undefined, room: undefined }
 
 /**
- * Passes a message to the sync machine of its class, or to that of a *partial copy*: a replica without the fields that
+ * Passes a message to the sync machine of its class, or to that of a partial copy: a replica without the fields that
  * the sender may not read.
  */
 export function receiveSyncMessage(

@@ -163,7 +163,7 @@ function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
  * Records a finished write. Returns false if the write of this class is not among those up to the sequence number
  * `token`.
  */
-export function outboxSaved(context: StepContext, of: DataClass, token: number): boolean {
+export function finishOutboxWrite(context: StepContext, of: DataClass, token: number): boolean {
   const { disk, unsavedVoids } = context.outbox[of]
   if (disk.writing === undefined || disk.writing.token > token) return false
   setClass(context, of, {

@@ -26,7 +26,7 @@ function together(
   parts: Uint8Array[],
 ): Delta<AnyCrdt> {
   const state = parts.reduce(
-    (all, part) => type.join(all, decodeState(type, part, seen)[0], emptyContext(), emptyContext(), null) as unknown,
+    (all, part) => type.join(all, decodeState(type, part, seen).state, emptyContext(), emptyContext(), null) as unknown,
     type.bottom as unknown,
   )
   return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, state)
@@ -47,7 +47,7 @@ test.each(['text', 'list'])('%s: the parts of any version make the version, in a
 test('a part of a list has at most the requested number of elements', () => {
   const type = list<number>()
   const [{ state, seen }] = reconcile(type, replica(type, 'a'), [1, 2, 3, 4, 5])
-  const sizes = partsOf(type, state, 2).map(part => type.cutting!.size(decodeState(type, part, seen)[0]))
+  const sizes = partsOf(type, state, 2).map(part => type.cutting!.size(decodeState(type, part, seen).state))
   expect(sizes).toEqual([2, 2, 1])
 })
 

@@ -180,7 +180,8 @@ export function bufferPosition(buffer: DeltaBuffer<AnyCrdt>, from: number, seen:
  * Merges the deltas from `first` on that the recipient lacks, or returns undefined if it has them all. Stops before
  * `bytesMax` is exceeded, but includes at least one delta. With `isOfOne`, also stops where the writers change.
  *
- * The recipient has the deltas that it sent in this session, and the forwarded ones that it has reported as seen.
+ * The recipient has the deltas that it sent in this session, and the forwarded ones that it has reported as seen. The
+ * returned buffer may have the interval in its cache.
  */
 export function bufferInterval<T extends AnyCrdt>(
   type: T,
@@ -189,7 +190,7 @@ export function bufferInterval<T extends AnyCrdt>(
   recipient: Recipient,
   bytesMax: number,
   isOfOne = false,
-): readonly [Interval<T> | undefined, DeltaBuffer<T>] {
+): { readonly interval: Interval<T> | undefined; readonly buffer: DeltaBuffer<T> } {
   const { known } = buffer
   const parts: Part<T>[] = []
   let upTo = first
@@ -199,10 +200,10 @@ export function bufferInterval<T extends AnyCrdt>(
     upTo++
     if (!isKnown) parts.push({ entry, after: upTo })
   }
-  if (parts.length === 0) return [undefined, buffer]
+  if (parts.length === 0) return { interval: undefined, buffer }
   const isWhole = parts.length === bufferEnd(buffer) - first
   const found = isWhole ? known.find(interval => interval.first === first && interval.upTo === upTo) : undefined
-  if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return [found, buffer]
+  if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return { interval: found, buffer }
   let count = bytesMax === 0 ? 1 : countWithin(type, parts, bytesMax)
   let interval: Interval<T>
   for (;;) {
@@ -213,7 +214,7 @@ export function bufferInterval<T extends AnyCrdt>(
   }
   // A long delta is slow to encode, and other peers will need it too.
   const isKept = (isWhole && interval.upTo === upTo) || (count === 1 && sizeOf(interval) > longBytes)
-  return [interval, isKept ? { ...buffer, known: [interval, ...known].slice(0, knownMax) } : buffer]
+  return { interval, buffer: isKept ? { ...buffer, known: [interval, ...known].slice(0, knownMax) } : buffer }
 }
 
 const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Infinity

@@ -119,8 +119,8 @@ export interface FragmentsExtension {
  * that arrive out of order.
  */
 export interface ReceivingExtension {
-  /** Returns true if a valid delta may be joined. Otherwise it reports the reason. */
-  accepts(step: Step, peer: PeerDraft, session: SyncSession, delta: Delta<AnyCrdt>, after: Replica<AnyCrdt>): boolean
+  /** Checks a valid delta, and reports why it may not be joined. Returns true if it may. */
+  admit(step: Step, peer: PeerDraft, session: SyncSession, delta: Delta<AnyCrdt>, after: Replica<AnyCrdt>): boolean
   readonly receiveRejection: Receive<'rejected'>
   receiveEarly(step: Step, peer: Sender, message: MessageOf<'changes'>): void
   /** Joins the held intervals that are now in order. */

@@ -88,7 +88,7 @@ export function applyDelta(
   if (after !== before) {
     const isTrusted = peer.role === 'server' && judge === undefined && canApply === undefined
     const needsCheck = !isTrusted || fits?.(delta, { before, after }, step.event.elsewhere ?? 0) !== undefined
-    if (needsCheck && !step.extensions.receiving().accepts(step, peer, session, delta, after)) return false
+    if (needsCheck && !step.extensions.receiving().admit(step, peer, session, delta, after)) return false
     const isWhole = delta.names || contextsDisjoint(delta.seen, seen) || step.sending?.isVague(type, delta, encoded)
     const added = isWhole ? delta : newsFor(type, after, before)
     const bytes = isWhole && !isTranslated ? encoded : undefined

@@ -13,7 +13,7 @@ import {
 import { authoredDots } from '../../../clocks/initial-writer'
 import { findLastIndex } from '../../../core/collections/arrays'
 import type { AnyCrdt } from '../../../types/contract'
-import { accepts } from './change-filter'
+import { admit } from './change-filter'
 import { type BufferEntry, bufferEnd, type DeltaBuffer, entriesFrom } from './delta-buffer'
 import type { Receiver, ReceivingExtension, Sender, Step } from './extensions'
 import { sendAck } from './handshake'
@@ -70,7 +70,7 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   const isSingle = out.base < out.singlyUpTo
   // Ignore a rejection of an earlier message. The one in flight gets its own answer.
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
-  const [entries, upTo] = entriesWith(state.buffer, out.base, seen)
+  const { entries, upTo } = entriesWith(state.buffer, out.base, seen)
   const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
   const hasOlder = !contextLeq(seen, covered)
   // Changes from before the delta buffer can be sent separately only while `begin`, the state at its start, is kept.
@@ -80,23 +80,13 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   peer.transfer = undefined
   peer.download = undefined
   rewind(peer.out)
-  Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
-
-  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
-  const isFromServer = ({ from = name }: { readonly from: string | undefined }): boolean => {
-    const source = state.peers.get(from)
-    return from !== name && source?.role === 'server' && !source.isLost
-  }
-  // Another server's snapshot cannot be sent separately from later changes. Replacing the state with that of each
-  // server in turn would never end.
-  const { copied } = state
-  const isOfOtherServer = hasOlder
-    ? copied && isFromServer(copied) && !contextsDisjoint(copied.seen, seen)
-    : entries.every(isFromServer)
+  peer.out.retries = 0
+  peer.out.singlyUpTo = isSplit ? upTo : 0
+  peer.out.isStopped = !isSplit
 
   if (isSplit) step.sending?.sendTo(step, name)
   // The two servers settle this directly. If this node discarded the change, its source would send it again.
-  else if (isOfOtherServer) note(step, 'change of another server rejected')
+  else if (isOfOtherServer(state, name, seen, entries, hasOlder)) note(step, 'change of another server rejected')
   else {
     const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
     const isLocal = entries.every(({ from }) => from === undefined)
@@ -108,15 +98,39 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   }
 }
 
+/**
+ * Returns true if the changes that a peer has rejected came from another server.
+ *
+ * @param hasOlder True if some of them are older than the delta buffer.
+ */
+function isOfOtherServer(
+  { peers, copied }: Step['state'],
+  rejecter: string,
+  dots: CausalContext,
+  entries: readonly BufferEntry<AnyCrdt>[],
+  hasOlder: boolean,
+): boolean {
+  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
+  const isFromServer = ({ from = rejecter }: { readonly from: string | undefined }): boolean => {
+    const source = peers.get(from)
+    return from !== rejecter && source?.role === 'server' && !source.isLost
+  }
+  if (!hasOlder) return entries.every(isFromServer)
+  // Another server's snapshot cannot be sent separately from later changes. Replacing the state with that of each
+  // server in turn would never end.
+  return copied !== undefined && isFromServer(copied) && !contextsDisjoint(copied.seen, dots)
+}
+
 /** Returns the entries from position `base` on that contain some of the dots, and the position after the last one. */
 function entriesWith(
   buffer: DeltaBuffer<AnyCrdt>,
   base: number,
   dots: CausalContext,
-): [BufferEntry<AnyCrdt>[], number] {
+): { readonly entries: readonly BufferEntry<AnyCrdt>[]; readonly upTo: number } {
   const entries = [...entriesFrom(buffer, base)]
   const matches = ({ delta }: BufferEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
-  return [entries.filter(matches), bufferEnd(buffer) - entries.length + findLastIndex(entries, matches) + 1]
+  const first = bufferEnd(buffer) - entries.length
+  return { entries: entries.filter(matches), upTo: first + findLastIndex(entries, matches) + 1 }
 }
 
 function changedFields(type: AnyCrdt, entries: readonly BufferEntry<AnyCrdt>[]): string[] {
@@ -125,4 +139,4 @@ function changedFields(type: AnyCrdt, entries: readonly BufferEntry<AnyCrdt>[]):
   ]
 }
 
-export const receiving: ReceivingExtension = { accepts, receiveRejection, receiveEarly, releaseAll }
+export const receiving: ReceivingExtension = { admit, receiveRejection, receiveEarly, releaseAll }

@@ -100,7 +100,8 @@ export interface SyncOptions<T extends AnyCrdt> {
    */
   readonly ackMs?: number
   /**
-   * The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024.
+   * The number of deltas that the delta buffer keeps for lagging peers. A peer that lags further catches up from its
+   * version. Default: 1,024.
    */
   readonly outboxMax?: number
   /** The maximum bytes in flight to one peer. Default: 1 MiB. */

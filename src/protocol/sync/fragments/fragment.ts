@@ -23,7 +23,7 @@ import type { Estimate, MessageOf } from '../core/sync-message'
 import type { Assembly, Fragment, Fragments, PartialFragment } from '../core/transfer-state'
 import { shareMeter } from './estimate'
 
-// The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
+// The bytes of a long fragment are split into parts, so that a single large value does not block other messages.
 //
 // The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
 // rest follow when the peer reports progress. Parts are used on reliable connections only.
@@ -103,7 +103,7 @@ export function nextFragment<T extends AnyCrdt>(
   fragments: Fragments<T>,
 ): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
   const { type, entries } = fragments
-  const [part, rest] = cut(fragments)
+  const { part, rest } = cut(fragments)
   const resized = (cursor: Fragments<T>, count: number) => ({ ...cursor, entries: Math.max(1, Math.floor(count)) })
   // Shrink a far too large part without encoding it. A character takes two bytes of memory, and an entry more.
   const size = entries === 1 ? 0 : heapSize(part)
@@ -123,7 +123,9 @@ export function nextFragment<T extends AnyCrdt>(
 /**
  * Returns a state with only the next entries, and the position after them. An unsplittable field counts as one entry.
  */
-function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, rest: Fragments<T> | undefined] {
+function cut<T extends AnyCrdt>(
+  cursor: Fragments<T>,
+): { readonly part: unknown; readonly rest: Fragments<T> | undefined } {
   const { type, version } = cursor
   const leaves = leafFieldsOf(type, version.state)
   let part: unknown = type.bottom
@@ -156,7 +158,7 @@ function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, 
     leaf++
     entry = 0
   }
-  return [part, leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined]
+  return { part, rest: leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined }
 }
 
 /** Wraps the written bytes in an envelope with the type's fingerprint and a checksum. */
@@ -190,10 +192,11 @@ export function decodeState<T extends AnyCrdt>(
   bytes: Uint8Array,
   seen: CausalContext,
   limits: Limits = {},
-): readonly [state: State<T>, ahead: CausalContext] {
+): { readonly state: State<T>; readonly ahead: CausalContext } {
   return unsealFor(type, bytes, limits, reader => {
     reader.expect(seen, false)
-    return [type.read(reader) as State<T>, reader.ahead()]
+    const state = type.read(reader) as State<T>
+    return { state, ahead: reader.ahead() }
   })
 }
 
@@ -218,7 +221,7 @@ export function withFragment<T extends AnyCrdt>(
   if (!(number < fragmentsMax)) throw new DecodeError('limit', 0, `at most ${fragmentsMax} fragments`, number)
   const { type, version } = assembly
   const { seen } = version
-  const [part, ahead] = decodeState(type, bytes, seen, limits)
+  const { state: part, ahead } = decodeState(type, bytes, seen, limits)
   // Fragments hold different keys. With empty contexts, the join is a union that removes nothing.
   const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
   const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)

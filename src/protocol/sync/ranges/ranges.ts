@@ -76,7 +76,7 @@ function likelyVersion({ options, state: { replica } }: Step, peer: Receiver): D
 function sendQuery(step: Step, { name, transfer, out }: Receiver): void {
   if (transfer?.kind !== 'ranges') return
   const { begun, asker } = transfer
-  if (isWarm(step, asker.own, asker.isNamed))
+  if (warmUp(step, asker.own, asker.isNamed))
     send(step, name, {
       kind: 'ask',
       session: step.state.session,
@@ -91,7 +91,8 @@ function sendQuery(step: Step, { name, transfer, out }: Receiver): void {
 function sendAnswer(step: Step, peer: PeerDraft): void {
   const { type, limits } = step.options
   const { query } = peer
-  if (query?.ask === undefined || !isWarm(step, query.version, peer.readsNames)) return
+  if (query?.ask === undefined) return
+  if (!warmUp(step, query.version, peer.readsNames)) return
   const { version, ask } = query
   const { begun, round } = ask
   peer.query = { ...query, ask: undefined }
@@ -102,7 +103,7 @@ function sendAnswer(step: Step, peer: PeerDraft): void {
 }
 
 /** Computes some fingerprints of a version, and returns true if it has all. Otherwise it sets the `warm` timer. */
-function isWarm(step: Step, version: Delta<AnyCrdt>, isNamed: boolean): boolean {
+function warmUp(step: Step, version: Delta<AnyCrdt>, isNamed: boolean): boolean {
   if (warmFingerprints(step.options.type, version.state, warmEntries, isNamed)) return true
   if (!step.state.isWarming) setTimer(step, 'warm', 1)
   step.state.isWarming = true

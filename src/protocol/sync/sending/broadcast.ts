@@ -70,7 +70,7 @@ export function payloadOf(
   bytesMax = options.windowBytes,
 ): Payload | undefined {
   const { type, isReliable, windowBytes, messageBytes } = options
-  const [interval, buffer] = bufferInterval(type, state.buffer, first, reader, bytesMax, isOfOne)
+  const { interval, buffer } = bufferInterval(type, state.buffer, first, reader, bytesMax, isOfOne)
   state.buffer = buffer
   if (interval === undefined) return undefined
   const { delta, upTo, isWhole } = interval

@@ -77,7 +77,8 @@ export function catchUp(step: Step, peer: Receiver): void {
   const { options, state, extensions } = step
   const { out, transfer, download } = peer
   if (transfer?.kind === 'fragments') {
-    if (isReady(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
+    if (mayUse(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
+    else scheduleBatch(step)
   } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
   else if (transfer !== undefined) sendLacking(step, peer, 'found', diff(options.type, state.replica, transfer.theirs))
   else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
@@ -108,11 +109,14 @@ function sendBegin(step: Step, peer: Receiver): boolean {
   return true
 }
 
+/** The origin of a delta: the replica's log, its whole state, or a comparison. */
+type LackingKind = ReturnType<typeof loggedChanges>['kind'] | 'found'
+
 /**
  * Sends a delta in one message or in fragments. A large one first starts a range comparison to find a smaller
  * difference, unless it is the result of one (`found`).
  */
-function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
+function sendLacking(step: Step, peer: Receiver, kind: LackingKind, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
   const lacking = { upTo: bufferEnd(step.state.buffer), delta, version: deltaOf(step.state.replica) }
   const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer))
@@ -122,7 +126,8 @@ function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyC
   else if (!isMuch && (kind === 'found' || bytes.length <= windowBytes))
     sendWhole(step, peer, kind === 'state', lacking, bytes)
   else if (hasNothing(step, peer)) startFragments(step, peer)
-  else if (isReady(step, 'ranges')) step.extensions.ranges().compare(step, peer)
+  else if (mayUse(step, 'ranges')) step.extensions.ranges().compare(step, peer)
+  else scheduleBatch(step)
 }
 
 /** Sends a delta that covers everything before `upTo`, regardless of messages in flight. */
@@ -176,15 +181,11 @@ function snapshotFor({ options, state }: Step, { name, out }: Receiver): Snapsho
 
 /** Starts a transfer in fragments, by default of the whole state. */
 export function startFragments(step: Step, peer: Receiver, lacking?: Lacking): void {
-  if (isReady(step, 'fragments')) step.extensions.fragments().begin(step, peer, lacking)
+  if (mayUse(step, 'fragments')) step.extensions.fragments().begin(step, peer, lacking)
+  else scheduleBatch(step)
 }
 
-/**
- * Returns true if this step may call the getter of an extension. Otherwise it leaves the sending to the `batch` timer,
- * which may.
- */
-function isReady(step: Step, name: ExtensionName): boolean {
-  if (step.event.timer === 'batch' || step.extensions.isLoaded(name)) return true
-  scheduleBatch(step)
-  return false
+/** Returns true if this step may call the getter of an extension. The `batch` timer always may. */
+function mayUse({ event, extensions }: Step, name: ExtensionName): boolean {
+  return event.timer === 'batch' || extensions.isLoaded(name)
 }

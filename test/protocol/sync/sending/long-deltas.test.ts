@@ -32,10 +32,10 @@ function typed(edits: number, length: number) {
 
 describe('long edits', () => {
   test('are sent some at a time, and encoded once for all peers', () => {
-    const [first, after] = bufferInterval(Notes, typed(10, 50_000), 1, reader('bob'), 120_000)
+    const { interval: first, buffer: after } = bufferInterval(Notes, typed(10, 50_000), 1, reader('bob'), 120_000)
     expect(first?.upTo).toBe(3)
-    const [lone, kept] = bufferInterval(Notes, after, 3, reader('bob'), 60_000)
-    const [again] = bufferInterval(Notes, kept, 3, reader('carol'), 60_000)
+    const { interval: lone, buffer: kept } = bufferInterval(Notes, after, 3, reader('bob'), 60_000)
+    const { interval: again } = bufferInterval(Notes, kept, 3, reader('carol'), 60_000)
     expect(lone?.upTo).toBe(4)
     expect(lone?.bytes?.length).toBeGreaterThan(16_384)
     expect(again?.bytes).toBe(lone?.bytes)
@@ -51,7 +51,7 @@ describe('long edits', () => {
       { delta, bytes, from: 'alice', life: 1 },
       before,
     )
-    expect(bufferInterval(Notes, buffer, 1, reader('carol'), 60_000)[0]?.bytes).toBe(bytes)
+    expect(bufferInterval(Notes, buffer, 1, reader('carol'), 60_000).interval?.bytes).toBe(bytes)
   })
 
   test('of large values are not encoded before they are sent', () => {
@@ -71,12 +71,12 @@ describe('long edits', () => {
       buffer = bufferPush(type, buffer, { delta, bytes: undefined, from: undefined, life: 0 }, version.seen)
       version = next
     }
-    expect(bufferInterval(type, buffer, 1, reader('bob'), 120_000)[0]?.upTo).toBe(3)
+    expect(bufferInterval(type, buffer, 1, reader('bob'), 120_000).interval?.upTo).toBe(3)
     expect(encoded).toEqual([2])
   })
 
   test('but many short ones are one message', () => {
-    expect(bufferInterval(Notes, typed(200, 10), 1, reader('bob'), 1000)[0]?.upTo).toBeGreaterThan(100)
+    expect(bufferInterval(Notes, typed(200, 10), 1, reader('bob'), 1000).interval?.upTo).toBeGreaterThan(100)
   })
 })
 

@@ -85,7 +85,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
         const { buffer, peers } = syncOf(state, of)
         for (const [peer, { inbox }] of peers) {
           const reader = { peer, life: inbox?.life ?? 0, seen: emptyContext() }
-          const [interval] = bufferInterval(Page as AnyCrdt, buffer, message.from, reader, 1e6)
+          const { interval } = bufferInterval(Page as AnyCrdt, buffer, message.from, reader, 1e6)
           if (interval?.bytes !== undefined && !interval.isWhole)
             return { ...effect, message: { ...message, bytes: interval.bytes, brief: undefined } }
         }
