@@ -1,4 +1,4 @@
-/** What the peers of earlier releases lack. All of it came with handshake level 6, together with transfers. */
+/** Tests for the row messages that earlier releases lack. All came with handshake level 6, as transfers did. */
 
 import { knowsTransfers } from '../base/traffic'
 import { findContact } from '../kernel/outbox-context'

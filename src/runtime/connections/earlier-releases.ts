@@ -1,5 +1,5 @@
 /**
- * What connections know about earlier releases. `link.ts` sends a peer only the frames of its level, and
+ * The differences between releases on a connection. `link.ts` sends a peer only the frames of its level, and
  * `old-clients.ts` refuses those that cannot be served.
  */
 

@@ -3,7 +3,7 @@
 import { roomNameIn } from '../persistence/identity'
 import type { Link } from './link'
 
-/** Returns why the release of a link's peer is too old, or undefined if it is not. */
+/** Returns the reason to refuse the release of a link's peer, or undefined if there is none. */
 export function whyTooOld({ given, knowsPermissions, level, setup }: Link): string | undefined {
   // It would take hidden fields for missing ones.
   if (!knowsPermissions && (Array.isArray(given?.read) || given?.history === false))
