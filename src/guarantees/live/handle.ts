@@ -85,7 +85,8 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     const { calls, copies } = context.state<Partial<WithStrong>>().strong?.rows ?? {}
     const isRecent = (atMs = -Infinity): boolean => context.clock.monotonicMs() - atMs < checkMs
     if (register !== key && isRecent(copies?.get(register)?.aliveMs)) return true
-    return isRecent(calls?.find(({ request }) => request.key === register)?.queuedMs)
+    const call = calls?.find(({ request }) => request.key === register)
+    return call?.state !== 'waiting' && isRecent(call?.queuedMs)
   }
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
@@ -122,7 +123,9 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
   let isAsking = false
 
   function onAnswer(now: string | undefined, reason?: string): void {
-    ;[revision, problem, answeredMs] = [now, reason, clock.monotonicMs()]
+    revision = now
+    problem = reason
+    answeredMs = clock.monotonicMs()
     watchers.notify()
   }
 
@@ -369,8 +372,16 @@ function follow<V>(
     cancel()
     triedAt = at
     endedMs = clock.monotonicMs()
-    if (outcome.kind === 'ok') [last, readAt, failure, failures] = [outcome, at, undefined, 0]
-    else [readAt, failure, failures] = [undefined, outcome.reason, failures + 1]
+    if (outcome.kind === 'ok') {
+      last = outcome
+      readAt = at
+      failure = undefined
+      failures = 0
+    } else {
+      readAt = undefined
+      failure = outcome.reason
+      failures++
+    }
     if (isReading) return
     if (mark() !== at) readAfter(pauseMs)
     else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))

@@ -18,6 +18,7 @@ import {
   nothingSaved,
   readRegister,
   recordsByKey,
+  type StoredRegister,
   topOf,
   withoutDiffs,
   writeRegister,
@@ -37,7 +38,7 @@ export interface KeepRequest {
 
 /** The saved values by field. The record format has Paxos ballots, whose counters hold the stamps here. */
 export interface WithLastValues {
-  lastValues: OrderedMap<readonly [StrongAcceptor, SavedRegister]>
+  lastValues: OrderedMap<StoredRegister>
   /** The stamps of the latest deletions, so that other tabs do not return those values. They are not saved. */
   deletedValues: ReadonlyMap<string, number>
 }
@@ -49,12 +50,12 @@ const deletionsMax = 256
 
 /** Returns the entries that were saved for a field. */
 export function lastValueOf({ lastValues }: Partial<WithLastValues>, field: string): RegisterValue | undefined {
-  return lastValues?.get(field)?.[0].value?.value
+  return lastValues?.get(field)?.acceptor.value?.value
 }
 
 /** Returns the stamp of a field's value or deletion, or 0. */
 export function stampOf({ lastValues, deletedValues }: Partial<WithLastValues>, field: string): number {
-  return lastValues?.get(field)?.[0].accepted.counter ?? deletedValues?.get(field) ?? 0
+  return lastValues?.get(field)?.acceptor.accepted.counter ?? deletedValues?.get(field) ?? 0
 }
 
 /** Deletes a value in all tabs. */
@@ -69,7 +70,7 @@ export function dropLastValue(context: Context, field: string, stamp: number = c
 export function erase(
   context: Context,
   field: string,
-  saved: SavedRegister | undefined = context.lastValues.get(field)?.[1],
+  saved: SavedRegister | undefined = context.lastValues.get(field)?.saved,
 ): void {
   if (saved === undefined) return
   for (const { key } of [{ key: prefix + field }, ...withoutDiffs(prefix, field, saved)])
@@ -90,7 +91,7 @@ export function loadLastValues(context: Context, { records }: NodeStart): void {
 }
 
 export function keepLastValue(context: Context, { field, data, stamp = stampOf(context, field) }: KeepRequest): void {
-  const [before, saved = nothingSaved] = context.lastValues.get(field) ?? []
+  const { acceptor: before, saved = nothingSaved } = context.lastValues.get(field) ?? {}
   const isKnown = before !== undefined && changedData(before.value?.value, data).length === 0
   if (isKnown || isHidden(context.partial.denied, mapOf(field))) return
   const last = before?.accepted.counter ?? 0
@@ -100,9 +101,9 @@ export function keepLastValue(context: Context, { field, data, stamp = stampOf(c
     context.deletedValues = new Map([...context.deletedValues].filter(([name]) => name !== field))
   const ballot = ballotOf(Math.max(stamp, last + 1), '')
   const after: StrongAcceptor = { promised: ballot, accepted: ballot, value: { ...emptyCasState(), value: data } }
-  const [changes, next] = writeRegister(prefix, field, saved, before?.value, after)
+  const { changes, saved: next } = writeRegister(prefix, field, saved, before?.value, after)
   for (const { key, value } of changes) persist(context, key, value)
-  context.lastValues = context.lastValues.with(field, [after, next])
+  context.lastValues = context.lastValues.with(field, { acceptor: after, saved: next })
 }
 
 /** Deletes the values of the fields that this store may no longer read. */

@@ -13,7 +13,7 @@ import type { MembersMessage, NodeMessage } from '../../protocol/wire/node-messa
 import { changeBy } from './operations'
 import { askFor, type Epochs, sendMembers } from './part'
 
-export const epochs: Epochs = { receiveLater, look, refusesRemoved }
+export const epochs: Epochs = { receiveLater, look, interceptRemoved }
 
 /** Adopts a later member list. It is saved before any answer of its epoch is sent. */
 export function adopt(context: StepContext, members: Members, from: string = context.self): boolean {
@@ -74,10 +74,10 @@ function look(context: StepContext): void {
 }
 
 /**
- * Returns true if a removed member's message is dropped. The sender receives the current member list, unless it sent a
+ * Intercepts a removed member's message, and returns true if it is dropped. The sender receives the current member list, unless it sent a
  * list itself: two removed members would answer each other forever.
  */
-function refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
+function interceptRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
   const received = message as MembersMessage
   if (received.to === 'members' && 'members' in received) return received.members.epoch <= context.members.epoch
   note(context, 'removed member refused')

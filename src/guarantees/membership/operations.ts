@@ -152,53 +152,59 @@ export function countRun(context: StepContext): number {
   return runs
 }
 
-/** Refuses a request for a field that this node may not read, as the members would. Returns false for any other. */
-export function isHiddenRequest(
+/** Returns true if this node may read none of the fields of a key. */
+export const isHiddenFromSelf = (context: StepContext, groups: Groups, key: string): boolean =>
+  hidesAll(groups, key, context.partial.denied)
+
+/** Refuses this node's own request for a hidden key, as the members would. */
+export function refuseHiddenRequest(
   context: StepContext,
   groups: Groups,
   key: string,
   { operation, isRetry }: RequestEvent<unknown>,
-): boolean {
-  if (!hidesAll(groups, key, context.partial.denied)) return false
+): void {
   const reason = `The server does not let this store read ${namesIn(groups, key)}.`
   reply(context, operation, isRetry ? unknown(operation, reason) : failed(reason))
-  return true
 }
 
-/** Denies a peer's request and returns true if the peer may read none of the register's fields. */
-export function isHiddenAsk(
+/** Returns true if a peer may read none of the fields of a key. */
+export const isHiddenFrom = (context: StepContext, groups: Groups, peer: string, key: string): boolean =>
+  hidesAll(groups, key, hiddenFor(context, peer))
+
+/** Denies a peer's request for a key that is hidden from it. */
+export function denyHiddenAsk(
   context: StepContext,
   groups: Groups,
   from: string,
-  message: Pick<DeniedMessage, 'to' | 'name'> & { readonly key?: string },
-): boolean {
-  if (message.key === undefined || !hidesAll(groups, message.key, hiddenFor(context, from))) return false
+  { to, name, key }: Pick<DeniedMessage, 'to' | 'name'> & { readonly key: string },
+): void {
   note(context, 'ask for a hidden field')
-  deny(context, from, message.to, message.name, `This store may not read ${namesIn(groups, message.key)}.`)
-  return true
+  deny(context, from, to, name, `This store may not read ${namesIn(groups, key)}.`)
 }
 
 const namesIn = (groups: Groups, key: string): string => fieldsIn(groups, key).join(', ')
 
 /**
- * Returns true if a request is from another epoch, and so must not be answered. The outdated node then receives the
- * later member list, and the sender retries.
+ * Reacts to a request from another epoch, which must not be answered. The outdated node receives the later member list,
+ * and the sender retries.
  */
-export function rejectsOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
-  const { members } = context
-  if (epoch === members.epoch) return false
-  note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
-  if (epoch < members.epoch) sendMembers(context, from)
+export function reconcileEpochs(context: StepContext, from: string, epoch: number): void {
+  const isEarlier = epoch < context.members.epoch
+  note(context, isEarlier ? 'ask of an earlier epoch' : 'ask of a later epoch')
+  if (isEarlier) sendMembers(context, from)
   else askFor(context, from)
-  return true
 }
 
-/** Holds a request back while this member checks whether it lost data. Returns false if it can be answered now. */
-export function isDeferred(context: StepContext, from: string, message: NodeMessage): boolean {
+/** Returns true if a request is from the current epoch, and this member is not checking whether it lost data. */
+export const canAnswerNow = ({ members, voting }: StepContext, epoch: number): boolean =>
+  epoch === members.epoch && voting.deferred === undefined
+
+/** Handles a request that cannot be answered now. One from the current epoch is held back, if there is room. */
+export function postponeRequest(context: StepContext, from: string, epoch: number, message: NodeMessage): void {
   const { deferred } = context.voting
-  if (deferred !== undefined && deferred.length < operationsMaxDefault)
+  if (epoch !== context.members.epoch) reconcileEpochs(context, from, epoch)
+  else if (deferred !== undefined && deferred.length < operationsMaxDefault)
     setVoting(context, { deferred: [...deferred, { from, message }] })
-  return deferred !== undefined
 }
 
 /**

@@ -17,7 +17,7 @@ import { closeRequest } from './in-transit'
 export interface Epochs {
   receiveLater(context: StepContext, changeFilter: ChangeFilter | undefined, from: string, later: Members): void
   look(context: StepContext): void
-  refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean
+  interceptRemoved(context: StepContext, from: string, message: NodeMessage): boolean
 }
 
 /** The interval for polling peers for a later epoch, and for resuming an unfinished change of members. */
@@ -39,7 +39,7 @@ export function membershipPart(
     start: schedulePoll,
     request: (context, event) => partFor(context, 'strong')?.request?.(context, event),
     refuses: (context, from, message) =>
-      context.members.removed.includes(from) && epochs().refusesRemoved(context, from, message),
+      context.members.removed.includes(from) && epochs().interceptRemoved(context, from, message),
     message(context, from, message) {
       const { members } = context
       // A peer ignores the requests of another epoch, and sends one of these messages instead.

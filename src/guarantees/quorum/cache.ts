@@ -233,17 +233,17 @@ export function repairFor(
 }
 
 /**
- * Counts a read that would repair a member in the background, and returns true if it should.
+ * Counts a read that would repair a member in the background, and returns `due` if it should.
  *
  * A repair that has no effect is repeated with exponential backoff, counted in reads. A reader that may not write would
  * otherwise send the same changes after each read.
  */
-export function startsRepair(context: QuorumContext, key: string, member: string, { seen }: Version): boolean {
+export function countRepair(context: QuorumContext, key: string, member: string, { seen }: Version): 'due' | 'skipped' {
   const last = lastAnswer(context, key, member)
-  if (last === undefined) return true
+  if (last === undefined) return 'due'
   const before = last.offered && !contextLeq(last.offered.seen, last.seen) ? last.offered : { seen, reads: 0 }
   putMember(context, key, member, { ...last, offered: { ...before, reads: before.reads + 1 } })
-  return (before.reads & (before.reads + 1)) === 0
+  return (before.reads & (before.reads + 1)) === 0 ? 'due' : 'skipped'
 }
 
 /** Notes that a member may no longer have the version that it last answered with. */

@@ -11,10 +11,11 @@ import { membersKey } from '../../protocol/base/members'
 import { sizeAmong } from '../../schema/fields/quorum'
 import { outlineOf } from '../../types/shape'
 import { layoutAt } from '../membership/field-types'
+import { numberMark } from '../membership/numbered-records'
 import { hasVote, isVoter } from '../membership/operations'
 import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
 import { copiesOf, ifReadable } from './copy'
-import { loadCopy, logMark } from './records'
+import { loadCopy } from './records'
 import { copyAt, type FieldRecords, type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
 
 const hostedMax = 1024
@@ -44,7 +45,7 @@ export function hostedFor(context: QuorumContext, from: string, { key, terms }: 
   // Refuses a field whose reads need more than a majority. It could not be transferred while a member is dead, which
   // would block that member's removal even after the field has left all schemas.
   if (sizeAmong(terms.read, members) > sizeAmong('majority', members)) return undefined
-  const isKey = key !== membersKey && !key.startsWith(logMark) && key.length <= 256 && isWellFormed(key)
+  const isKey = key !== membersKey && !key.startsWith(numberMark) && key.length <= 256 && isWellFormed(key)
   return isKey && !context.damaged.includes(recordPrefix + key) ? host(context, key, terms) : undefined
 }
 

@@ -14,7 +14,17 @@ import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import { closeRequest } from '../membership/in-transit'
-import { answeredRun, isHiddenAsk, isHiddenRequest, isVoter, type RunTimer, runOf } from '../membership/operations'
+import { numberMark } from '../membership/numbered-records'
+import {
+  answeredRun,
+  denyHiddenAsk,
+  isHiddenFrom,
+  isHiddenFromSelf,
+  isVoter,
+  type RunTimer,
+  refuseHiddenRequest,
+  runOf,
+} from '../membership/operations'
 import { sweepPins } from '../membership/pins'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
@@ -34,7 +44,6 @@ import {
 import { copiesOf } from './copy'
 import { fieldOf } from './hosted'
 import { proxyWorkFor } from './proxy'
-import { logMark } from './records'
 import {
   answerRequest,
   dropDamagedCopies,
@@ -75,8 +84,8 @@ export function quorumPart(
       'Rename the field.'
     )
   })
-  invariant(!keys.some(key => key.startsWith(logMark)), 'argument', () => {
-    return `Node: the key of a quorum field cannot start with ${show(logMark)}. Rename the field.`
+  invariant(!keys.some(key => key.startsWith(numberMark)), 'argument', () => {
+    return `Node: the key of a quorum field cannot start with ${show(numberMark)}. Rename the field.`
   })
   const data = new Map(
     Object.entries(fields).map(([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }]),
@@ -90,11 +99,15 @@ export function quorumPart(
     codec: quorumCodec,
     start: (context, event) => loadCopies(context, settings, event),
     request(context, event) {
-      if (!isHiddenRequest(context, groups, event.request.key, event)) requestQuorum(context, settings, event)
+      const { key } = event.request
+      if (isHiddenFromSelf(context, groups, key)) refuseHiddenRequest(context, groups, key, event)
+      else requestQuorum(context, settings, event)
     },
     cancel: (context, id) => cancelQuorum(context, settings, id),
     message(context, from, message) {
-      if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
+      if ('key' in message && isHiddenFrom(context, groups, from, message.key))
+        denyHiddenAsk(context, groups, from, message)
+      else receiveQuorum(context, settings, from, message)
       sendHeld(context, from)
       sendWaitingReads(context, data, from)
     },

@@ -11,27 +11,26 @@ import { persist, persistVote } from '../../protocol/kernel/effects'
 import { schemasOf } from '../../protocol/state/schema-state'
 import { ForkedReplicaError } from '../../replica/chain'
 import type { Schemas } from '../../types/contract'
+import { numberedRecord, numberMark } from '../membership/numbered-records'
 import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, extended, type History, historyOf, type Rows } from './history'
 import { copyAt, type FieldRecords, type Kept, type QuorumContext, type QuorumField, setQuorum } from './state'
 
-/** Marks the names of log records. No field name starts with this character. */
-export const logMark = '\u0001'
 /** Each record counts as this large at least, which limits their number. */
 const recordBytesMin = 512
 
-const logName = (key: string, number: number): string => `${recordPrefix}${logMark}${number} ${key}`
+const logName = (key: string, number: number): string => numberedRecord(recordPrefix, key, number)
 
 /** Returns the key of the field that a record belongs to; undefined for a record of another part. */
 export function fieldOfRecord(name: string): string | undefined {
   if (!name.startsWith(recordPrefix)) return undefined
-  return name.slice(name.startsWith(recordPrefix + logMark) ? name.indexOf(' ') + 1 : recordPrefix.length)
+  return name.slice(name.startsWith(recordPrefix + numberMark) ? name.indexOf(' ') + 1 : recordPrefix.length)
 }
 
 /** Returns the copy or the changes in a record. Throws `DecodeError`. */
 export function copiesIn({ decode }: Copies, name: string, bytes: Uint8Array, schemas: Schemas | undefined): Copy[] {
-  const encoded = name.startsWith(recordPrefix + logMark) ? decodeLog(bytes) : [decodeRecord(bytes).copy]
+  const encoded = name.startsWith(recordPrefix + numberMark) ? decodeLog(bytes) : [decodeRecord(bytes).copy]
   return encoded.map(each => decode(each, {}, schemas))
 }
 
@@ -109,8 +108,10 @@ export function loadCopy(
       if (error instanceof DecodeError || error instanceof ForkedReplicaError) return error
       throw error
     }
-    if (number < 0) [room, terms] = [bytes.length, JSON.stringify(decodeRecord(bytes).terms)]
-    else room -= costOf(bytes)
+    if (number < 0) {
+      room = bytes.length
+      terms = JSON.stringify(decodeRecord(bytes).terms)
+    } else room -= costOf(bytes)
   }
   hold(context, key, held, { records: records.size - 1, room, terms })
   return undefined

@@ -21,11 +21,11 @@ import { sizeAmong } from '../../schema/fields/quorum'
 import { typeConflict } from '../membership/field-types'
 import {
   abstains,
+  canAnswerNow,
   dropDamaged,
   hasVote,
-  isDeferred,
   noteDamaged,
-  rejectsOtherEpoch,
+  postponeRequest,
   sendRefusal,
 } from '../membership/operations'
 import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
@@ -161,7 +161,10 @@ export interface QuorumSettings {
 /** Answers a read or write from a peer, or from this node itself. */
 export function answerRequest(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
-  if (rejectsOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
+  if (!canAnswerNow(context, epoch)) {
+    postponeRequest(context, from, epoch, ask)
+    return
+  }
   const field = settings.data.get(key) ?? hostedFor(context, from, ask)
   const { members, quorum, voting } = context
   const isServed = !quorum.lost.includes(key) && hasVote(context)

@@ -5,7 +5,7 @@ import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAnswer, QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import { isVoter } from '../membership/operations'
-import { type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor, startsRepair } from './cache'
+import { countRepair, type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor } from './cache'
 import type { ChangesMessage, CopyAsk, QuorumMessage } from './codec'
 import type { Copy, PreparedWrite } from './copy'
 import { noVersion, type Rows } from './history'
@@ -51,7 +51,7 @@ export function requestMessage(
   // A transfer during a change of members sends whole copies, because a member may have lost the version that it last
   // reported.
   if (history !== undefined && work.kind !== 'transfer') {
-    if (declared.repair === 'background' && !startsRepair(context, key, to, history)) return undefined
+    if (declared.repair === 'background' && countRepair(context, key, to, history) === 'skipped') return undefined
     const repair = repairFor(context, key, to, history)
     const changes = repair && encodeChanges(copies, repair.changes)
     if (repair && changes) return { ...about, kind: 'repair', base: repair.base, copies: changes }

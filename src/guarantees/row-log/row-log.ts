@@ -115,7 +115,10 @@ export function extended(log: RowLog, { after, patches }: LogTail): RowLog | und
 /** Undoes patches. The snapshot must lack them. */
 export function withoutNewest(log: RowLog, count: number): RowLog {
   let { last, patchBytes } = log
-  for (let i = 0; i < count; i++) [last, patchBytes] = [last.parent as Patch, patchBytes - last.bytes.length]
+  for (let i = 0; i < count; i++) {
+    patchBytes -= last.bytes.length
+    last = last.parent as Patch
+  }
   return count === 0 ? log : new RowLog(log.snapshot, last, log.count - count, patchBytes)
 }
 

@@ -105,12 +105,13 @@ export function entryFor(
   { sent, id }: SentRows,
   now: Rows,
   held: number,
-): readonly [Uint8Array | LogTail, SentRows] {
+): { readonly entry: Uint8Array | LogTail; readonly after: SentRows } {
   if (id === 0 || held !== id) {
     const bytes = encode(type, now)
     const next = idAfter(0, bytes)
-    return [held === next ? new LogTail(held, []) : bytes, { sent: now.state, id: next }]
+    return { entry: held === next ? new LogTail(held, []) : bytes, after: { sent: now.state, id: next } }
   }
   const patch = patchBetween(type, withState(sent, now), now)
-  return [new LogTail(id, patch ? [patch] : []), { sent: now.state, id: patch ? idAfter(id, patch) : id }]
+  if (!patch) return { entry: new LogTail(id, []), after: { sent: now.state, id } }
+  return { entry: new LogTail(id, [patch]), after: { sent: now.state, id: idAfter(id, patch) } }
 }

@@ -8,11 +8,18 @@ import type { Part } from '../../protocol/kernel/part'
 import { sizeOfPart } from '../../protocol/replicated/memory-limits'
 import { type Groups, hiddenFor } from '../../protocol/state/partial-state'
 import { closeRequest } from '../membership/in-transit'
-import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
+import {
+  denyHiddenAsk,
+  isHiddenFrom,
+  isHiddenFromSelf,
+  type RunTimer,
+  refuseHiddenRequest,
+  setVoting,
+} from '../membership/operations'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { checkQueue, leaveQueues, receiveFromMember } from './clients/client-queue'
-import { servesClient } from './clients/clients'
+import { routeMessage } from './clients/clients'
 import { checkRelays } from './clients/forward'
 import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
 import { isBehindStorage, refuseOverloaded } from './consensus/deadlines'
@@ -26,10 +33,18 @@ import {
   strongTimer,
 } from './consensus/proposer'
 import { completeMessage, shortenSent } from './consensus/short-votes'
-import { carried, endReconfiguration, isTooEarly, renew, settleEnded, startTransfers } from './reconfigure'
+import {
+  carried,
+  endReconfiguration,
+  isTooEarly,
+  renew,
+  settleEnded,
+  startTransfers,
+  transferRemaining,
+} from './reconfigure'
 import { strongCodec } from './register/message-codec'
 import type { StrongMessage, StrongRequest } from './register/messages'
-import { deniesHidden, isRepeatedChange } from './register/permissions'
+import { denyHiddenData, hasHiddenData, isRepeatedChange } from './register/permissions'
 import { memoryOf, selectionsPart } from './register/register-value'
 import {
   acceptedValue,
@@ -42,7 +57,16 @@ import {
   type WithStrong,
 } from './register/state'
 import { changedData } from './register/state-diff'
-import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './rows/row-client'
+import { dropCopies } from './rows/row-cache'
+import {
+  callTimer,
+  cancelCall,
+  findMembers,
+  isForCall,
+  isRowRequest,
+  receiveForCall,
+  requestRows,
+} from './rows/row-client'
 import type { WithRowGuard } from './rows/row-server'
 
 type StrongTimer =
@@ -76,8 +100,11 @@ export function agreedPart(
     codec: strongCodec,
     start: (context, event) => loadAcceptors(context, settings, event),
     request(context, event) {
-      if (event.request.kind !== 'members' && isHiddenRequest(context, groups, event.request.key, event)) return
-      if (!requestsRows(context, settings, event)) requestStrong(context, settings, event)
+      const { request } = event
+      if (request.kind !== 'members' && isHiddenFromSelf(context, groups, request.key))
+        refuseHiddenRequest(context, groups, request.key, event)
+      else if (isRowRequest(context, event)) requestRows(context, settings, event)
+      else requestStrong(context, settings, event)
     },
     cancel: (context, id) => cancelCall(context, settings, id) ?? cancelStrong(context, id),
     message(context, from, received) {
@@ -149,7 +176,10 @@ function receive(
   from: string,
   received: StrongMessage,
 ): void {
-  if (receivesForCall(context, settings, from, received)) return
+  if (isForCall(context, received)) {
+    receiveForCall(context, settings, from, received)
+    return
+  }
   if ('key' in received && isBehindStorage(received)) {
     refuseOverloaded(context, from, received.key, received.name)
     return
@@ -163,12 +193,21 @@ function receive(
   const message = from === context.self ? received : completeMessage(context, settings, from, received)
   if (message === undefined) return
   if (!('key' in message)) receiveInWindow(context, from, message.name)
-  if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
-    if (isHiddenAsk(context, groups, from, message)) return
-    if (deniesHidden(context, from, message, acceptedValue(context, message.key))) return
-  }
-  if (servesClient(context, settings, from, message)) return
-  if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
+  const mayBeHidden = 'key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)
+  if (mayBeHidden && isHiddenFrom(context, groups, from, message.key)) denyHiddenAsk(context, groups, from, message)
+  else if (mayBeHidden && hasHiddenData(context, from, message.key, acceptedValue(context, message.key)))
+    denyHiddenData(context, from, message.name)
+  else routeMessage(context, settings, from, message, receiveConsensus)
+}
+
+function receiveConsensus(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): void {
+  if (isTooEarly(context, message)) transferRemaining(context, settings)
+  else receiveFromMember(context, settings, from, message)
 }
 
 function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {

@@ -15,7 +15,8 @@ import { setVoting } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { advance, followOwn, roundEnded } from './clients/client-queue'
 import { applyEarlyChanges } from './clients/clients'
-import { enqueueOwn, replyTo } from './consensus/proposer'
+import { enqueueOwn } from './consensus/proposer'
+import { replyTo } from './consensus/work'
 import { carriedBefore, isRenewed, membersFromJson } from './register/members-register'
 import { type StrongMessage, stateIn } from './register/messages'
 import {
@@ -128,20 +129,23 @@ export function startTransfers(
 
 /**
  * Returns true if a request would end the joint epoch before a key that this member holds was transferred. Its sender
- * may have a schema without that key. This member then starts the transfer, and ignores the request until it is resent.
+ * may have a schema without that key.
  *
  * Every majority of the old members includes a holder of each acknowledged key, so none is left behind.
  */
-export function isTooEarly(context: StrongContext, settings: StrongSettings, message: StrongMessage): boolean {
+export function isTooEarly(context: StrongContext, message: StrongMessage): boolean {
   const { members, strong } = context
   if (message.kind !== 'ask' || message.key !== membersKey || message.epoch !== members.epoch) return false
   const carried = carriedBefore(members, stateIn(message)?.value)
   if (carried === undefined) return false
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
-  if (!heldIn(context).some(isLeft)) return false
+  return heldIn(context).some(isLeft)
+}
+
+/** Starts the transfers that a request came too early for. The request is ignored until it is resent. */
+export function transferRemaining(context: StrongContext, settings: StrongSettings): void {
   note(context, 'more to carry over')
   startTransfers(context, settings, [])
-  return true
 }
 
 /** Ends the joint epoch, once all keys are transferred. */

@@ -50,7 +50,8 @@ test('a resumed selection has the current rows and no hidden one, whichever answ
     fc.property(fc.array(fc.tuple(edits, fc.boolean())), steps => {
       let [all] = change(type, replica(type, 'strong'), map => map.set('a', 'row a'), { now: 1 })
       const first = { id: 0, sent: champOf([]) }
-      let answer = sentAnswer(first, ...entryFor(type, first, readable(all), 0))
+      const whole = entryFor(type, first, readable(all), 0)
+      let answer = sentAnswer(first, whole.entry, whole.after)
       let held: RowLog | undefined
       for (const [at, [changes, arrives]] of steps.entries()) {
         for (const [key, isShown] of changes)

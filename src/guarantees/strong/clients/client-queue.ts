@@ -20,8 +20,9 @@ import { capSize, timeOf } from '../../membership/operations'
 import { roundTripMs } from '../../membership/round-trips'
 import { answerVoteRequest } from '../consensus/acceptor'
 import { isExpiring, refuseOverloaded } from '../consensus/deadlines'
-import { enqueueOwn, isOwnChange, receiveStrong, startNext } from '../consensus/proposer'
+import { enqueueOwn, isOwnChange, startNext } from '../consensus/proposer'
 import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from '../consensus/proxies'
+import { receiveStrong } from '../consensus/responses'
 import { queuedNoticeMs } from '../consensus/retries'
 import { membersIn } from '../register/members-register'
 import {
@@ -35,7 +36,7 @@ import {
   stateIn,
   writerOf,
 } from '../register/messages'
-import { deniesHidden } from '../register/permissions'
+import { denyHiddenData, hasHiddenData } from '../register/permissions'
 import type { RegisterValue } from '../register/register-value'
 import {
   acceptorOf,
@@ -114,13 +115,18 @@ function scheduleCheck(context: StrongContext, key: string, afterMs = checkMs): 
   setTimer(context, ['strong', 'queue', key], afterMs)
 }
 
-/** Adds a client's request to the queue. Returns false for a duplicate. */
-export function enter(context: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
-  const { from, name } = client
-  const { waiting, holder, early, readers, newest, again } = queueOf(context, key)
+/** Returns true if the queue has this request already. */
+export function isDuplicate(context: StrongContext, key: string, { from, name }: QueuedClient): boolean {
+  const { holder } = queueOf(context, key)
   const isRepeated = (each: QueuedClient) => repeats(from, name, each)
-  if (pendingClients(context, key).some(isRepeated) || (holder && !holder.isInterrupted && isRepeated(holder)))
-    return false
+  if (pendingClients(context, key).some(isRepeated)) return true
+  return holder !== undefined && !holder.isInterrupted && isRepeated(holder)
+}
+
+/** Adds a client's request to the queue. */
+export function enter(context: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): void {
+  const { from } = client
+  const { waiting, holder, early, readers, newest, again } = queueOf(context, key)
   // The cached state is stale if this member has accepted another since. It can be dropped while no client builds on
   // it.
   const held = acceptorOf(context, key)?.value
@@ -139,7 +145,6 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
     })
   }
   setQueue(context, key, others)
-  return true
 }
 
 /** Handles another member's message, and tracks which member is running rounds for its clients. */
@@ -238,7 +243,7 @@ function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient
 }
 
 /** Records how long a client took to answer, within its turn or after it. */
-export function turnTaken(context: StrongContext, key: string, from: string, isTurn: boolean): void {
+export function recordTurnTime(context: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(context, key)
   const late = slow.get(from)
   const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
@@ -352,7 +357,7 @@ export function followOwn(context: StrongContext, { run, outcome }: Ended): void
   if (!hasQueue(context, key)) return
 
   // A state from a leader omits most recorded operations, so clients cannot build on it.
-  const agreed = run.proxies === undefined ? agreedState(outcome) : undefined
+  const agreed = run.route.kind === 'direct' ? agreedState(outcome) : undefined
   // Changes sent without a turn wait for a round, which starts only while no state is known.
   if (isIdle(context, key) && queueOf(context, key).early.length === 0) resetQueueState(context, key, agreed)
   advance(context, key, run.work.kind === 'update' && !runningOn(context, key))
@@ -447,7 +452,10 @@ function answer(context: StrongContext, client: QueuedClient, response: StrongAn
 /** Sends a state with only two recorded operations: the client's own, and the newest, which identifies the state. */
 function sendState(context: StrongContext, key: string, client: QueuedClient, state: CasState<RegisterValue>): void {
   const { name } = client
-  if (deniesHidden(context, senderOf(client), { key, name }, state.value)) return
+  if (hasHiddenData(context, senderOf(client), key, state.value)) {
+    denyHiddenData(context, senderOf(client), name)
+    return
+  }
   const writer = writerOf(name)
   const last = state.rows.at(-1)
   // The result of another writer may come from a hidden field.

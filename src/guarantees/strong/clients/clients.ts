@@ -10,7 +10,7 @@
 import type { ChangeFilter } from '../../../protocol/base/change-filter'
 import { membersKey } from '../../../protocol/base/members'
 import { applyOnce, type CasRow, type CasState } from '../../../quorum/protocols/cas-state'
-import { hasVote, isVoter, rejectsOtherEpoch, timeOf } from '../../membership/operations'
+import { hasVote, isVoter, reconcileEpochs, timeOf } from '../../membership/operations'
 import { deadlineOf } from '../consensus/deadlines'
 import { rejectChange, type StrongMessage, signal, writerOf } from '../register/messages'
 import { checkChange, classifyProposal, isReadOnly } from '../register/permissions'
@@ -24,32 +24,51 @@ import {
   type StrongSettings,
   setQueue,
 } from '../register/state'
-import { advance, enter, refuse, turnTaken, withdrawRequest } from './client-queue'
-import { forwardsAnswer, forwardsRequest } from './forward'
+import { advance, enter, isDuplicate, recordTurnTime, refuse, withdrawRequest } from './client-queue'
+import { answeredRelay, forwardAnswer, forwardRequest, isForwardable, routeRequest } from './forward'
 
-/** Handles a client's message. Returns false for any other message. */
-export function servesClient(
+type Request = Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>
+
+/** Routes a message about whole registers. Only what concerns no client goes on to `toConsensus`. */
+export function routeMessage(
   context: StrongContext,
   settings: StrongSettings,
   from: string,
   message: StrongMessage,
-): boolean {
-  const { running, waiting } = context.strong
+  toConsensus: (context: StrongContext, settings: StrongSettings, from: string, message: StrongMessage) => void,
+): void {
   const isFromMember = isVoter(context, from)
-  if (message.kind === 'refusal' && (withdrawRequest(context, from, message.name) || !isFromMember)) return true
-  if (forwardsAnswer(context, from, message) || forwardsRequest(context, settings, from, message)) return true
-  // Earlier releases send `ask` to all members. They could use only one member's turn, so they get none.
-  const asksAll = message.kind === 'ask'
-  if (!('ask' in message) || (asksAll && isFromMember)) return false
+  if (message.kind === 'refusal') {
+    const wasQueued = withdrawRequest(context, from, message.name)
+    if (wasQueued || !isFromMember) return
+  }
+  const relay = answeredRelay(context, from, message)
+  if (relay !== undefined) forwardAnswer(context, relay, message)
+  else if (message.kind === 'proxy ask') {
+    const to = isForwardable(context, settings, from, message) ? routeRequest(context, message) : undefined
+    if (to === undefined) serveClient(context, settings, from, message)
+    else forwardRequest(context, settings, from, to, message)
+  } else if (message.kind === 'ask' && !isFromMember) serveClient(context, settings, from, message)
+  else toConsensus(context, settings, from, message)
+}
+
+/** Queues a client's request at this member. `from` is the client, or the member that has forwarded it. */
+function serveClient(context: StrongContext, settings: StrongSettings, from: string, message: Request): void {
+  const { running, waiting } = context.strong
   const { epoch, key, name, ask } = message
-  if (rejectsOtherEpoch(context, from, epoch)) return true
+  if (epoch !== context.members.epoch) {
+    reconcileEpochs(context, from, epoch)
+    return
+  }
   const isKnown = key === membersKey || settings.keys.includes(key)
   if (!isKnown || !hasVote(context) || running.length + waiting.length >= settings.operationsMax) {
     signal(context, from, 'refusal', name)
-    return true
+    return
   }
+  // Earlier releases send `ask` to all members. They could use only one member's turn, so they get none.
+  const asksAll = message.kind === 'ask'
   if (asksAll) signal(context, from, 'proxy offer', name)
-  const via = isFromMember ? from : undefined
+  const via = isVoter(context, from) ? from : undefined
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
   // A forwarded client is known only by its writer id.
@@ -63,14 +82,14 @@ export function servesClient(
     sinceMs: timeOf(context),
     deadlineAtMs: deadlineOf(context, message),
   }
-  if (!enter(context, key, client, ask.kind)) return true
+  if (isDuplicate(context, key, client)) return
+  enter(context, key, client, ask.kind)
   if (ask.kind === 'accept') {
     // A client that skips `prepare` builds on its last change, which was agreed on.
     const isAgreed = asksAll || name.call === 1
     addProposal(context, settings, key, client, ask.value, isAgreed)
   }
   advance(context, key)
-  return true
 }
 
 /**
@@ -81,7 +100,7 @@ function getsNoTurn(
   context: StrongContext,
   changeFilter: ChangeFilter | undefined,
   from: string,
-  { key, name, ask }: Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>,
+  { key, name, ask }: Request,
 ): boolean {
   if (ask.kind !== 'prepare' || name.call > 1) return false
   return isReadOnly(changeFilter, key, from, acceptedValue(context, key))
@@ -112,7 +131,7 @@ function addProposal(
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const { newest: found, holder } = queue
   const isTurn = holder?.from === from && holder.name.attempt === name.attempt && holder.name.call === name.call - 1
-  turnTaken(context, key, from, isTurn)
+  recordTurnTime(context, key, from, isTurn)
   if (found === undefined) {
     if (isAgreed) setQueue(context, key, { early: [...queue.early, { ...client, asked }] })
     else refuse(context, key, client)

@@ -19,7 +19,7 @@ import { sendNow } from '../../membership/send-window'
 import { deadlineOf, withDeadline } from '../consensus/deadlines'
 import { queuedNoticeMs } from '../consensus/retries'
 import { rejectChange, requestReread, type StrongMessage, signal } from '../register/messages'
-import { classifyProposal, deniesHidden, filteredChange, isReadOnly } from '../register/permissions'
+import { classifyProposal, denyHiddenData, filteredChange, hasHiddenData, isReadOnly } from '../register/permissions'
 import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from '../register/state'
 
 /** The minimum time without an answer after which a member counts as silent. */
@@ -33,57 +33,95 @@ const checksMax = 1
 
 type ProxyRequest = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 
+/** What becomes of a request after the change filter. */
+type Verdict =
+  | { readonly kind: 'forward'; readonly request: ProxyRequest }
+  /** It builds on an outdated state. */
+  | { readonly kind: 'reread' }
+  | { readonly kind: 'reject'; readonly reason: string }
+
 const relayOf = ({ operation, attempt }: ProxyRequest['name']) => `${operation} ${attempt}`
 
-/** Returns true if a client's request was forwarded, or answered here instead. */
-export function forwardsRequest(
-  context: StrongContext,
-  { changeFilter, keys }: StrongSettings,
+/** Returns true for a client's request that this member may pass on to another member. */
+export function isForwardable(
+  { members, self, strong }: StrongContext,
+  { keys }: StrongSettings,
   from: string,
-  message: StrongMessage,
+  { epoch, key, name }: ProxyRequest,
 ): boolean {
-  const { members, self, strong } = context
   const voters = votersOf(members)
-  if (message.kind !== 'proxy ask' || voters.includes(from) || !voters.includes(self)) return false
-  if (message.epoch !== members.epoch || !keys.includes(message.key)) return false
-  const { name } = message
+  if (voters.includes(from) || !voters.includes(self) || epoch !== members.epoch || !keys.includes(key)) return false
+  // Otherwise the client began at another member, which was silent.
+  return name.call <= 1 || strong.relays.has(relayOf(name))
+}
+
+/**
+ * Chooses the member that serves a request: the first that is reachable and not silent. Returns undefined for this
+ * member, which then forgets the request's relay.
+ */
+export function routeRequest(context: StrongContext, { name }: ProxyRequest): string | undefined {
+  const { members, self, strong } = context
   const id = relayOf(name)
   const before = strong.relays.get(id)
-  // The client began at another member, which was silent.
-  if (before === undefined && name.call > 1) return false
   const now = timeOf(context)
-  const isSilent =
-    before !== undefined &&
-    !before.isAnswered &&
-    !isLineBusy(context, before.to) &&
-    now - before.sinceMs >= answerWaitMs(context, [before.to], 0, silentMs)
-  const avoided = new Map(
-    isSilent ? [...strong.avoided, [before.to, now + avoidMs(context, before.to)]] : strong.avoided,
-  )
-  const { sync } = context.eventual
-  const to = voters.find(name => name === self || (isReachable(sync, name) && (avoided.get(name) ?? 0) <= now))
+  const avoided = new Map(strong.avoided)
+  if (before !== undefined && isSilent(context, before)) {
+    note(context, 'client served here, since another member is silent')
+    avoided.set(before.to, now + avoidMs(context, before.to))
+  }
+  const isUsable = (member: string): boolean =>
+    isReachable(context.eventual.sync, member) && (avoided.get(member) ?? 0) <= now
+  const to = votersOf(members).find(member => member === self || isUsable(member))
+  if (to !== undefined && to !== self) {
+    setStrong(context, { avoided })
+    return to
+  }
   const relays = new Map(strong.relays)
   relays.delete(id)
-  if (isSilent) note(context, 'client served here, since another member is silent')
-  if (to === undefined || to === self) {
-    setStrong(context, { relays, avoided })
-    return false
-  }
-  const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
-  if (passed !== undefined) {
-    // A client that must reread keeps its relay (the record of its forwarded request), so that its next request joins
-    // the shared queue.
+  setStrong(context, { relays, avoided })
+  return undefined
+}
+
+const isSilent = (context: StrongContext, { isAnswered, to, sinceMs }: Relay): boolean =>
+  !isAnswered && !isLineBusy(context, to) && timeOf(context) - sinceMs >= answerWaitMs(context, [to], 0, silentMs)
+
+/** Forwards a client's request to a member, unless the change filter has it answered here. */
+export function forwardRequest(
+  context: StrongContext,
+  { changeFilter }: StrongSettings,
+  from: string,
+  to: string,
+  message: ProxyRequest,
+): void {
+  const { name } = message
+  const id = relayOf(name)
+  const before = context.strong.relays.get(id)
+  const verdict = verdictOn(context, changeFilter, from, message, before)
+  const relays = new Map(context.strong.relays)
+  relays.delete(id)
+  if (verdict.kind !== 'reject') {
+    // A client that must reread keeps its relay, so that its next request joins the shared queue.
     const isRead = message.ask.ballot.counter === 0
-    const isAnswered = passed === 'outdated'
-    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: now, looks: 0, given: before?.given })
+    const isAnswered = verdict.kind === 'reread'
+    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: timeOf(context), looks: 0, given: before?.given })
     capSize(relays, relaysMax)
   }
-  setStrong(context, { relays, avoided })
-  if (typeof passed === 'object') {
-    sendNow(context, to, withDeadline(context, to, passed, { answerByMs: deadlineOf(context, passed) }))
-    scheduleCheck(context)
-  } else if (before !== undefined) withdraw(context, before)
-  return true
+  setStrong(context, { relays })
+  switch (verdict.kind) {
+    case 'forward': {
+      const { request } = verdict
+      sendNow(context, to, withDeadline(context, to, request, { answerByMs: deadlineOf(context, request) }))
+      scheduleCheck(context)
+      return
+    }
+    case 'reread':
+      requestReread(context, from, name)
+      break
+    case 'reject':
+      rejectChange(context, from, name, verdict.reason)
+      break
+  }
+  if (before !== undefined) withdraw(context, before)
 }
 
 function scheduleCheck(context: StrongContext): void {
@@ -115,42 +153,37 @@ export function checkRelays(context: StrongContext): void {
   if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) scheduleCheck(context)
 }
 
-/**
- * Applies the change filter, and returns the message to forward. If the client must reread (`outdated`) or is denied
- * (undefined), it is answered here.
- */
-function permitted(
+/** Applies the change filter to a request. */
+function verdictOn(
   context: StrongContext,
-  changeFilter: ChangeFilter,
+  changeFilter: ChangeFilter | undefined,
   from: string,
   message: ProxyRequest,
   before: Relay | undefined,
-): ProxyRequest | 'outdated' | undefined {
+): Verdict {
+  const unchanged: Verdict = { kind: 'forward', request: message }
+  if (changeFilter === undefined) return unchanged
   const { key, name, ask } = message
   const held = acceptorOf(context, key)?.value
   if (ask.kind === 'prepare') {
     const isRead = name.call === 1 && isReadOnly(changeFilter, key, from, held?.value)
-    return isRead ? { ...message, ask: { ...ask, ballot: noBallot } } : message
+    return isRead ? { kind: 'forward', request: { ...message, ask: { ...ask, ballot: noBallot } } } : unchanged
   }
   // A client that skips `prepare` builds on its last change, which this member usually has too.
   const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
   const standing = found && classifyProposal(ask.value, name, found)
-  if (found === undefined || standing === 'outdated') {
-    requestReread(context, from, name)
-    return 'outdated'
-  }
-  if (standing !== 'next') return message
+  if (found === undefined || standing === 'outdated') return { kind: 'reread' }
+  if (standing !== 'next') return unchanged
   const { data, reason } = filteredChange(context, changeFilter, {
     key,
     from,
     found: found.value,
     asked: ask.value.value,
   })
-  if (reason === undefined) return message
+  if (reason === undefined) return unchanged
   // An update that changes nothing is forwarded as a read.
-  if (data.length === 0) return { ...message, ask: { ...ask, value: found } }
-  rejectChange(context, from, name, reason)
-  return undefined
+  if (data.length === 0) return { kind: 'forward', request: { ...message, ask: { ...ask, value: found } } }
+  return { kind: 'reject', reason }
 }
 
 /** Withdraws a forwarded request. */
@@ -158,12 +191,15 @@ function withdraw(context: StrongContext, { to, name }: Relay): void {
   signal(context, to, 'refusal', name)
 }
 
-/** Relays the answer to a forwarded request. Returns false for any other message. */
-export function forwardsAnswer(context: StrongContext, from: string, message: StrongMessage): boolean {
-  if ('ask' in message) return false
+/** Returns the forwarded request that a message answers, if there is one. */
+export function answeredRelay({ strong }: StrongContext, from: string, message: StrongMessage): Relay | undefined {
+  const relay = 'ask' in message ? undefined : strong.relays.get(relayOf(message.name))
+  return relay?.to === from ? relay : undefined
+}
+
+/** Passes the answer to a forwarded request on to its client. */
+export function forwardAnswer(context: StrongContext, relay: Relay, message: StrongMessage): void {
   const id = relayOf(message.name)
-  const relay = context.strong.relays.get(id)
-  if (relay === undefined || relay.to !== from) return false
   const relays = new Map(context.strong.relays)
   const answer = message.kind === 'answer' ? message.answer : undefined
   const isGiven = answer?.kind === 'promised'
@@ -171,10 +207,11 @@ export function forwardsAnswer(context: StrongContext, from: string, message: St
   if (message.kind === 'denied' || answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
   setStrong(context, { relays })
-  if (isGiven && deniesHidden(context, relay.from, message, answer.value?.value)) withdraw(context, relay)
-  else if (message.kind === 'denied') deny(context, relay.from, 'strong', message.name, message.reason)
+  if (isGiven && hasHiddenData(context, relay.from, undefined, answer.value?.value)) {
+    denyHiddenData(context, relay.from, message.name)
+    withdraw(context, relay)
+  } else if (message.kind === 'denied') deny(context, relay.from, 'strong', message.name, message.reason)
   else send<StrongMessage>(context, relay.from, message)
-  return true
 }
 
 /** Forgets the requests that were forwarded for a peer, or to it. */

@@ -16,7 +16,8 @@ import { tryDecode } from '../../../protocol/wire/blobs'
 import { acceptor } from '../../../quorum/protocols/acceptor'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import { majorityOf } from '../../../quorum/systems/standard'
-import { abstains, dropDamaged, hasVote, isDeferred, noteDamaged, rejectsOtherEpoch } from '../../membership/operations'
+import { numberMark } from '../../membership/numbered-records'
+import { abstains, canAnswerNow, dropDamaged, hasVote, noteDamaged, postponeRequest } from '../../membership/operations'
 import { prepareRows } from '../../row-log/patch'
 import { logOf } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
@@ -37,6 +38,7 @@ import {
   nothingSaved,
   readRegister,
   recordsByKey,
+  type StoredRegister,
   topOf,
   votePrefix,
   withoutDiffs,
@@ -54,7 +56,10 @@ export function answerVoteRequest(
 ): void {
   const { members, strong } = context
   const { epoch, key, name, ask } = message
-  if (rejectsOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
+  if (!canAnswerNow(context, epoch)) {
+    postponeRequest(context, from, epoch, message)
+    return
+  }
   const mayVote =
     isKept(strong, keys, key) && hasVote(context) && !abstains(context, majorityOf(members.members.length), key)
   if (!mayVote || context.voting.held.length >= operationsMax) {
@@ -72,7 +77,7 @@ export function answerVoteRequest(
 export function storeVote(context: StrongContext, key: string, state: StrongAcceptor): void {
   const { acceptors, rows } = context.strong
   const before = acceptors.get(key)?.value
-  const [changes, saved] = writeRegister(votePrefix, key, rows.saved.get(key) ?? nothingSaved, before, state)
+  const { changes, saved } = writeRegister(votePrefix, key, rows.saved.get(key) ?? nothingSaved, before, state)
   for (const { key: record, value } of changes) {
     if (value === undefined) persist(context, record, undefined)
     else persistVote(context, record, value)
@@ -85,7 +90,7 @@ export function storeVote(context: StrongContext, key: string, state: StrongAcce
  * Returns true for a key that can name a register. Names that start with U+0001 are reserved for stored diffs and type
  * descriptions.
  */
-export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] !== '\u0001' && isWellFormed(key)
+export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] !== numberMark && isWellFormed(key)
 
 /** How many registers a node keeps for members with another schema. */
 const undeclaredMax = 1024
@@ -107,19 +112,16 @@ export function loadAcceptors(
   { fields }: StrongSettings,
   { records, damaged, slicer }: NodeStart,
 ): void {
-  let {
-    acceptors,
-    rows: { saved },
-  } = context.strong
+  let { acceptors } = context.strong
+  let { saved } = context.strong.rows
   const lost: string[] = []
   const prepared = slicer?.prepare(votePrefix, records, prepareRegisters(context, fields, records, slicer))
   noteDamaged(context, votePrefix, damaged)
   for (const [key, found] of recordsByKey(votePrefix, records)) {
-    const [state, onDisk] =
-      prepared?.get(key) ?? unlessDamaged(context, votePrefix + key, () => readRegister(found)) ?? []
-    saved = saved.with(key, onDisk ?? { ...nothingSaved, top: topOf(found) })
-    if (state === undefined) lost.push(key)
-    else acceptors = acceptors.with(key, state)
+    const stored = prepared?.get(key) ?? unlessDamaged(context, votePrefix + key, () => readRegister(found))
+    saved = saved.with(key, stored?.saved ?? { ...nothingSaved, top: topOf(found) })
+    if (stored === undefined) lost.push(key)
+    else acceptors = acceptors.with(key, stored.acceptor)
   }
   for (const field of fields) {
     const conflict = conflictIn([field], acceptors.get(field.key)?.value?.value, versionsKnownTo(context))
@@ -136,15 +138,15 @@ function* prepareRegisters(
   fields: StrongSettings['fields'],
   records: NodeStart['records'],
   slicer: Slicer,
-): Steps<ReadonlyMap<string, ReturnType<typeof readRegister>>> {
-  const registers = new Map<string, ReturnType<typeof readRegister>>()
+): Steps<ReadonlyMap<string, StoredRegister>> {
+  const registers = new Map<string, StoredRegister>()
   for (const [key, found] of recordsByKey(votePrefix, records)) {
     const register = tryDecode(() => readRegister(found))
     if (register !== undefined) registers.set(key, register)
     yield found.whole?.length ?? 0
   }
   for (const field of fields) {
-    const data = registers.get(field.key)?.[0].value?.value ?? {}
+    const data = registers.get(field.key)?.acceptor.value?.value ?? {}
     const content = entryIn(data, field.name)
     if (hasRows(field.type) && isBytesOrLog(content))
       yield* prepareRows(rowTypeOf(field, data, versionsKnownTo(context)), logOf(content), slicer)

@@ -1,6 +1,16 @@
 /**
  * Chooses the member that runs a node's strong operations (its proxy), and keeps the hint that saves the next operation
  * a round trip.
+ *
+ * | route of an operation | event                                                 | next route                      |
+ * |-----------------------|-------------------------------------------------------|---------------------------------|
+ * |                       | it begins on a client that has chosen a proxy         | `proxied`, by all members       |
+ * |                       | it begins on a member that follows a leader           | `proxied`, by the leader        |
+ * |                       | it begins anywhere else                               | `direct`                        |
+ * | `direct`              | a client receives a `proxy offer` during `prepare`    | it begins again                 |
+ * | `proxied`             | a client's proxy is silent or disconnects             | `proxied`, with the next member |
+ * | `proxied`             | a member's leader is silent, disconnects or refuses   | it begins again, `direct`       |
+ * | any                   | the members change                                    | it begins again                 |
  */
 
 import { orderedMap } from '../../../core/collections/ordered-map'
@@ -16,6 +26,7 @@ import {
   type ClientQueue,
   isFieldRequest,
   queueOf,
+  type Route,
   type RunningOperation,
   type StrongContext,
   type StrongWork,
@@ -72,12 +83,24 @@ export function leaderFor(context: StrongContext, key: string, work: StrongWork)
   return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
 }
 
+const direct: Route = { kind: 'direct' }
+
+/** Returns the route of an operation that begins now, through a leader if it has one. */
+export function newRoute(context: StrongContext, leader: string | undefined): Route {
+  const proxies = leader === undefined ? proxiesOf(context) : ([leader] as const)
+  return proxies === undefined ? direct : { kind: 'proxied', proxy: proxies[0], proxies }
+}
+
+/** Returns the member that an operation asks now; undefined if it asks all. */
+export const proxyOf = ({ route }: RunningOperation): string | undefined =>
+  route.kind === 'proxied' ? route.proxy : undefined
+
 /** Returns true if a leader carries out this operation of a member. */
 export const isLed = (context: StrongContext, run: RunningOperation): boolean =>
-  run.proxies !== undefined && hasVote(context)
+  run.route.kind === 'proxied' && hasVote(context)
 
 /** Returns the proxies to try, starting with the last one used. Returns undefined if this node proposes directly. */
-export function proxiesOf(context: StrongContext): readonly string[] | undefined {
+export function proxiesOf(context: StrongContext): readonly [string, ...string[]] | undefined {
   const { proxy } = context.strong
   if (proxy === undefined || hasVote(context) || !isVoter(context, proxy)) return undefined
   const others = votersOf(context.members).filter(name => name !== proxy)

@@ -1,6 +1,6 @@
 /**
  * Decides when a strong operation retries, which member it tries, and when it gives up. All times follow the measured
- * round trips. A proxy is a member that runs the operation on this node's behalf.
+ * round trips.
  */
 
 import { votersOf } from '../../../protocol/base/members'
@@ -21,7 +21,7 @@ import {
   type StrongWork,
   setStrong,
 } from '../register/state'
-import { isLed } from './proxies'
+import { isLed, proxyOf } from './proxies'
 
 /** The shortest wait for a proxy, which may have to contact the other members. */
 const proxyMsMin = 500
@@ -34,8 +34,8 @@ const missesMin = 2
 /** A refused member waits up to this many round trips for its rival's value, which may be larger than most messages. */
 const holdBackTrips = 4
 
-export function newRetryState(context: StrongContext, proxy: string | undefined): RetryState {
-  return { proxy, misses: 0, aliveMs: timeOf(context) }
+export function newRetryState(context: StrongContext): RetryState {
+  return { misses: 0, aliveMs: timeOf(context) }
 }
 
 /** Returns true if an operation is retried until it is answered. */
@@ -53,15 +53,42 @@ function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
   return { deadlineAtMs: Math.max(0, ...deadlinesMs) }
 }
 
-function endMs(context: StrongContext, { work, proxies, retries }: RunningOperation): number {
+function endMs(context: StrongContext, { work, route, retries }: RunningOperation): number {
   if (retriesForever(work)) return Infinity
-  const peers = proxies ?? votersOf(context.members)
-  const needed = proxies === undefined ? majorityOf(peers.length) : 1
+  const peers = route.kind === 'direct' ? votersOf(context.members) : route.proxies
+  const needed = route.kind === 'direct' ? majorityOf(peers.length) : 1
   return giveUpAtMs(context, peers, needed, retries.aliveMs, timedOf(context, work))
 }
 
-const missedLaps = ({ retries, proxies }: RunningOperation): number =>
-  Math.floor(retries.misses / (proxies?.length ?? 1))
+/** Returns the number of attempts after which every member has been asked. */
+const lapOf = ({ route }: RunningOperation): number => (route.kind === 'direct' ? 1 : route.proxies.length)
+
+const missedLaps = (run: RunningOperation): number => Math.floor(run.retries.misses / lapOf(run))
+
+/** What an operation does when its timer fires. `run` is its next state. */
+export type TimerVerdict =
+  | { readonly kind: 'wait'; readonly run: RunningOperation; readonly ms: number }
+  | { readonly kind: 'retry'; readonly run: RunningOperation }
+  /** Its leader is silent, so this member proposes directly. */
+  | { readonly kind: 'leave leader'; readonly run: RunningOperation }
+  | { readonly kind: 'give up'; readonly run: RunningOperation; readonly reason: string }
+
+/** The timer is a back-off if the current round was refused, and otherwise a timeout. */
+export function verdictOnTimer(context: StrongContext, before: RunningOperation): TimerVerdict {
+  if (isBackingOff(before)) {
+    const ms = holdBackMs(context, before)
+    return ms > 0 ? { kind: 'wait', run: before, ms } : retryOrGiveUp(context, outbidding(context, before))
+  }
+  const waiting = stillWaiting(context, before)
+  if (waiting !== undefined) return { kind: 'wait', run: waiting, ms: attemptMs(context, waiting) }
+  const run = afterTimeout(context, before)
+  return isLed(context, run) ? { kind: 'leave leader', run } : retryOrGiveUp(context, run)
+}
+
+function retryOrGiveUp(context: StrongContext, run: RunningOperation): TimerVerdict {
+  const reason = reasonToGiveUp(context, run)
+  return reason === undefined ? { kind: 'retry', run } : { kind: 'give up', run, reason }
+}
 
 /** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
 export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
@@ -73,12 +100,13 @@ export function reasonToGiveUp(context: StrongContext, run: RunningOperation): s
 
 /** Returns how long an operation waits for the answers to its latest request. */
 export function attemptMs(context: StrongContext, run: RunningOperation): number {
-  const { proxy, misses } = run.retries
+  const { route } = run
+  const { misses } = run.retries
   const waitMs =
-    proxy === undefined
+    route.kind === 'direct'
       ? answerWaitMs(context, votersOf(context.members), misses)
-      : answerWaitMs(context, [proxy], missedLaps(run), proxyMsMin)
-  const mayEnd = misses + 1 >= missesMin * (run.proxies?.length ?? 1)
+      : answerWaitMs(context, [route.proxy], missedLaps(run), proxyMsMin)
+  const mayEnd = misses + 1 >= missesMin * lapOf(run)
   const leftMs = mayEnd ? endMs(context, run) - timeOf(context) : 0
   return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
 }
@@ -90,17 +118,17 @@ export function queuedMs(context: StrongContext, member: string): number {
 
 /** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
 export function afterProgress(context: StrongContext, run: RunningOperation): RunningOperation {
-  const { proxy, misses, aliveMs } = run.retries
-  return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context, proxy) }
+  const { misses, aliveMs } = run.retries
+  return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context) }
 }
 
 /**
  * Returns the connected members whose answers the current round waits for. Returns none if one has missed the request,
  * since a retry may then succeed sooner.
  */
-function awaitedMembers(context: StrongContext, { key, retries, state }: RunningOperation): readonly string[] {
+function awaitedMembers(context: StrongContext, { key, route, state }: RunningOperation): readonly string[] {
   const { yes, no } = state.round
-  const asked = retries.proxy === undefined ? votersOf(context.members) : [retries.proxy]
+  const asked = route.kind === 'direct' ? votersOf(context.members) : [route.proxy]
   const silent = asked.filter(name => connectionOf(context, name) && !yes.includes(name) && !no.includes(name))
   return silent.every(name => isUnanswered(context, name, topicOf(key))) ? silent : []
 }
@@ -111,10 +139,10 @@ export function awaitsTransfer(context: StrongContext, run: RunningOperation): b
 }
 
 /** Returns the operation after a timeout that needs no new request; undefined if it should retry. */
-export function stillWaiting(context: StrongContext, run: RunningOperation): RunningOperation | undefined {
+function stillWaiting(context: StrongContext, run: RunningOperation): RunningOperation | undefined {
   if (awaitsTransfer(context, run)) return afterProgress(context, run)
   const next = afterTimeout(context, run)
-  const hasOtherRoute = next.retries.proxy !== run.retries.proxy || isLed(context, run)
+  const hasOtherRoute = proxyOf(next) !== proxyOf(run) || isLed(context, run)
   if (hasOtherRoute || run.state.phase !== 'prepare' || timeOf(context) - run.retries.aliveMs >= firstPieceMs)
     return undefined
   return awaitedMembers(context, run).some(name => knowsTransfers(connectionOf(context, name))) ? next : undefined
@@ -122,11 +150,13 @@ export function stillWaiting(context: StrongContext, run: RunningOperation): Run
 
 /** Counts a timeout, and moves on to the next connected proxy. */
 export function afterTimeout(context: StrongContext, run: RunningOperation): RunningOperation {
-  const { proxies = [], retries } = run
-  const at = proxies.indexOf(retries.proxy as string) + 1
-  const inTurn = [...proxies.slice(at), ...proxies.slice(0, at)]
-  const proxy = inTurn.find(name => isReached(context, name)) ?? inTurn[0]
-  return { ...run, retries: { proxy, misses: retries.misses + 1, aliveMs: retries.aliveMs } }
+  const { route } = run
+  const retries: RetryState = { misses: run.retries.misses + 1, aliveMs: run.retries.aliveMs }
+  if (route.kind === 'direct') return { ...run, retries }
+  const at = route.proxies.indexOf(route.proxy) + 1
+  const inTurn = [...route.proxies.slice(at), ...route.proxies.slice(0, at)]
+  const proxy = inTurn.find(name => isReached(context, name)) ?? (inTurn[0] as string)
+  return { ...run, route: { ...route, proxy }, retries }
 }
 
 /** Returns true if the current round was refused, so that its timer is a back-off and no timeout. */
@@ -135,9 +165,9 @@ export function isBackingOff({ state: { round } }: RunningOperation): boolean {
 }
 
 /** Returns true if another member has prepared a ballot here, and has not sent its value yet. */
-function isRivalMidway(context: StrongContext, { key, proxies, state, retries }: RunningOperation): boolean {
+function isRivalMidway(context: StrongContext, { key, route, state, retries }: RunningOperation): boolean {
   const held = acceptorOf(context, key)
-  if (held === undefined || proxies !== undefined || held.promised === retries.sentBallot) return false
+  if (held === undefined || route.kind === 'proxied' || held.promised === retries.sentBallot) return false
   return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
 }
 
@@ -173,8 +203,8 @@ export function beforeRefusal(context: StrongContext, run: RunningOperation): Ru
  * Returns the back-off after a conflict. If this member cannot observe its rival's progress, it waits a random fraction
  * of two round trips.
  */
-export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
-  const isUnseen = proxies === undefined && acceptorOf(context, key)?.promised.proposer === state.ballot.proposer
+export function backOffMs(context: StrongContext, { key, route, state }: RunningOperation, drawnMs: number): number {
+  const isUnseen = route.kind === 'direct' && acceptorOf(context, key)?.promised.proposer === state.ballot.proposer
   if (!isUnseen || state.conflicts < 2) return drawnMs
   return drawnMs + Math.floor((context.moment.random / 4_294_967_296) * 2 * majorityTripMs(context))
 }
@@ -183,8 +213,8 @@ export function backOffMs(context: StrongContext, { key, proxies, state }: Runni
  * Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins.
  */
 export function outbidding(context: StrongContext, run: RunningOperation): RunningOperation {
-  const { key, proxies, state } = run
-  if (proxies !== undefined) return run
+  const { key, route, state } = run
+  if (route.kind === 'proxied') return run
   const seen = Math.max(state.counter, acceptorOf(context, key)?.promised.counter ?? 0)
   return { ...run, state: casStateWith(state, { counter: seen + 2 * (state.conflicts - 1) }) }
 }

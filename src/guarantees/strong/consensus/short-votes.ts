@@ -9,22 +9,14 @@
 import { isBytes, sameBytes } from '../../../codec/byte-values'
 import { note, send } from '../../../protocol/kernel/effects'
 import type { NodeEffect } from '../../../protocol/kernel/node-event'
-import type { NodeState } from '../../../protocol/state/node-state'
 import { ballotOf, isBelow, isSameBallot, noBallot } from '../../../quorum/protocols/acceptor'
 import type { CasEvent } from '../../../quorum/protocols/cas-operation'
 import { type CasState, emptyCasState } from '../../../quorum/protocols/cas-state'
 import { closeRequest, isInTransit, openRequest } from '../../membership/in-transit'
-import { connectionOf, hasVote, isVoter, rejectsOtherEpoch, runOf } from '../../membership/operations'
+import { hasVote, isVoter, reconcileEpochs, runOf } from '../../membership/operations'
 import { dropHeld } from '../../membership/send-window'
 import { LogTail, RowLog, withOwnIds } from '../../row-log/row-log'
-import {
-  encodedField,
-  isReadable,
-  versionsKnownTo,
-  withEntry,
-  withoutLogs,
-  withShortLogs,
-} from '../register/field-data'
+import { encodedField, isReadable, versionsKnownTo, withEntry, withShortLogs } from '../register/field-data'
 import {
   answerMessage,
   type Holdings,
@@ -32,6 +24,7 @@ import {
   type StrongMessage,
   stateIn,
   topicOf,
+  withValue,
 } from '../register/messages'
 import { entryIn, hasLogs, layoutEntry, type RegisterValue } from '../register/register-value'
 import {
@@ -46,22 +39,11 @@ import {
   type WithStrong,
 } from '../register/state'
 import { diffOf, idsIn, withDiffs } from '../register/state-diff'
+import { forEarlierRelease, isEarlierRelease } from './earlier-releases'
 import { stopHoldingBack } from './retries'
 
-type State = CasState<RegisterValue>
-type Of<Kind extends StrongMessage['kind']> = Extract<StrongMessage, { readonly kind: Kind }>
-
-/** Returns true for a peer of release 0.1, which knows no logs. */
-export const isEarlierRelease = (node: Pick<NodeState, 'outbox'>, peer: string): boolean =>
-  connectionOf(node, peer)?.hasOutbox === false
-
-function withValue(message: StrongMessage, value: RegisterValue): StrongMessage {
-  const state = stateIn(message) as State
-  if (value === state.value) return message
-  const part = message.kind === 'answer' ? 'answer' : 'ask'
-  const whole = (message as Of<'answer'> & Of<'ask'>)[part] as object
-  return { ...message, [part]: { ...whole, value: { ...state, value } } }
-}
+export type State = CasState<RegisterValue>
+export type Of<Kind extends StrongMessage['kind']> = Extract<StrongMessage, { readonly kind: Kind }>
 
 /** Returns a promise that omits what the proposer already holds. */
 export function shortPromise(
@@ -136,22 +118,6 @@ function shortAsk(message: Of<'ask'>, base: Pick<StrongAcceptor, 'accepted' | 'v
   return { to: 'strong', kind: 'short accept', epoch, key, name, ballot, next: ask.next, base: accepted, diff }
 }
 
-/** Returns undefined if this node lacks the type of a log. The peer then takes it for a silent member. */
-function forEarlierRelease(
-  context: StrongContext,
-  { fields }: StrongSettings,
-  message: StrongMessage,
-): StrongMessage | undefined {
-  const { value } = stateIn(message) ?? {}
-  if (value === undefined || !hasLogs(value)) return message
-  const versions = versionsKnownTo(context)
-  const known = fields.filter(
-    field => entryIn(value, field.name) instanceof RowLog && isReadable(field, value, versions),
-  )
-  const plain = withoutLogs(known, value, versions)
-  return hasLogs(plain) ? undefined : withValue(message, plain)
-}
-
 /** Returns a message with its whole state. Returns undefined if it was handled here, or cannot be completed. */
 export function completeMessage(
   context: StrongContext,
@@ -163,8 +129,11 @@ export function completeMessage(
   switch (message.kind) {
     case 'short prepare':
     case 'short accept':
-      if (rejectsOtherEpoch(context, from, message.epoch) || !isMember) return undefined
-      return completeAsk(context, settings, from, message)
+      if (message.epoch !== context.members.epoch) {
+        reconcileEpochs(context, from, message.epoch)
+        return undefined
+      }
+      return isMember ? completeAsk(context, settings, from, message) : undefined
     case 'short promise': {
       const { name, accepted } = message
       const value = isMember ? completeState(context, settings, message) : undefined

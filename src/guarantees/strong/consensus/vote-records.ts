@@ -8,6 +8,7 @@
 import { DecodeError } from '../../../codec/format'
 import { checked, opened, readFlag } from '../../../protocol/wire/blobs'
 import { isBelow, isSameBallot } from '../../../quorum/protocols/acceptor'
+import { numberedRecord, numberMark } from '../../membership/numbered-records'
 import {
   decodeAcceptor,
   encodeAcceptor,
@@ -34,6 +35,12 @@ export interface RegisterRecords {
   readonly diffs: Map<number, Uint8Array>
 }
 
+/** A register, and the size and number of its records. */
+export interface StoredRegister {
+  readonly acceptor: StrongAcceptor
+  readonly saved: SavedRegister
+}
+
 interface Vote extends Pick<StrongAcceptor, 'promised' | 'accepted'> {
   /** The number of differences up to and including this record. */
   readonly count: number
@@ -48,12 +55,10 @@ const wholeBytesMin = 1024
 /** The storage overhead of one record. */
 const recordBytes = 48
 
-const diffRecord = (prefix: string, key: string, number: number): string => `${prefix}\u0001${number} ${key}`
-
 /** Returns the register that a record belongs to, and its number if it is a difference. */
 export function parseRecord(prefix: string, record: string): { readonly key: string; readonly number?: number } {
   const name = record.slice(prefix.length)
-  const [, number, key] = (name[0] === '\u0001' && /^.(\d{1,9}) (.*)$/s.exec(name)) || []
+  const [, number, key] = (name[0] === numberMark && /^.(\d{1,9}) (.*)$/s.exec(name)) || []
   return key === undefined ? { key: name } : { key, number: Number(number) }
 }
 
@@ -116,7 +121,7 @@ function withVotes(state: StrongAcceptor, votes: readonly Vote[]): StrongAccepto
 export const topOf = ({ diffs }: RegisterRecords): number => [...diffs.keys()].reduce((a, b) => Math.max(a, b), -1)
 
 /** Throws `DecodeError` if a record is damaged, or if one is missing that a later one builds on. */
-export function readRegister(records: RegisterRecords): readonly [StrongAcceptor, SavedRegister] {
+export function readRegister(records: RegisterRecords): StoredRegister {
   const { whole, diffs } = records
   if (whole === undefined) throw missing('the whole record of a register')
   const first = decodeAcceptor(whole)
@@ -127,16 +132,23 @@ export function readRegister(records: RegisterRecords): readonly [StrongAcceptor
   for (const [number, bytes] of [...diffs].sort(([a], [b]) => (a || Infinity) - (b || Infinity))) {
     const vote = decodeVote(bytes)
     if (!isLater(vote, votes.at(-1) ?? first)) continue
-    if (number > 0) [count, diffBytes] = [count + 1, diffBytes + bytes.length + recordBytes]
+    if (number > 0) {
+      count++
+      diffBytes += bytes.length + recordBytes
+    }
     if (vote.count !== count) throw missing(`the difference ${count} of a register`)
     votes.push(vote)
   }
-  return [withVotes(first, votes), { wholeBytes: whole.length, count, diffBytes, top: topOf(records) }]
+  const saved = { wholeBytes: whole.length, count, diffBytes, top: topOf(records) }
+  return { acceptor: withVotes(first, votes), saved }
 }
 
 /** Returns the deletions of all differences of a register. */
 export function withoutDiffs(prefix: string, key: string, { top }: SavedRegister): readonly RecordChange[] {
-  return Array.from({ length: top + 1 }, (_, number) => ({ key: diffRecord(prefix, key, number), value: undefined }))
+  return Array.from({ length: top + 1 }, (_, number) => ({
+    key: numberedRecord(prefix, key, number),
+    value: undefined,
+  }))
 }
 
 const isEmpty = ({ value = {}, removed, rows }: StateDiff): boolean =>
@@ -151,14 +163,15 @@ export function writeRegister(
   saved: SavedRegister,
   before: StrongAcceptor['value'],
   after: StrongAcceptor,
-): readonly [readonly RecordChange[], SavedRegister] {
+): { readonly changes: readonly RecordChange[]; readonly saved: SavedRegister } {
   const { promised, accepted, value } = after
   const { wholeBytes, count, diffBytes, top } = saved
   if (wholeBytes >= wholeBytesMin && value !== undefined) {
     const diff = diffOf(before, value)
     if (isEmpty(diff) && !diff.hasAllRows && diff.places === before?.places && diff.version === before.version) {
       const ballots = encodeVote({ promised, accepted, count, diff: undefined })
-      return [[{ key: diffRecord(prefix, key, 0), value: ballots }], { ...saved, top: Math.max(top, 0) }]
+      const changes = [{ key: numberedRecord(prefix, key, 0), value: ballots }]
+      return { changes, saved: { ...saved, top: Math.max(top, 0) } }
     }
     const number = count + 1
     const bytes = encodeVote({ promised, accepted, count: number, diff })
@@ -168,9 +181,10 @@ export function writeRegister(
       diffBytes: diffBytes + bytes.length + recordBytes,
       top: Math.max(top, number),
     }
-    if (next.diffBytes <= wholeBytes) return [[{ key: diffRecord(prefix, key, number), value: bytes }], next]
+    if (next.diffBytes <= wholeBytes)
+      return { changes: [{ key: numberedRecord(prefix, key, number), value: bytes }], saved: next }
   }
   const whole = encodeAcceptor(after)
   const changes = [{ key: prefix + key, value: whole }, ...withoutDiffs(prefix, key, saved)]
-  return [changes, { ...nothingSaved, wholeBytes: whole.length }]
+  return { changes, saved: { ...nothingSaved, wholeBytes: whole.length } }
 }

@@ -234,3 +234,12 @@ export function repeats(
 ): boolean {
   return queued.from === from && queued.name.attempt === name.attempt && queued.name.call >= name.call
 }
+
+/** Returns a promise or an accept with other entries in its state. */
+export function withValue(message: StrongMessage, value: RegisterValue): StrongMessage {
+  const state = stateIn(message) as CasState<RegisterValue>
+  if (value === state.value) return message
+  const part = message.kind === 'answer' ? 'answer' : 'ask'
+  const whole = (message as unknown as Record<typeof part, object>)[part]
+  return { ...message, [part]: { ...whole, value: { ...state, value } } }
+}

@@ -157,16 +157,18 @@ export function isRepeatedChange(context: StrongContext, message: StrongMessage)
   return rowOf(acceptorOf(context, message.key)?.value, message.name) !== undefined
 }
 
-/** Denies a request and returns true if a state holds a field that the peer may not read. */
-export function deniesHidden(
+/** Returns true if a register's value holds a field that the peer may not read. */
+export function hasHiddenData(
   context: StrongContext,
   peer: string,
-  { key, name }: { readonly key?: string; readonly name: AskName },
+  key: string | undefined,
   value: RegisterValue = {},
 ): boolean {
   const hidden = hiddenFor(context, peer)
   if (hidden.length === 0 || key === membersKey) return false
-  if (!Object.keys(value).some(entry => isHidden(hidden, fieldOfEntry(entry)))) return false
+  return Object.keys(value).some(entry => isHidden(hidden, fieldOfEntry(entry)))
+}
+
+export function denyHiddenData(context: StrongContext, peer: string, name: AskName): void {
   deny(context, peer, 'strong', name, 'This store may not read a field that has data in this group.')
-  return true
 }

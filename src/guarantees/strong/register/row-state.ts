@@ -59,12 +59,50 @@ export type Scope = 'rows' | 'whole' | 'plain'
 
 export type RowsOperation = Exclude<StrongRequest, { readonly kind: 'members' }> & { readonly rows: RowsRequest }
 
-/** An operation of this client. It waits for earlier ones of its register until it has an `ask`. */
-export interface RowCall {
+/**
+ * An operation of this client. `rows/row-calls.ts` has the table of its transitions.
+ *
+ * - `waiting`: an earlier call of its register is running.
+ * - `asking`: the member `to` has its request.
+ * - `paused`: it has a request, but no member. Its timer looks for one.
+ */
+export type RowCall = WaitingCall | StartedCall
+
+export type StartedCall = AskingCall | PausedCall
+
+export interface WaitingCall extends CallBase {
+  readonly state: 'waiting'
+}
+
+export interface AskingCall extends CallProgress {
+  readonly state: 'asking'
+  readonly ask: RowsAsk
+  readonly to: string
+}
+
+export interface PausedCall extends CallProgress {
+  readonly state: 'paused'
+  readonly ask: RowsAsk
+  readonly to: undefined
+}
+
+interface CallBase {
   readonly id: OperationId
   readonly request: RowsOperation
   readonly attempt: number
+  /** Copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one. */
+  readonly open: number
+  /**
+   * A position in the register's history before which the operation was not applied. Undefined until a member reports a
+   * recent one.
+   */
+  readonly since: number | undefined
+}
+
+/** What a call has learned since it began. */
+export interface CallProgress extends CallBase {
   readonly startMs: number
+  /** The latest request. Undefined only while the first one is made. */
   readonly ask: RowsAsk | undefined
   /** The input of the recipe's last run (`whole` or `partial`), and its output (`made`). */
   readonly whole: RegisterValue
@@ -74,23 +112,22 @@ export interface RowCall {
   /** How often a member has answered with data, and how many of those answers lacked a row that the next run used. */
   readonly answers: number
   readonly fetches: number
-  /** Copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one. */
-  readonly open: number
-  /**
-   * A position in the register's history before which the operation was not applied. Undefined until a member reports a
-   * recent one.
-   */
-  readonly since: number | undefined
-  /** The member that has the current request, and the members that could not serve it. */
-  readonly to: string | undefined
+  /** The members that could not serve the latest request, and the last reason that one gave. */
   readonly refusedBy: readonly string[]
   readonly reason: string | undefined
+  /** The time of the last sign of progress, and the timeouts since the last message. */
   readonly aliveMs: number
+  readonly misses: number
   /** When a member has last reported that the request is waiting there. */
   readonly queuedMs?: number
-  readonly misses: number
   /** Set if its caller has left during a transfer. It sends nothing more, and later calls wait for its answer. */
   readonly isAbandoned?: true
+}
+
+/** Returns the call that runs on a register. */
+export function startedCallOn(calls: readonly RowCall[], key: string): StartedCall | undefined {
+  const first = calls.find(call => call.request.key === key)
+  return first?.state === 'waiting' ? undefined : first
 }
 
 /** A client's cache of a register. */

@@ -324,12 +324,18 @@ export interface RunningOperation extends WaitingOperation {
   readonly state: CasOperation<RegisterValue, unknown>['initial']
   /** The epoch of its requests. */
   readonly epoch: number
-  /** The members to try in turn as its proxy. Undefined if this node proposes directly. */
-  readonly proxies: readonly string[] | undefined
+  readonly route: Route
   readonly retries: RetryState
   /** The answers to its latest prepare. */
   readonly promises: readonly MemberPromise[]
 }
+
+/** Where the requests of a running operation go. `consensus/proxies.ts` has the table of its transitions. */
+export type Route =
+  /** To all members. */
+  | { readonly kind: 'direct' }
+  /** To `proxy` alone, which is one of the `proxies` that are tried in turn. */
+  | { readonly kind: 'proxied'; readonly proxy: string; readonly proxies: readonly string[] }
 
 /** The state that a member had accepted when it promised a ballot. */
 export interface MemberPromise extends Pick<StrongAcceptor, 'accepted' | 'value'> {
@@ -339,8 +345,6 @@ export interface MemberPromise extends Pick<StrongAcceptor, 'accepted' | 'value'
 
 /** The retry state of a running operation (`consensus/retries.ts`). */
 export interface RetryState {
-  /** The one of its `proxies` that it asks now. */
-  readonly proxy: string | undefined
   /** Counts the timeouts since its last answer. */
   readonly misses: number
   /** The time of its start, or of its last answer. */

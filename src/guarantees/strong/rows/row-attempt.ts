@@ -20,7 +20,7 @@ import {
 } from '../register/field-data'
 import type { FieldUse, RegisterChange } from '../register/messages'
 import { entryIn, layoutEntry, type RegisterValue } from '../register/register-value'
-import type { RowCall, Scope } from '../register/row-state'
+import type { CallProgress, Scope } from '../register/row-state'
 import type { Entries } from '../register/state-diff'
 
 /** The data on which a client runs a recipe. */
@@ -55,13 +55,13 @@ const fetchesMax = 16
 const slowFetches = { count: 3, ms: 3000 }
 
 /** The next request of a call. Without `run`, it only reads. */
-export interface NextAsk extends Pick<RowCall, 'scope' | 'fetches'> {
+export interface NextAsk extends Pick<CallProgress, 'scope' | 'fetches'> {
   readonly uses: readonly FieldUse[]
   readonly run: Attempt | undefined
 }
 
 /** Runs the recipe of a call on single rows, or else on whole fields once it has them. */
-export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, nowMs: number): NextAsk {
+export function nextAttempt(call: CallProgress, versions: OtherVersions | undefined, nowMs: number): NextAsk {
   const { request, whole, partial, answers } = call
   const { fields } = request.rows
   const scope = call.scope === 'rows' ? 'whole' : call.scope

@@ -87,13 +87,14 @@ function setQueue(context: StrongContext, key: string, parts: Partial<RowQueue>)
   setRows(context, { queues: context.strong.rows.queues.with(key, queue) })
 }
 
-/** Denies a request and returns true if it names a field that its client may not read. */
-function deniesHidden(context: StrongContext, { from, uses, name }: RowRequest): boolean {
+/** Returns the first field of a request that its client may not read. */
+function hiddenUseIn(context: StrongContext, { from, uses }: RowRequest): FieldUse | undefined {
   const hidden = hiddenFor(context, from)
-  const use = hidden.length === 0 ? undefined : uses.find(each => isHidden(hidden, mapOf(each.name)))
-  if (use !== undefined)
-    deny(context, from, 'strong', name, `This store may not read ${mapOf(use.name).slice(0, 256)}.`)
-  return use !== undefined
+  return hidden.length === 0 ? undefined : uses.find(each => isHidden(hidden, mapOf(each.name)))
+}
+
+function denyHiddenUse(context: StrongContext, { from, name }: RowRequest, use: FieldUse): void {
+  deny(context, from, 'strong', name, `This store may not read ${mapOf(use.name).slice(0, 256)}.`)
 }
 
 function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void {
@@ -118,7 +119,12 @@ function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: 
     deadlineAtMs: deadlineOf(context, ask),
   }
   const isCopy = (each: RowRequest): boolean => repeats(from, name, each)
-  if (waiting.some(isCopy) || batch.some(isCopy) || deniesHidden(context, request)) return
+  if (waiting.some(isCopy) || batch.some(isCopy)) return
+  const hidden = hiddenUseIn(context, request)
+  if (hidden !== undefined) {
+    denyHiddenUse(context, request, hidden)
+    return
+  }
   // A client runs one operation per register at a time, so it has given up its other request.
   setQueue(context, key, { waiting: [...waiting.filter(each => each.from !== from), request] })
   startBatch(context, settings, key)
@@ -184,18 +190,14 @@ function answer(
 }
 
 /** Answers the requests of a round from the state that was agreed on. */
-function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSettings, { run, outcome }: Ended): void {
-  const { key, work } = run
+function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSettings, ended: Ended): void {
+  const { key } = ended.run
   const { batch, waiting, pace, startMs } = queueOf(context, key)
-  const agreed = agreedState(outcome)
+  const agreed = agreedState(ended.outcome)
   const { rowGuard } = context
   rowGuard?.ended(context, key, agreed)
   if (agreed === undefined) {
-    const reason = outcome.kind === 'ok' ? '' : outcome.reason
-    const isSent = run.state.isSent || (work.kind === 'batch' && work.epoch !== run.epoch)
-    for (const request of batch) answer(context, request, { is: isSent ? 'open' : 'failed', reason })
-    for (const request of waiting) answer(context, request, { is: 'failed', reason })
-    setQueue(context, key, { waiting: [], batch: [], turns: [] })
+    failBatch(context, ended)
     return
   }
   const { places, version, value } = agreed
@@ -205,7 +207,11 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
   let { turns } = queueOf(context, key)
   for (const request of batch) {
     const { from, name, uses, write } = request
-    if (deniesHidden(context, request)) continue
+    const hidden = hiddenUseIn(context, request)
+    if (hidden !== undefined) {
+      denyHiddenUse(context, request, hidden)
+      continue
+    }
     const verdict = (rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
     const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
     const wantsTurn = verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, value)
@@ -236,6 +242,17 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     pace: afterUnevenRound(pace, round),
   })
   startBatch(context, settings, key)
+}
+
+/** Answers all requests after a round that agreed on nothing. Those in the round may still apply if it was sent. */
+function failBatch(context: StrongContext, { run, outcome }: Ended): void {
+  const { key, work } = run
+  const { batch, waiting } = queueOf(context, key)
+  const reason = outcome.kind === 'ok' ? '' : outcome.reason
+  const isSent = run.state.isSent || (work.kind === 'batch' && work.epoch !== run.epoch)
+  for (const request of batch) answer(context, request, { is: isSent ? 'open' : 'failed', reason })
+  for (const request of waiting) answer(context, request, { is: 'failed', reason })
+  setQueue(context, key, { waiting: [], batch: [], turns: [] })
 }
 
 /** Lets the paused requests of one client, or of all, join the next round. */

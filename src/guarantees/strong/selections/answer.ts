@@ -15,7 +15,7 @@ import type { RowRequest } from '../register/row-state'
 import { type Entries, entriesFrom } from '../register/state-diff'
 import { dataFor, type Served } from '../rows/row-batch'
 import { readableKeys, versionOf } from './guard'
-import { awaitsHeldRows } from './reuse'
+import { findHeldRows } from './reuse'
 import { clientOf, setSelection, startSelecting } from './server'
 import { readersOf, type SelectedRegister, type SelectionContext } from './state'
 import type { MapVersion } from './version'
@@ -104,7 +104,7 @@ function prepare(context: SelectionContext, request: RowRequest, use: FieldUse):
   }
   const pinned = selections.get(name)?.id ? undefined : pinnedFor(context, context.sentAnswers, from, name)
   if (keys !== undefined || !canWait || (pinned && canResume(pinned, digest))) return true
-  return !awaitsHeldRows(context, request, use)
+  return findHeldRows(context, request, use) === 'done'
 }
 
 /** Returns the entries that update one selection, and records them as sent. */
@@ -116,8 +116,8 @@ function entriesFor(
 ): ReadonlyMap<string, Entries[string]> {
   const { name } = use
   const before = clientOf(context, key, from).selections.get(name) as SelectedRows
-  const [entry, sent] = pinnedEntry(context, from, use, map, before)
-  setSelection(context, key, from, name, { selection: before.selection, rows: before.rows, ...sent })
+  const { entry, after } = pinnedEntry(context, from, use, map, before)
+  setSelection(context, key, from, name, { selection: before.selection, rows: before.rows, ...after })
   const entries = new Map([[name, entry]])
   if (!(entry instanceof LogTail)) entries.set(layoutEntry(name), layoutText(map.field.type))
   const cut = cutIn(before)
@@ -131,7 +131,7 @@ function pinnedEntry(
   { name, keys, digest }: FieldUse,
   { field: { type }, rows }: MapVersion,
   before: SelectedRows,
-): readonly [Entries[string], SentRows] {
+): { readonly entry: Entries[string]; readonly after: SentRows } {
   const held = keys ? 0 : digest
   const now = withState(before.rows, rows)
   const last = pinnedFor(context, context.sentAnswers, peer, name)
@@ -143,9 +143,9 @@ function pinnedEntry(
   const resumed = last && before.id === 0 && resumedAnswer(type, last, now, held)
   if (resumed) {
     pin(resumed)
-    return [entryOfAnswer(resumed), resumed.result]
+    return { entry: entryOfAnswer(resumed), after: resumed.result }
   }
-  const [entry, after] = entryFor(type, before, now, held)
+  const { entry, after } = entryFor(type, before, now, held)
   pin(sentAnswer(before, entry, after))
-  return [entry, after]
+  return { entry, after }
 }

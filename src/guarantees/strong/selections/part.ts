@@ -46,7 +46,8 @@ import {
   selectionsPart,
 } from '../register/register-value'
 import { acceptedValue, type StrongSettings } from '../register/state'
-import { findMembers, setCopy } from '../rows/row-client'
+import { setCopy } from '../rows/row-cache'
+import { findMembers } from '../rows/row-client'
 import { selectedData } from './answer'
 import { guardedVerdicts } from './guard'
 import { type SelectionMessage, selectionCodec, sendSelection } from './messages'
@@ -183,7 +184,7 @@ export function selectionPart(fields: Fields): Part {
       if (isOnline(context)) dropIdle(context, false)
     },
     message: (context, from, message) => receive(context, fields, from, message),
-    refuses: (context, from, message) => takesOver(context, fields, from, message),
+    refuses: (context, from, message) => intercept(context, fields, from, message),
     connected: (context, { peer }) => connected(context, fields, peer),
     disconnected(context, peer, isRenewed) {
       if (isRenewed) context.renewing = [...context.renewing, peer]
@@ -256,7 +257,7 @@ const hasRuledEntry = (context: SelectionContext, peer: string, data: RegisterVa
   Object.keys(data).some(entry => readersOf(context, peer)?.has(fieldOfEntry(entry)))
 
 /** Handles the messages for other parts that a read rule affects. Returns true if those parts must not receive one. */
-function takesOver(context: SelectionContext, fields: Fields, from: string, received: NodeMessage): boolean {
+function intercept(context: SelectionContext, fields: Fields, from: string, received: NodeMessage): boolean {
   if ((received.to !== 'live' && received.to !== 'strong') || !('key' in received)) return false
   const message = received as LiveMessage | Extract<StrongMessage, { readonly key: string }>
   const { key, kind } = message

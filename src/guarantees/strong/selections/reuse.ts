@@ -22,9 +22,9 @@ import {
 } from '../register/field-data'
 import type { FieldUse } from '../register/messages'
 import { entryIn, layoutEntry, mapOf, selectionsPart } from '../register/register-value'
-import type { RowRequest } from '../register/row-state'
+import { type RowRequest, startedCallOn } from '../register/row-state'
 import type { StrongSettings } from '../register/state'
-import { setCopy } from '../rows/row-client'
+import { setCopy } from '../rows/row-cache'
 import { resumeRequests } from '../rows/row-server'
 import type { SelectionMessage } from './messages'
 import { clientOf, setSelection } from './server'
@@ -59,29 +59,30 @@ export function seedWindow(context: SelectionContext, fields: Fields, name: stri
   setCopy(context, key, { whole: { ...whole, ...withEntry({}, name, entry, entryIn(data, layoutEntry(other))) } })
 }
 
-/** On a member: looks for the rows of a version that it has not sent last. Returns true while the client is asked. */
-export function awaitsHeldRows(
+/** On a member: looks for the rows of a version that it has not sent last. Returns `asking` until the client has said. */
+export function findHeldRows(
   context: SelectionContext,
   request: RowRequest,
   { name, digest: id }: FieldUse,
-): boolean {
+): 'asking' | 'done' {
   const { key, from } = request
   const { selections } = clientOf(context, key, from)
   const own = selections.get(name)
-  if (own === undefined || id === 0 || own.id === id) return false
+  if (own === undefined || id === 0 || own.id === id) return 'done'
   const { rows, comparison, selection } = own
-  if (comparison?.id === id) return timeOf(context) < comparison.untilMs || isLineBusy(context, from)
+  if (comparison?.id === id)
+    return timeOf(context) < comparison.untilMs || isLineBusy(context, from) ? 'asking' : 'done'
   const { info } = selection.set
   const isHeld = (other: SelectedRows): boolean => other.id === id && other.selection.set.info === info
   const known = [...selections.values()].find(isHeld)
   if (known !== undefined) setSelection(context, key, from, name, { ...own, id, sent: known.sent })
-  if (known !== undefined || rows.size < comparedRowsMin || !knowsTransfers(connectionOf(context, from))) return false
+  if (known !== undefined || rows.size < comparedRowsMin || !knowsTransfers(connectionOf(context, from))) return 'done'
   const hashed = bucketHashes(info.shownType, rows, request.name.attempt)
   const untilMs = timeOf(context) + compareMs + answerWaitMs(context, [from])
   const layout = layoutHash(info.shownType)
   setSelection(context, key, from, name, { ...own, comparison: { ...hashed, id, rows, untilMs } })
   send<SelectionMessage>(context, from, { to: selectionsPart, kind: 'compare', key, name, id, layout, ...hashed })
-  return true
+  return 'asking'
 }
 
 /** On a client: compares a member's hashes with the rows that its running request has named. */
@@ -96,7 +97,7 @@ export function answerComparison(context: SelectionContext, from: string, messag
 
 function ownDifferences(context: SelectionContext, message: SelectionMessage<'compare'>): Differences | undefined {
   const { key, name, id, layout } = message
-  const { request, whole = {} } = context.strong.rows.calls.find(call => call.request.key === key) ?? {}
+  const { request, whole = {} } = startedCallOn(context.strong.rows.calls, key) ?? {}
   const field = request?.rows.fields.find(each => each.name === name)
   if (field === undefined || digestOfWhole(entryIn(whole, name)) !== id) return undefined
   const versions = versionsKnownTo(context)

@@ -56,8 +56,8 @@ const runOf = ({ proxies = '', proxy = '', misses = 0, conflicts = 0, counter = 
   ({
     key,
     work: { kind: 'update', ...work },
-    proxies: proxies ? [...proxies] : undefined,
-    retries: { proxy: proxy || proxies[0], misses, aliveMs: 0 },
+    route: proxies ? { kind: 'proxied', proxy: proxy || proxies[0], proxies: [...proxies] } : { kind: 'direct' },
+    retries: { misses, aliveMs: 0 },
     state: { conflicts, counter, ballot: ballotOf(counter, 'own') },
     operation: { initial: { counter } },
   }) as unknown as RunningOperation
@@ -105,8 +105,9 @@ describe('an operation', () => {
     [0, 2],
     [5, 0],
   ])('restarts its timeouts after progress at %i ms with %i timeouts', (nowMs, misses) => {
-    const { retries } = afterProgress(contextOf({ nowMs }), runOf({ misses, proxies: 'b' }))
-    expect(retries).toEqual({ proxy: 'b', misses: 0, aliveMs: nowMs })
+    const { route, retries } = afterProgress(contextOf({ nowMs }), runOf({ misses, proxies: 'b' }))
+    expect(route).toMatchObject({ proxy: 'b' })
+    expect(retries).toEqual({ misses: 0, aliveMs: nowMs })
   })
 
   test.each([
@@ -116,8 +117,12 @@ describe('an operation', () => {
     ['a', 'a', 'a'],
     ['', 'a', 'b'],
   ])('connected to "%s", moves from a silent %s to %s', (peers, proxy, next) => {
-    const { retries } = afterTimeout(contextOf({ self: 'kim', peers, nowMs: 9 }), runOf({ proxies: 'abc', proxy }))
-    expect(retries).toEqual({ proxy: next, misses: 1, aliveMs: 0 })
+    const { route, retries } = afterTimeout(
+      contextOf({ self: 'kim', peers, nowMs: 9 }),
+      runOf({ proxies: 'abc', proxy }),
+    )
+    expect(route).toMatchObject({ proxy: next })
+    expect(retries).toEqual({ misses: 1, aliveMs: 0 })
   })
 })
 

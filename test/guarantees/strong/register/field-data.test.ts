@@ -103,11 +103,11 @@ describe('the records of a register', () => {
     const disk = new Map<string, Uint8Array>()
     let [saved, before] = [nothingSaved, undefined as State | undefined]
     for (const each of [vote(1), ...votes]) {
-      const [changes, next] = writeRegister('s/', 'n', saved, before, each)
+      const { changes, saved: next } = writeRegister('s/', 'n', saved, before, each)
       for (const { key, value } of changes)
         if (value) disk.set(key, value)
         else disk.delete(key)
-      expect(read(disk)).toEqual([each, next])
+      expect(read(disk)).toEqual({ acceptor: each, saved: next })
       saved = next
       before = each.value
     }
@@ -128,7 +128,7 @@ describe('the records of a register', () => {
 
   test('are rewritten whole below 1024 bytes, or when the differences outgrow them', () => {
     const write = (wholeBytes: number, diffBytes = 0) =>
-      writeRegister('s/', 'n', { ...nothingSaved, wholeBytes, diffBytes }, first, vote(2, { version: 1 }))[1]
+      writeRegister('s/', 'n', { ...nothingSaved, wholeBytes, diffBytes }, first, vote(2, { version: 1 })).saved
     const room = 1024 - write(1024).diffBytes
     expect([write(1023), write(1024, room), write(1024, room + 1)].map(saved => saved.count)).toEqual([0, 1, 0])
   })
@@ -139,7 +139,10 @@ describe('the records of a register', () => {
     const last = vote(5, { value: { text: new Uint8Array(2000) } })
     const disk = diskAfter(...votes, last)
     expect([...disk.keys()]).toEqual(['s/n'])
-    expect(read([...diskAfter(...votes), ...disk])).toMatchObject([last, { count: 0, diffBytes: 0, top: 2 }])
+    expect(read([...diskAfter(...votes), ...disk])).toMatchObject({
+      acceptor: last,
+      saved: { count: 0, diffBytes: 0, top: 2 },
+    })
   })
 
   test.each([

@@ -101,7 +101,7 @@ describe('the records of a register', () => {
     const votes = history(seed, 120).flatMap((value, at) => (at % 3 === 0 ? [value, value] : [value]))
     for (const [at, value] of votes.entries()) {
       const after = { promised: ballotOf(at + 2, 'a'), accepted: ballotOf(at + 1, 'a'), value }
-      const [changes, next] = writeRegister('strong/', 'seats', saved, before?.value, after)
+      const { changes, saved: next } = writeRegister('strong/', 'seats', saved, before?.value, after)
       for (const { key, value: bytes } of changes) {
         if (bytes === undefined) disk.delete(key)
         else disk.set(key, bytes)
@@ -110,7 +110,7 @@ describe('the records of a register', () => {
       ;[saved, before] = [next, after]
     }
   }
-  const read = (disk: Map<string, Uint8Array>) => readRegister(recordsByKey('strong/', disk).get('seats')!)[0]
+  const read = (disk: Map<string, Uint8Array>) => readRegister(recordsByKey('strong/', disk).get('seats')!).acceptor
 
   test('have the last vote after every write, also between a new whole record and its deletions', () => {
     let most = 0
@@ -127,7 +127,7 @@ describe('the records of a register', () => {
     const [below, first, second] = [dice(5), 'strong/\u00011 seats', 'strong/\u00012 seats']
     let checked = 0
     for (const [disk, vote] of written(5)) {
-      if (!disk.has(second) || readRegister(recordsByKey('strong/', disk).get('seats')!)[1].count < 2) continue
+      if (!disk.has(second) || readRegister(recordsByKey('strong/', disk).get('seats')!).saved.count < 2) continue
       const flipped = disk
         .get(second)!
         .map((byte, at, { length }) => (at === vote.accepted.counter % length ? byte ^ (1 + below(255)) : byte))
