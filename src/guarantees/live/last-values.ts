@@ -23,8 +23,9 @@ import {
   withoutDiffs,
   writeRegister,
 } from '../strong/consensus/vote-records'
+import type { StrongAcceptor } from '../strong/register/register-value'
 import { mapOf, type RegisterValue } from '../strong/register/register-value'
-import type { SavedRegister, StrongAcceptor } from '../strong/register/state'
+import type { SavedRegister } from '../strong/register/state'
 import { changedData } from '../strong/register/state-diff'
 
 /** The subscribers of a field have received this value. */

@@ -45,12 +45,11 @@ import {
 import { strongCodec } from './register/message-codec'
 import type { StrongMessage, StrongRequest } from './register/messages'
 import { denyHiddenData, hasHiddenData, isRepeatedChange } from './register/permissions'
-import { memoryOf, selectionsPart } from './register/register-value'
+import { memoryOf, type StrongAcceptor, selectionsPart } from './register/register-value'
 import {
   acceptedValue,
   type Ended,
   emptyStrong,
-  type StrongAcceptor,
   type StrongContext,
   type StrongSettings,
   setStrong,

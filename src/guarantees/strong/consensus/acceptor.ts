@@ -23,10 +23,9 @@ import { logOf } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
 import { conflictIn, rowTypeOf, versionsKnownTo } from '../register/field-data'
 import { answerMessage, type StrongMessage, signal } from '../register/messages'
-import { entryIn, isBytesOrLog, type RegisterValue } from '../register/register-value'
+import { entryIn, isBytesOrLog, type RegisterValue, type StrongAcceptor } from '../register/register-value'
 import {
   acceptorOf,
-  type StrongAcceptor,
   type StrongContext,
   type StrongSettings,
   type StrongState,

@@ -26,13 +26,12 @@ import {
   topicOf,
   withValue,
 } from '../register/messages'
-import { entryIn, hasLogs, layoutEntry, type RegisterValue } from '../register/register-value'
+import { entryIn, hasLogs, layoutEntry, type RegisterValue, type StrongAcceptor } from '../register/register-value'
 import {
   acceptedValue,
   acceptorOf,
   type MemberPromise,
   type RunningOperation,
-  type StrongAcceptor,
   type StrongContext,
   type StrongSettings,
   setRows,

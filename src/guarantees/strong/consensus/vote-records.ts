@@ -18,7 +18,8 @@ import {
   writeDiff,
   writeOptional,
 } from '../register/codec'
-import type { SavedRegister, StrongAcceptor } from '../register/state'
+import type { StrongAcceptor } from '../register/register-value'
+import type { SavedRegister } from '../register/state'
 import { diffOf, type StateDiff, withDiffs } from '../register/state-diff'
 
 export const nothingSaved: SavedRegister = { wholeBytes: 0, count: 0, diffBytes: 0, top: -1 }

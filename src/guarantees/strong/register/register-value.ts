@@ -14,6 +14,8 @@ import { isObject } from '../../../core/base/objects'
 import type { StoredChange } from '../../../protocol/base/change-filter'
 import { sizeOfPart } from '../../../protocol/replicated/memory-limits'
 import { messageBytesDefault, tooLarge } from '../../../protocol/sync/core/item-size'
+import type { AcceptorState } from '../../../quorum/protocols/acceptor'
+import type { CasState } from '../../../quorum/protocols/cas-state'
 import { change } from '../../../replica/change'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
@@ -187,3 +189,6 @@ export type RegisterEntry = Json | RowLog
 export interface RegisterValue {
   readonly [name: string]: RegisterEntry
 }
+
+/** The durable state of one register's acceptor. */
+export type StrongAcceptor = AcceptorState<CasState<RegisterValue>>

@@ -12,12 +12,12 @@ import { type OrderedMap, orderedMap } from '../../../core/collections/ordered-m
 import type { ChangeFilter } from '../../../protocol/base/change-filter'
 import type { StepContext } from '../../../protocol/kernel/part'
 import type { AskName } from '../../../protocol/wire/node-message'
-import type { AcceptorState, Ballot } from '../../../quorum/protocols/acceptor'
+import type { Ballot } from '../../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../../../quorum/protocols/cas-operation'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import type { TypedField } from '../../membership/field-types'
 import type { RowsAsk, StrongRequest } from './messages'
-import type { RegisterValue } from './register-value'
+import type { RegisterValue, StrongAcceptor } from './register-value'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
 
 export interface StrongSettings {
@@ -39,9 +39,6 @@ export interface RowServer {
   checkRows(context: StrongContext, settings: StrongSettings, key: string): void
   leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void
 }
-
-/** The durable state of one register's acceptor. */
-export type StrongAcceptor = AcceptorState<CasState<RegisterValue>>
 
 export interface StrongState {
   /** The acceptors that have voted at least once, by key. */

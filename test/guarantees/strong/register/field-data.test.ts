@@ -12,6 +12,7 @@ import {
 import { digestOfWhole, layoutHash, withChange } from '../../../../src/guarantees/strong/register/field-data'
 import type { FieldUse } from '../../../../src/guarantees/strong/register/messages'
 import { checkChange } from '../../../../src/guarantees/strong/register/permissions'
+import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/register-value'
 import {
   bytesOfAll,
   checkSize,
@@ -21,7 +22,6 @@ import {
   type RegisterValue,
 } from '../../../../src/guarantees/strong/register/register-value'
 import { answeredFields, type RowRequest } from '../../../../src/guarantees/strong/register/row-state'
-import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/state'
 import { diffOf, withDiffs } from '../../../../src/guarantees/strong/register/state-diff'
 import { applyBatch, dataFor, type Served, verdictOn } from '../../../../src/guarantees/strong/rows/row-batch'
 import { messageBytesDefault } from '../../../../src/protocol/sync/core/item-size'

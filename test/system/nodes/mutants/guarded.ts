@@ -2,7 +2,7 @@
 
 import { valuesEqual } from '../../../../src/codec/value'
 import type { StrongAsk, StrongMessage } from '../../../../src/guarantees/strong/register/messages'
-import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/state'
+import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/register-value'
 import { isBelow } from '../../../../src/quorum/protocols/acceptor'
 import type { NodeEvent, NodeMachine, NodeState } from '../../../protocol/support/full-node'
 import { attacking, guardedMembers, isReader } from '../support/guarded'
