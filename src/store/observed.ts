@@ -8,7 +8,7 @@
 import { isOverloaded } from '../core/base/admission'
 import { once } from '../core/base/memo'
 import type { QuorumMessage } from '../guarantees/quorum/codec'
-import type { StrongMessage } from '../guarantees/strong/register/messages'
+import type { StrongMessage } from '../guarantees/strong/wire/messages'
 import type { DataClass } from '../protocol/base/data-class'
 import type { NodeMessage } from '../protocol/wire/node-message'
 import { setNewest } from '../runtime/collections'

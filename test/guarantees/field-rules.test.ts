@@ -12,16 +12,14 @@ import {
   recordRequest,
   roundTripMs,
 } from '../../src/guarantees/membership/round-trips'
+import { classifyProposal, isReadOnly } from '../../src/guarantees/strong/clients/permissions'
 import {
   carriedBefore,
   isNextEpoch,
   isRenewed,
   membersFromJson,
   renewal,
-} from '../../src/guarantees/strong/register/members-register'
-import { strongCodec } from '../../src/guarantees/strong/register/message-codec'
-import { repeats, type StrongMessage } from '../../src/guarantees/strong/register/messages'
-import { classifyProposal, isReadOnly } from '../../src/guarantees/strong/register/permissions'
+} from '../../src/guarantees/strong/consensus/members-register'
 import type { RegisterValue } from '../../src/guarantees/strong/register/register-value'
 import {
   digestOf,
@@ -32,6 +30,8 @@ import {
   withinBytes,
 } from '../../src/guarantees/strong/register/results'
 import { diffOf, isSameState, withDiffs } from '../../src/guarantees/strong/register/state-diff'
+import { strongCodec } from '../../src/guarantees/strong/wire/message-codec'
+import { repeats, type StrongMessage } from '../../src/guarantees/strong/wire/messages'
 import { membersKey, membersOf } from '../../src/protocol/base/members'
 import { noTraffic } from '../../src/protocol/base/traffic'
 import type { CasState } from '../../src/quorum/protocols/cas-state'

@@ -80,7 +80,9 @@ const protocolFolders: Stack = {
 const guaranteeFolders: Stack = {
   membership: { holds: 'the member list, and what operations of the members share' },
   'row-log': { holds: 'a map or set as a snapshot with patches', classes: ['row-log'] },
-  'strong/register': { holds: 'the value of a register, the state and the messages' },
+  'strong/register': { holds: 'the value of a register, its differences and its bytes' },
+  'strong/wire': { holds: 'the messages and requests of strong data' },
+  'strong/state': { holds: 'what a node keeps for strong fields' },
   'strong/consensus': { holds: 'CASPaxos between members' },
   'strong/clients': { holds: 'clients that write whole registers' },
   'strong/rows': { holds: 'clients that write single rows' },

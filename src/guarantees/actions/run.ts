@@ -36,7 +36,7 @@ import {
   type RegisterEntry,
   type RegisterValue,
 } from '../strong/register/register-value'
-import type { WithStrong } from '../strong/register/state'
+import type { WithStrong } from '../strong/state/strong-state'
 import type { Invocation, Planned } from './follow-ups'
 import { bytesIn, failure, type Result, valueBytesMax } from './messages'
 import type { ActionField, ActionsContext, ActionsSettings } from './state'

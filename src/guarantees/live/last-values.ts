@@ -25,8 +25,8 @@ import {
 } from '../strong/consensus/vote-records'
 import type { StrongAcceptor } from '../strong/register/register-value'
 import { mapOf, type RegisterValue } from '../strong/register/register-value'
-import type { SavedRegister } from '../strong/register/state'
 import { changedData } from '../strong/register/state-diff'
+import type { SavedRegister } from '../strong/state/strong-state'
 
 /** The subscribers of a field have received this value. */
 export interface KeepRequest {

@@ -13,7 +13,14 @@ import { storeVote } from './consensus/acceptor'
 import { enqueueOwn, isHeldClaim, startNext } from './consensus/proposer'
 import { setHint } from './consensus/proxies'
 import type { RegisterValue } from './register/register-value'
-import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOperation, workOn } from './register/state'
+import {
+  hasQueue,
+  removeWaiting,
+  type StrongContext,
+  setStrong,
+  type WaitingOperation,
+  workOn,
+} from './state/strong-state'
 
 const claimOf = ({ strong }: StrongContext, key: string): WaitingOperation | undefined =>
   strong.waiting.find(each => each.key === key && each.work.kind === 'claim')

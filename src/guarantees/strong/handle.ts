@@ -22,14 +22,13 @@ import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
 import { recording, type UsedKeys } from '../row-log/used-keys'
+import { hiddenProblem } from './clients/permissions'
 import type { CopyOptions, CopyRead } from './engine/read-replicas'
 import { ask } from './handles/rounds'
 import type { RowSource } from './handles/row-handles'
 import { watched } from './handles/warnings'
 import { agreedPart } from './part'
 import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './register/field-data'
-import type { RegisterChange } from './register/messages'
-import { hiddenProblem } from './register/permissions'
 import {
   checkData,
   checkSize,
@@ -43,6 +42,7 @@ import {
 } from './register/register-value'
 import { isDigest, keepRuns, resultDropped, takeRuns, withDigest } from './register/results'
 import type { WithSelections } from './selections/state'
+import type { RegisterChange } from './wire/messages'
 
 /** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.

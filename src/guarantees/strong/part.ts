@@ -21,6 +21,7 @@ import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { checkQueue, leaveQueues, receiveFromMember } from './clients/client-queue'
 import { routeMessage } from './clients/clients'
 import { checkRelays } from './clients/forward'
+import { denyHiddenData, hasHiddenData, isRepeatedChange } from './clients/permissions'
 import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
 import { isBehindStorage, refuseOverloaded } from './consensus/deadlines'
 import {
@@ -42,19 +43,7 @@ import {
   startTransfers,
   transferRemaining,
 } from './reconfigure'
-import { strongCodec } from './register/message-codec'
-import type { StrongMessage, StrongRequest } from './register/messages'
-import { denyHiddenData, hasHiddenData, isRepeatedChange } from './register/permissions'
 import { memoryOf, type StrongAcceptor, selectionsPart } from './register/register-value'
-import {
-  acceptedValue,
-  type Ended,
-  emptyStrong,
-  type StrongContext,
-  type StrongSettings,
-  setStrong,
-  type WithStrong,
-} from './register/state'
 import { changedData } from './register/state-diff'
 import { dropCopies } from './rows/row-cache'
 import {
@@ -67,6 +56,17 @@ import {
   requestRows,
 } from './rows/row-client'
 import type { WithRowGuard } from './rows/row-server'
+import {
+  acceptedValue,
+  type Ended,
+  emptyStrong,
+  type StrongContext,
+  type StrongSettings,
+  setStrong,
+  type WithStrong,
+} from './state/strong-state'
+import { strongCodec } from './wire/message-codec'
+import type { StrongMessage, StrongRequest } from './wire/messages'
 
 type StrongTimer =
   | RunTimer

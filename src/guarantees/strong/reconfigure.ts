@@ -15,10 +15,9 @@ import { setVoting } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { advance, followOwn, roundEnded } from './clients/client-queue'
 import { applyEarlyChanges } from './clients/clients'
+import { carriedBefore, isRenewed, membersFromJson } from './consensus/members-register'
 import { enqueueOwn } from './consensus/proposer'
 import { replyTo } from './consensus/work'
-import { carriedBefore, isRenewed, membersFromJson } from './register/members-register'
-import { type StrongMessage, stateIn } from './register/messages'
 import {
   acceptorOf,
   type Ended,
@@ -29,7 +28,8 @@ import {
   setStrong,
   type WaitingOperation,
   workOn,
-} from './register/state'
+} from './state/strong-state'
+import { type StrongMessage, stateIn } from './wire/messages'
 
 /** Handles a finished operation: replies to its callers, or takes the next step of a change of members. */
 export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {

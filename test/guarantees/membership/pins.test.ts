@@ -6,9 +6,9 @@ import { expect, test } from 'vitest'
 import { champOf } from '../../../src/core/collections/champ'
 import { addPin, type Pins, pinnedFor, sweepPins } from '../../../src/guarantees/membership/pins'
 import { type Rows, rowsOfLog, someRows } from '../../../src/guarantees/row-log/patch'
-import { entryOfAnswer, resumedAnswer, sentAnswer } from '../../../src/guarantees/row-log/resumed-selection'
 import { extended, LogTail, type RowLog } from '../../../src/guarantees/row-log/row-log'
-import { entryFor } from '../../../src/guarantees/row-log/selection'
+import { entryOfAnswer, resumedAnswer, sentAnswer } from '../../../src/guarantees/strong/selections/resumed-selection'
+import { entryFor } from '../../../src/guarantees/strong/selections/selected-rows'
 import { stepContext } from '../steps'
 
 test('a pin is for one peer and view, has a bound, and expires', () => {

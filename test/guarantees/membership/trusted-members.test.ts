@@ -3,7 +3,7 @@
 import { addWinsSet, operationId, quorum, register, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { copiesOf } from '../../../src/guarantees/quorum/copy'
-import type { StrongAsk } from '../../../src/guarantees/strong/register/messages'
+import type { StrongAsk } from '../../../src/guarantees/strong/wire/messages'
 import type { ChangeFilter } from '../../../src/protocol/base/change-filter'
 import { votersOf } from '../../../src/protocol/base/members'
 import type { AskName } from '../../../src/protocol/wire/node-message'

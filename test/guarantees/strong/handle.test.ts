@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { type Outcome, ok, operationId, unknown } from '../../../src/core/base/outcome'
 import { registerHandle } from '../../../src/guarantees/strong/handle'
-import type { RegisterChange } from '../../../src/guarantees/strong/register/messages'
+import type { RegisterChange } from '../../../src/guarantees/strong/wire/messages'
 import { register, strong } from '../../../src/index'
 import type { NodeReply } from '../../../src/protocol/kernel/node-event'
 import type { StoreContext } from '../../../src/runtime/context'

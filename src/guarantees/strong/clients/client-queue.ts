@@ -20,24 +20,13 @@ import { capSize, timeOf } from '../../membership/operations'
 import { roundTripMs } from '../../membership/round-trips'
 import { answerVoteRequest } from '../consensus/acceptor'
 import { isExpiring, refuseOverloaded } from '../consensus/deadlines'
+import { membersIn } from '../consensus/members-register'
 import { enqueueOwn, isOwnChange, startNext } from '../consensus/proposer'
 import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from '../consensus/proxies'
 import { receiveStrong } from '../consensus/responses'
 import { queuedNoticeMs } from '../consensus/retries'
-import { membersIn } from '../register/members-register'
-import {
-  answerMessage,
-  repeats,
-  requestReread,
-  rowOf,
-  type StrongAnswer,
-  type StrongMessage,
-  signal,
-  stateIn,
-  writerOf,
-} from '../register/messages'
-import { denyHiddenData, hasHiddenData } from '../register/permissions'
 import type { RegisterValue } from '../register/register-value'
+import { isSameState } from '../register/state-diff'
 import {
   acceptorOf,
   agreedState,
@@ -57,9 +46,20 @@ import {
   turnMsMin,
   turnTimes,
   workOn,
-} from '../register/state'
-import { isSameState } from '../register/state-diff'
+} from '../state/strong-state'
+import {
+  answerMessage,
+  repeats,
+  requestReread,
+  rowOf,
+  type StrongAnswer,
+  type StrongMessage,
+  signal,
+  stateIn,
+  writerOf,
+} from '../wire/messages'
 import { dropRelays } from './forward'
+import { denyHiddenData, hasHiddenData } from './permissions'
 
 /** How often a busy queue is checked. */
 const checkMs = 50

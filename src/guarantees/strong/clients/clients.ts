@@ -12,8 +12,6 @@ import { membersKey } from '../../../protocol/base/members'
 import { applyOnce, type CasRow, type CasState } from '../../../quorum/protocols/cas-state'
 import { hasVote, isVoter, reconcileEpochs, timeOf } from '../../membership/operations'
 import { deadlineOf } from '../consensus/deadlines'
-import { rejectChange, type StrongMessage, signal, writerOf } from '../register/messages'
-import { checkChange, classifyProposal, isReadOnly } from '../register/permissions'
 import type { RegisterValue } from '../register/register-value'
 import { trimRows } from '../register/results'
 import {
@@ -23,9 +21,11 @@ import {
   type StrongContext,
   type StrongSettings,
   setQueue,
-} from '../register/state'
+} from '../state/strong-state'
+import { rejectChange, type StrongMessage, signal, writerOf } from '../wire/messages'
 import { advance, enter, isDuplicate, recordTurnTime, refuse, withdrawRequest } from './client-queue'
 import { answeredRelay, forwardAnswer, forwardRequest, isForwardable, routeRequest } from './forward'
+import { checkChange, classifyProposal, isReadOnly } from './permissions'
 
 type Request = Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>
 

@@ -18,9 +18,9 @@ import { answerWaitMs } from '../../membership/round-trips'
 import { sendNow } from '../../membership/send-window'
 import { deadlineOf, withDeadline } from '../consensus/deadlines'
 import { queuedNoticeMs } from '../consensus/retries'
-import { rejectChange, requestReread, type StrongMessage, signal } from '../register/messages'
-import { classifyProposal, denyHiddenData, filteredChange, hasHiddenData, isReadOnly } from '../register/permissions'
-import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from '../register/state'
+import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from '../state/strong-state'
+import { rejectChange, requestReread, type StrongMessage, signal } from '../wire/messages'
+import { classifyProposal, denyHiddenData, filteredChange, hasHiddenData, isReadOnly } from './permissions'
 
 /** The minimum time without an answer after which a member counts as silent. */
 const silentMs = 400

@@ -22,7 +22,6 @@ import { prepareRows } from '../../row-log/patch'
 import { logOf } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
 import { conflictIn, rowTypeOf, versionsKnownTo } from '../register/field-data'
-import { answerMessage, type StrongMessage, signal } from '../register/messages'
 import { entryIn, isBytesOrLog, type RegisterValue, type StrongAcceptor } from '../register/register-value'
 import {
   acceptorOf,
@@ -31,7 +30,8 @@ import {
   type StrongState,
   setRows,
   setStrong,
-} from '../register/state'
+} from '../state/strong-state'
+import { answerMessage, type StrongMessage, signal } from '../wire/messages'
 import { shortPromise } from './short-votes'
 import {
   nothingSaved,

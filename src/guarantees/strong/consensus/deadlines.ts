@@ -10,7 +10,7 @@ import type { StepContext } from '../../../protocol/kernel/part'
 import type { AskName, QueuedAtStorage } from '../../../protocol/wire/node-message'
 import { connectionOf, deny, timeOf } from '../../membership/operations'
 import { roundTripMs, type Timed } from '../../membership/round-trips'
-import type { StrongMessage } from '../register/messages'
+import type { StrongMessage } from '../wire/messages'
 
 /** Adds the time that a member has for a request, if there is a limit and its release can read it. */
 export function withDeadline<Request extends StrongMessage>(

@@ -4,10 +4,10 @@ import type { NodeState } from '../../../protocol/state/node-state'
 import { connectionOf } from '../../membership/operations'
 import { RowLog } from '../../row-log/row-log'
 import { isReadable, versionsKnownTo, withoutLogs } from '../register/field-data'
-import type { StrongMessage } from '../register/messages'
-import { stateIn, withValue } from '../register/messages'
 import { entryIn, hasLogs } from '../register/register-value'
-import type { StrongContext, StrongSettings } from '../register/state'
+import type { StrongContext, StrongSettings } from '../state/strong-state'
+import type { StrongMessage } from '../wire/messages'
+import { stateIn, withValue } from '../wire/messages'
 
 /** Returns true for a peer of release 0.1, which knows no logs. */
 export const isEarlierRelease = (node: Pick<NodeState, 'outbox'>, peer: string): boolean =>

@@ -24,7 +24,6 @@ import {
 } from '../../membership/operations'
 import { isReached, type Timed } from '../../membership/round-trips'
 import { sendInWindow, sendNow } from '../../membership/send-window'
-import { type StrongAsk, type StrongMessage, type StrongRequest, signal, topicOf } from '../register/messages'
 import type { RegisterValue } from '../register/register-value'
 import {
   type Ended,
@@ -40,7 +39,8 @@ import {
   setQueue,
   setStrong,
   type WaitingOperation,
-} from '../register/state'
+} from '../state/strong-state'
+import { type StrongAsk, type StrongMessage, type StrongRequest, signal, topicOf } from '../wire/messages'
 import { withDeadline } from './deadlines'
 import {
   chooseProxy,

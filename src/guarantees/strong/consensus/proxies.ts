@@ -31,7 +31,7 @@ import {
   type StrongContext,
   type StrongWork,
   setStrong,
-} from '../register/state'
+} from '../state/strong-state'
 
 // While a member earlier in the list (the leader) serves clients of a register, this member's own operations join that
 // queue.

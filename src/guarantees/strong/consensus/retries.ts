@@ -10,7 +10,6 @@ import { majorityOf } from '../../../quorum/systems/standard'
 import { firstPieceMs, isLineBusy, isUnanswered } from '../../membership/in-transit'
 import { connectionOf, timeOf, withRun } from '../../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../../membership/round-trips'
-import { topicOf } from '../register/messages'
 import {
   acceptorOf,
   isFieldRequest,
@@ -20,7 +19,8 @@ import {
   type StrongContext,
   type StrongWork,
   setStrong,
-} from '../register/state'
+} from '../state/strong-state'
+import { topicOf } from '../wire/messages'
 import { isLed, proxyOf } from './proxies'
 
 /** The shortest wait for a proxy, which may have to contact the other members. */

@@ -17,16 +17,8 @@ import { hasVote, isVoter, reconcileEpochs, runOf } from '../../membership/opera
 import { dropHeld } from '../../membership/send-window'
 import { LogTail, RowLog, withOwnIds } from '../../row-log/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withShortLogs } from '../register/field-data'
-import {
-  answerMessage,
-  type Holdings,
-  type StrongAnswer,
-  type StrongMessage,
-  stateIn,
-  topicOf,
-  withValue,
-} from '../register/messages'
 import { entryIn, hasLogs, layoutEntry, type RegisterValue, type StrongAcceptor } from '../register/register-value'
+import { diffOf, idsIn, withDiffs } from '../register/state-diff'
 import {
   acceptedValue,
   acceptorOf,
@@ -36,8 +28,16 @@ import {
   type StrongSettings,
   setRows,
   type WithStrong,
-} from '../register/state'
-import { diffOf, idsIn, withDiffs } from '../register/state-diff'
+} from '../state/strong-state'
+import {
+  answerMessage,
+  type Holdings,
+  type StrongAnswer,
+  type StrongMessage,
+  stateIn,
+  topicOf,
+  withValue,
+} from '../wire/messages'
 import { forEarlierRelease, isEarlierRelease } from './earlier-releases'
 import { stopHoldingBack } from './retries'
 

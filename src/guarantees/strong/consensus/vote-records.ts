@@ -19,8 +19,8 @@ import {
   writeOptional,
 } from '../register/codec'
 import type { StrongAcceptor } from '../register/register-value'
-import type { SavedRegister } from '../register/state'
 import { diffOf, type StateDiff, withDiffs } from '../register/state-diff'
+import type { SavedRegister } from '../state/strong-state'
 
 export const nothingSaved: SavedRegister = { wholeBytes: 0, count: 0, diffBytes: 0, top: -1 }
 

@@ -7,12 +7,12 @@ import type { CasAnswer, CasOptions } from '../../../quorum/protocols/cas-operat
 import { casChange, casPrepared, casRead } from '../../../quorum/protocols/cas-paxos'
 import type { CasChange } from '../../../quorum/protocols/cas-state'
 import { asUnknown } from '../../membership/operations'
-import { changeOfMembers, renewal } from '../register/members-register'
 import type { RegisterValue } from '../register/register-value'
 import { checkData, checkResult } from '../register/register-value'
 import { trimRows, writersMax } from '../register/results'
-import type { RunningOperation, StrongContext, StrongWork, WaitingOperation } from '../register/state'
 import { isSameState } from '../register/state-diff'
+import type { RunningOperation, StrongContext, StrongWork, WaitingOperation } from '../state/strong-state'
+import { changeOfMembers, renewal } from './members-register'
 
 export function operationOf(
   context: StrongContext,

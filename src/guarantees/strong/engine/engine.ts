@@ -19,7 +19,7 @@ import type { Clock } from '../../../runtime/platform'
 import type { Waiters } from '../../../runtime/waiters'
 import { capSize } from '../../membership/operations'
 import { conflictIn, type OtherVersions } from '../register/field-data'
-import type { RegisterChange } from '../register/messages'
+import type { RegisterChange } from '../wire/messages'
 import { dataOf, ended, type Register, type Registers, type Running, registerOf, runRead, runUpdate } from './operation'
 import { type CopyReader, copyReader } from './read-replicas'
 

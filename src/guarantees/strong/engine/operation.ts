@@ -13,9 +13,9 @@ import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } fr
 import { backOffMs } from '../../../quorum/protocols/rounds'
 import type { EngineEntry, EngineOutcome, EngineSwap, EngineWrite } from '../../../runtime/engine-adapter'
 import { decodeRegister, encodeRegister } from '../register/codec'
-import type { RegisterChange } from '../register/messages'
 import { checkData, checkResult, fieldOfEntry, type RegisterValue } from '../register/register-value'
 import { trimRows, withinBytes } from '../register/results'
+import type { RegisterChange } from '../wire/messages'
 
 // As in CASPaxos (`quorum/protocols/cas-state.ts`), a register has a row with each writer's last operation. A
 // transaction over several registers is recorded in each of them.

@@ -16,9 +16,9 @@ import { soon } from '../../../runtime/platform'
 import type { LiveHandle, LiveValue } from '../../live/handle'
 import type { WithLastValues } from '../../live/last-values'
 import { connectionOf } from '../../membership/operations'
-import { limitIn, listIn, longestByList, refusalsInRegister, selectionName } from '../../row-log/selection'
 import { selectionsPart } from '../register/register-value'
 import type { SelectRequest } from '../selections/part'
+import { limitIn, listIn, longestByList, refusalsInRegister, selectionName } from '../selections/selected-rows'
 
 /** The value of a selection. */
 export interface LoadedRows {

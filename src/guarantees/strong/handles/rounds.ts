@@ -13,10 +13,10 @@ import type { Unreachable } from '../../../schema/facts'
 import { lastValueOf, type WithLastValues } from '../../live/last-values'
 import { capSize, hasVote } from '../../membership/operations'
 import { hasRows } from '../../row-log/used-keys'
-import type { RegisterChange, StrongRequest } from '../register/messages'
 import type { RegisterValue } from '../register/register-value'
 import { isDigest, resultDropped, withDigest } from '../register/results'
-import { runShared, type SharedRecord, type SharedRun } from '../register/shared-change'
+import type { RegisterChange, StrongRequest } from '../wire/messages'
+import { runShared, type SharedRecord, type SharedRun } from './shared-change'
 
 /** A handle's request. Only an engine can change several `keys` at once. */
 export type FieldRequest = Exclude<StrongRequest, { readonly kind: 'members' }> & { readonly keys: readonly string[] }

@@ -1,5 +1,5 @@
 /**
- * The state of a register as bytes: the same in messages (`message-codec.ts`), in records and in engines.
+ * The state of a register as bytes: the same in messages (`wire/message-codec.ts`), in records and in engines.
  */
 
 import { copyBytes, isBytes } from '../../../codec/byte-values'

@@ -18,10 +18,10 @@ import {
   layoutHash,
   type OtherVersions,
 } from '../register/field-data'
-import type { FieldUse, RegisterChange } from '../register/messages'
 import { entryIn, layoutEntry, type RegisterValue } from '../register/register-value'
-import type { CallProgress, Scope } from '../register/row-state'
 import type { Entries } from '../register/state-diff'
+import type { CallProgress, Scope } from '../state/row-state'
+import type { FieldUse, RegisterChange } from '../wire/messages'
 
 /** The data on which a client runs a recipe. */
 export interface Assumed {

@@ -15,6 +15,7 @@ import { rejectedBy } from '../../membership/operations'
 import { decodePatch, fits, someRows } from '../../row-log/patch'
 import { LogTail, RowLog, withOwnIds } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
+import { checkChange, type Decider } from '../clients/permissions'
 import {
   decoded,
   digestOfKeys,
@@ -27,8 +28,6 @@ import {
   withEntry,
   withPatch,
 } from '../register/field-data'
-import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from '../register/messages'
-import { checkChange, type Decider } from '../register/permissions'
 import {
   checkSize,
   entryIn,
@@ -39,9 +38,10 @@ import {
   type RegisterValue,
 } from '../register/register-value'
 import { trimRows, writersMax } from '../register/results'
-import type { RowRequest } from '../register/row-state'
-import type { StrongSettings } from '../register/state'
 import { type Entries, entriesFrom, shortened } from '../register/state-diff'
+import type { RowRequest } from '../state/row-state'
+import type { StrongSettings } from '../state/strong-state'
+import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from '../wire/messages'
 
 type State = CasState<RegisterValue>
 

@@ -3,7 +3,6 @@
 import { orderedMap } from '../../../core/collections/ordered-map'
 import type { TypedField } from '../../membership/field-types'
 import { versionsKnownTo } from '../register/field-data'
-import type { RowsAnswer } from '../register/messages'
 import { bytesOfAll, entryIn, type RegisterValue } from '../register/register-value'
 import {
   answeredFields,
@@ -12,8 +11,9 @@ import {
   type RowCopy,
   type RowsOperation,
   replacing,
-} from '../register/row-state'
-import { type StrongContext, type StrongSettings, setRows } from '../register/state'
+} from '../state/row-state'
+import { type StrongContext, type StrongSettings, setRows } from '../state/strong-state'
+import type { RowsAnswer } from '../wire/messages'
 
 const recentBytesMax = 16 * 1024
 

@@ -15,7 +15,6 @@ import { admissionProblem, countRun, isVoter, newAttempt, runOf, timeOf } from '
 import { giveUpAtMs, isReached } from '../../membership/round-trips'
 import { receiveInWindow } from '../../membership/send-window'
 import { versionsKnownTo, withShortLogs } from '../register/field-data'
-import type { RowsAnswer, StrongMessage, StrongRequest } from '../register/messages'
 import { entryIn } from '../register/register-value'
 import {
   answeredFields,
@@ -24,8 +23,9 @@ import {
   replacing,
   type StartedCall,
   type WaitingCall,
-} from '../register/row-state'
-import { type StrongContext, type StrongSettings, setRows, workOn } from '../register/state'
+} from '../state/row-state'
+import { type StrongContext, type StrongSettings, setRows, workOn } from '../state/strong-state'
+import type { RowsAnswer, StrongMessage, StrongRequest } from '../wire/messages'
 import { copyOf, keepFields, keepLateAnswer, keepRecent, setCopy } from './row-cache'
 import {
   askNext,

@@ -17,21 +17,12 @@ import { isLineBusy } from '../../membership/in-transit'
 import { deny, hasVote, timeOf } from '../../membership/operations'
 import { sendMembers } from '../../membership/part'
 import { reachedAmong } from '../../membership/round-trips'
+import { isReadOnly } from '../clients/permissions'
 import { deadlineOf, isExpiring, refuseOverloaded, sweepMs } from '../consensus/deadlines'
 import { enqueueOwn } from '../consensus/proposer'
 import { slowTurnMsMax } from '../consensus/proxies'
-import {
-  type FieldUse,
-  type RowsAnswer,
-  type RowsAsk,
-  rejectChange,
-  repeats,
-  type StrongMessage,
-  signal,
-} from '../register/messages'
-import { isReadOnly } from '../register/permissions'
 import { fieldOfEntry, mapOf, type RegisterValue } from '../register/register-value'
-import type { RowQueue, RowRequest, Turn } from '../register/row-state'
+import type { RowQueue, RowRequest, Turn } from '../state/row-state'
 import {
   agreedState,
   type BatchWork,
@@ -40,7 +31,16 @@ import {
   type StrongContext,
   type StrongSettings,
   setRows,
-} from '../register/state'
+} from '../state/strong-state'
+import {
+  type FieldUse,
+  type RowsAnswer,
+  type RowsAsk,
+  rejectChange,
+  repeats,
+  type StrongMessage,
+  signal,
+} from '../wire/messages'
 import { applyBatch, dataFor, rowsOfWriters, type Served, verdictOn } from './row-batch'
 
 /** Set once a client has a read rule or a filter (`selections/part.ts`). */

@@ -5,8 +5,8 @@ import type { StepContext } from '../../../protocol/kernel/part'
 import { type Format, listOf, number, optional, recordOf, text } from '../../../protocol/wire/formats'
 import type { MessageCodec } from '../../../protocol/wire/node-message'
 import { readChoice } from '../../membership/operations'
-import type { BucketHashes, Differences } from '../../row-log/compared-rows'
 import { selectionsPart } from '../register/register-value'
+import type { BucketHashes, Differences } from './compared-rows'
 
 interface Names {
   readonly names: readonly string[]

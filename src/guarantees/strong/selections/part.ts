@@ -31,9 +31,7 @@ import { sweepPins } from '../../membership/pins'
 import { isReached } from '../../membership/round-trips'
 import { compacted, decodePatch } from '../../row-log/patch'
 import { logOf, RowLog, tailSince } from '../../row-log/row-log'
-import { selectionName } from '../../row-log/selection'
 import { hasOwnLayout, rowTypeOf, versionsKnownTo, withoutLogs } from '../register/field-data'
-import type { StrongMessage } from '../register/messages'
 import {
   entriesOf,
   entryIn,
@@ -45,13 +43,15 @@ import {
   type RegisterValue,
   selectionsPart,
 } from '../register/register-value'
-import { acceptedValue, type StrongSettings } from '../register/state'
 import { setCopy } from '../rows/row-cache'
 import { findMembers } from '../rows/row-client'
+import { acceptedValue, type StrongSettings } from '../state/strong-state'
+import type { StrongMessage } from '../wire/messages'
 import { selectedData } from './answer'
 import { guardedVerdicts } from './guard'
 import { type SelectionMessage, selectionCodec, sendSelection } from './messages'
 import { answerComparison, receiveHeldRows, seedWindow } from './reuse'
+import { selectionName } from './selected-rows'
 import {
   cacheBytesOf,
   doWork,

@@ -9,8 +9,6 @@ import { lastValueOf } from '../../live/last-values'
 import { isLineBusy } from '../../membership/in-transit'
 import { connectionOf, timeOf } from '../../membership/operations'
 import { answerWaitMs } from '../../membership/round-trips'
-import { bucketHashes, type Differences, differencesFrom, heldRows } from '../../row-log/compared-rows'
-import { listIn, longestByList, type SelectedRows } from '../../row-log/selection'
 import {
   decoded,
   digestOfWhole,
@@ -20,13 +18,15 @@ import {
   versionsKnownTo,
   withEntry,
 } from '../register/field-data'
-import type { FieldUse } from '../register/messages'
 import { entryIn, layoutEntry, mapOf, selectionsPart } from '../register/register-value'
-import { type RowRequest, startedCallOn } from '../register/row-state'
-import type { StrongSettings } from '../register/state'
 import { setCopy } from '../rows/row-cache'
 import { resumeRequests } from '../rows/row-server'
+import { type RowRequest, startedCallOn } from '../state/row-state'
+import type { StrongSettings } from '../state/strong-state'
+import type { FieldUse } from '../wire/messages'
+import { bucketHashes, type Differences, differencesFrom, heldRows } from './compared-rows'
 import type { SelectionMessage } from './messages'
+import { listIn, longestByList, type SelectedRows } from './selected-rows'
 import { clientOf, setSelection } from './server'
 import type { SelectionContext } from './state'
 import { mapNamed } from './version'

@@ -14,14 +14,14 @@ import { bytesOfSelector, follow, hasWork, newSelector, work } from '../../../pr
 import { type Change, changeBetween } from '../../../protocol/selection/version'
 import { type LiveMessage, watchField } from '../../live/part'
 import { isVoter, newAttempt, ownId } from '../../membership/operations'
-import { lookSame, refusalsInRegister, rowsAfter, selectionName } from '../../row-log/selection'
 import { versionsKnownTo } from '../register/field-data'
-import type { StrongMessage } from '../register/messages'
 import { mapOf, type RegisterValue, selectionsPart } from '../register/register-value'
-import { acceptedValue, acceptorOf, type StrongSettings } from '../register/state'
 import { changedData } from '../register/state-diff'
 import { resumeRequests } from '../rows/row-server'
+import { acceptedValue, acceptorOf, type StrongSettings } from '../state/strong-state'
+import type { StrongMessage } from '../wire/messages'
 import { sendSelection } from './messages'
+import { lookSame, refusalsInRegister, rowsAfter, selectionName } from './selected-rows'
 import {
   type Client,
   type Interests,

@@ -12,7 +12,7 @@ import type { Rows } from '../../row-log/patch'
 import { hasRows } from '../../row-log/used-keys'
 import { decoded, type OtherVersions, valueIn } from '../register/field-data'
 import { entryIn, type RegisterValue } from '../register/register-value'
-import type { StrongSettings } from '../register/state'
+import type { StrongSettings } from '../state/strong-state'
 
 type Fields = StrongSettings['fields']
 

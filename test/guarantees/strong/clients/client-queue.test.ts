@@ -2,7 +2,7 @@
 
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
-import type { StrongAsk } from '../../../../src/guarantees/strong/register/messages'
+import type { StrongAsk } from '../../../../src/guarantees/strong/wire/messages'
 import type { ChangeFilter } from '../../../../src/protocol/base/change-filter'
 import type { NodeRequest } from '../../../protocol/support/full-node'
 import { type Network, network } from '../../../protocol/support/pair'

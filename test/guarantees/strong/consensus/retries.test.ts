@@ -28,7 +28,7 @@ import {
   type StrongWork,
   setQueue,
   setStrong,
-} from '../../../../src/guarantees/strong/register/state'
+} from '../../../../src/guarantees/strong/state/strong-state'
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
 import { emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { scriptedNode } from '../../../quorum/support/scripted-node'

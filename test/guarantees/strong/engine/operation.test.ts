@@ -6,7 +6,7 @@ import type { OperationId } from '../../../../src/core/base/outcome'
 import { engineStrong } from '../../../../src/guarantees/strong/engine/engine'
 import { bytesOfRegister } from '../../../../src/guarantees/strong/engine/operation'
 import { decodeRegister, encodeRegister } from '../../../../src/guarantees/strong/register/codec'
-import type { RegisterChange } from '../../../../src/guarantees/strong/register/messages'
+import type { RegisterChange } from '../../../../src/guarantees/strong/wire/messages'
 import { Waiters } from '../../../../src/runtime/waiters'
 import { inVirtualTime, type VirtualTime } from '../../../support/virtual-time'
 

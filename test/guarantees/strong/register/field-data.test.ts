@@ -3,6 +3,7 @@
 import { type Edit, lwwMap } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { appended, LogTail, logOf, type RowLog } from '../../../../src/guarantees/row-log/row-log'
+import { checkChange } from '../../../../src/guarantees/strong/clients/permissions'
 import {
   nothingSaved,
   readRegister,
@@ -10,8 +11,6 @@ import {
   writeRegister,
 } from '../../../../src/guarantees/strong/consensus/vote-records'
 import { digestOfWhole, layoutHash, withChange } from '../../../../src/guarantees/strong/register/field-data'
-import type { FieldUse } from '../../../../src/guarantees/strong/register/messages'
-import { checkChange } from '../../../../src/guarantees/strong/register/permissions'
 import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/register-value'
 import {
   bytesOfAll,
@@ -21,9 +20,10 @@ import {
   memoryOf,
   type RegisterValue,
 } from '../../../../src/guarantees/strong/register/register-value'
-import { answeredFields, type RowRequest } from '../../../../src/guarantees/strong/register/row-state'
 import { diffOf, withDiffs } from '../../../../src/guarantees/strong/register/state-diff'
 import { applyBatch, dataFor, type Served, verdictOn } from '../../../../src/guarantees/strong/rows/row-batch'
+import { answeredFields, type RowRequest } from '../../../../src/guarantees/strong/state/row-state'
+import type { FieldUse } from '../../../../src/guarantees/strong/wire/messages'
 import { messageBytesDefault } from '../../../../src/protocol/sync/core/item-size'
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../../../src/quorum/protocols/cas-state'

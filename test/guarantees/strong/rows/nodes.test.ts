@@ -10,10 +10,10 @@ import {
   writeRegister,
 } from '../../../../src/guarantees/strong/consensus/vote-records'
 import { valueIn, withChange } from '../../../../src/guarantees/strong/register/field-data'
-import type { RowsAsk, StrongMessage } from '../../../../src/guarantees/strong/register/messages'
 import type { RegisterValue, StrongAcceptor } from '../../../../src/guarantees/strong/register/register-value'
 import { diffOf, idsIn, withDiffs } from '../../../../src/guarantees/strong/register/state-diff'
 import { attemptOnRows } from '../../../../src/guarantees/strong/rows/row-attempt'
+import type { RowsAsk, StrongMessage } from '../../../../src/guarantees/strong/wire/messages'
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
 import { applyOnce, type CasState, emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { decodeMessage, encodeMessage, type NodeEffect, node } from '../../../protocol/support/full-node'

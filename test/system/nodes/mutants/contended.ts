@@ -1,7 +1,7 @@
 // Injected bugs in the queue of clients that change one strong register. Each wraps a correct member.
 
-import type { StrongMessage } from '../../../../src/guarantees/strong/register/messages'
-import type { ClientQueue } from '../../../../src/guarantees/strong/register/state'
+import type { ClientQueue } from '../../../../src/guarantees/strong/state/strong-state'
+import type { StrongMessage } from '../../../../src/guarantees/strong/wire/messages'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../../../protocol/support/full-node'
 import { guardedMembers } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'

@@ -1,8 +1,8 @@
 // Injected bugs in the handling of read-only peers. Each wraps a correct member.
 
 import { valuesEqual } from '../../../../src/codec/value'
-import type { StrongAsk, StrongMessage } from '../../../../src/guarantees/strong/register/messages'
 import type { StrongAcceptor } from '../../../../src/guarantees/strong/register/register-value'
+import type { StrongAsk, StrongMessage } from '../../../../src/guarantees/strong/wire/messages'
 import { isBelow } from '../../../../src/quorum/protocols/acceptor'
 import type { NodeEvent, NodeMachine, NodeState } from '../../../protocol/support/full-node'
 import { attacking, guardedMembers, isReader } from '../support/guarded'

@@ -3,7 +3,7 @@
 
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../../src/core/collections/champ'
-import type { StrongAsk } from '../../../../src/guarantees/strong/register/messages'
+import type { StrongAsk } from '../../../../src/guarantees/strong/wire/messages'
 import type { ChangeFilter, IncomingChange } from '../../../../src/protocol/base/change-filter'
 import { membersOf, votersOf } from '../../../../src/protocol/base/members'
 import { withBlobs, writeText } from '../../../../src/protocol/wire/blobs'

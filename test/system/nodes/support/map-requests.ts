@@ -3,8 +3,8 @@
 import { type Edit, lwwMap, type Value } from 'meldkit'
 import { recording } from '../../../../src/guarantees/row-log/used-keys'
 import { valueIn, withChange } from '../../../../src/guarantees/strong/register/field-data'
-import type { RegisterChange, StrongRequest } from '../../../../src/guarantees/strong/register/messages'
 import type { RegisterValue } from '../../../../src/guarantees/strong/register/register-value'
+import type { RegisterChange, StrongRequest } from '../../../../src/guarantees/strong/wire/messages'
 import type { NodeReply } from '../../../../src/protocol/kernel/node-event'
 import type { Request } from './cluster-request'
 

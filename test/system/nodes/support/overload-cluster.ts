@@ -31,8 +31,8 @@ import {
 } from '../../../../src/core/base/admission'
 import { recording } from '../../../../src/guarantees/row-log/used-keys'
 import { valueIn, withChange } from '../../../../src/guarantees/strong/register/field-data'
-import type { RegisterChange } from '../../../../src/guarantees/strong/register/messages'
 import type { RegisterValue } from '../../../../src/guarantees/strong/register/register-value'
+import type { RegisterChange } from '../../../../src/guarantees/strong/wire/messages'
 import { anomaly, violation } from '../../../../src/lab/check/verdict'
 import type { NodeReply } from '../../../../src/protocol/kernel/node-event'
 import {

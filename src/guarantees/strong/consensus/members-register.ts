@@ -7,8 +7,8 @@
 import { type Json, valuesEqual } from '../../../codec/value'
 import { jointMembers, type Members, membersOf, settledMembers, unlessInvalid } from '../../../protocol/base/members'
 import type { CasChange } from '../../../quorum/protocols/cas-state'
-import type { RegisterValue } from './register-value'
-import type { StrongWork } from './state'
+import type { RegisterValue } from '../register/register-value'
+import type { StrongWork } from '../state/strong-state'
 
 /** Returns the register change for one of the two steps. */
 export function changeOfMembers(

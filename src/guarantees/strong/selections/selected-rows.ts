@@ -4,19 +4,19 @@
  * The client sees a selection as a map with its own log, so version ids and patches reveal nothing about other rows.
  */
 
-import { memoByIdentity } from '../../core/base/memo'
-import { type AnyChamp, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
-import { refusalsOf } from '../../protocol/selection/budget'
-import { type Cut, type Filter, isSameCut, listIdOf } from '../../protocol/selection/filter'
-import type { ReadRule } from '../../protocol/selection/rights'
-import { eachMoved, eachRow, type Selection, select } from '../../protocol/selection/selection'
-import type { Selector } from '../../protocol/selection/selector'
-import { type Change, changeBetween, type Version } from '../../protocol/selection/version'
-import { withBlobs } from '../../protocol/wire/blobs'
-import { encode } from '../../replica/encode'
-import type { AnyCrdt } from '../../types/contract'
-import { isSameRow, patchBetween, type Rows, withState } from './patch'
-import { idAfter, LogTail } from './row-log'
+import { memoByIdentity } from '../../../core/base/memo'
+import { type AnyChamp, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
+import { refusalsOf } from '../../../protocol/selection/budget'
+import { type Cut, type Filter, isSameCut, listIdOf } from '../../../protocol/selection/filter'
+import type { ReadRule } from '../../../protocol/selection/rights'
+import { eachMoved, eachRow, type Selection, select } from '../../../protocol/selection/selection'
+import type { Selector } from '../../../protocol/selection/selector'
+import { type Change, changeBetween, type Version } from '../../../protocol/selection/version'
+import { withBlobs } from '../../../protocol/wire/blobs'
+import { encode } from '../../../replica/encode'
+import type { AnyCrdt } from '../../../types/contract'
+import { isSameRow, patchBetween, type Rows, withState } from '../../row-log/patch'
+import { idAfter, LogTail } from '../../row-log/row-log'
 
 /** The rows that a client has after an answer, and the id of that version. The id is 0 before the first answer. */
 export interface SentRows {

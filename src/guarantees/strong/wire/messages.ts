@@ -18,8 +18,8 @@ import type { TypedField } from '../../membership/field-types'
 import { deny } from '../../membership/operations'
 import type { Timed } from '../../membership/round-trips'
 import type { UsedKeys } from '../../row-log/used-keys'
-import type { RegisterEntry, RegisterValue } from './register-value'
-import type { Entries, StateDiff } from './state-diff'
+import type { RegisterEntry, RegisterValue } from '../register/register-value'
+import type { Entries, StateDiff } from '../register/state-diff'
 
 export type StrongAsk = AcceptorAsk<CasState<RegisterValue>>
 

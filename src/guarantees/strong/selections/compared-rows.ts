@@ -3,10 +3,10 @@
  * sends a hash for each bucket of its rows, and the client lists its own rows in the buckets that differ.
  */
 
-import { type AnyChamp, champEach, champGet, champSingle, champUpdate } from '../../core/collections/champ'
-import { hashKey, type Scalar } from '../../core/collections/key'
-import type { AnyCrdt } from '../../types/contract'
-import { digestOfRows } from './patch'
+import { type AnyChamp, champEach, champGet, champSingle, champUpdate } from '../../../core/collections/champ'
+import { hashKey, type Scalar } from '../../../core/collections/key'
+import type { AnyCrdt } from '../../../types/contract'
+import { digestOfRows } from '../../row-log/patch'
 
 export interface BucketHashes {
   readonly salt: number

@@ -9,8 +9,7 @@ import type { TypedField } from '../../membership/field-types'
 import { shareRows } from '../../row-log/patch'
 import { LogTail, logOf } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
-import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from './field-data'
-import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
+import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from '../register/field-data'
 import {
   cutEntry,
   entriesOf,
@@ -20,8 +19,9 @@ import {
   layoutEntry,
   type RegisterEntry,
   type RegisterValue,
-} from './register-value'
-import { completed, type Entries } from './state-diff'
+} from '../register/register-value'
+import { completed, type Entries } from '../register/state-diff'
+import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from '../wire/messages'
 
 /** A request, with the client that waits for its answer. */
 export interface RowRequest extends RowsAsk, Timing {

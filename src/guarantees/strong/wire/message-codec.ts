@@ -21,7 +21,8 @@ import {
   writeEntries,
   writeOptional,
   writeTexts,
-} from './codec'
+} from '../register/codec'
+import { namesMax } from '../register/register-value'
 import {
   answerMessage,
   type FieldUse,
@@ -33,7 +34,6 @@ import {
   type StrongMessage,
   stateIn,
 } from './messages'
-import { namesMax } from './register-value'
 
 export const strongCodec: MessageCodec<StrongMessage> = {
   write: writeStrong,

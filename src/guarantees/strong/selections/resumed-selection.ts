@@ -5,15 +5,15 @@
  * such row costs little.
  */
 
-import { heapSize } from '../../core/base/heap-size'
-import { type AnyChamp, champGet, emptyChamp } from '../../core/collections/champ'
-import { eachDifference } from '../../core/collections/champ-diff'
-import type { Scalar } from '../../core/collections/key'
-import { encode, encodeQuickly } from '../../replica/encode'
-import type { AnyCrdt } from '../../types/contract'
-import { patchOfKeys, type Rows, withState } from './patch'
-import { appended, idAfter, LogTail, logOf, type RowLog } from './row-log'
-import type { SentRows } from './selection'
+import { heapSize } from '../../../core/base/heap-size'
+import { type AnyChamp, champGet, emptyChamp } from '../../../core/collections/champ'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import type { Scalar } from '../../../core/collections/key'
+import { encode, encodeQuickly } from '../../../replica/encode'
+import type { AnyCrdt } from '../../../types/contract'
+import { patchOfKeys, type Rows, withState } from '../../row-log/patch'
+import { appended, idAfter, LogTail, logOf, type RowLog } from '../../row-log/row-log'
+import type { SentRows } from './selected-rows'
 
 /** A snapshot or patch, which sets some keys to their content in `rows`. */
 interface Piece {

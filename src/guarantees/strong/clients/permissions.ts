@@ -11,12 +11,12 @@ import type { CasState } from '../../../quorum/protocols/cas-state'
 import type { TypedField } from '../../membership/field-types'
 import { changeBy, deny, rejectedBy } from '../../membership/operations'
 import { hasRows } from '../../row-log/used-keys'
-import { conflictIn, isReadable, versionsKnownTo } from './field-data'
-import { isNextEpoch } from './members-register'
-import { rowOf, type StrongMessage } from './messages'
-import { entryIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
-import { acceptorOf, type StrongContext, type StrongSettings } from './state'
-import { changedData } from './state-diff'
+import { isNextEpoch } from '../consensus/members-register'
+import { conflictIn, isReadable, versionsKnownTo } from '../register/field-data'
+import { entryIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from '../register/register-value'
+import { changedData } from '../register/state-diff'
+import { acceptorOf, type StrongContext, type StrongSettings } from '../state/strong-state'
+import { rowOf, type StrongMessage } from '../wire/messages'
 
 // A write is authorized by comparing it with the state that the client was given. Only the member that the client is
 // connected to knows its permissions, and the other members trust that member.

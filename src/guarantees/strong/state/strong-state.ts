@@ -16,8 +16,8 @@ import type { Ballot } from '../../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../../../quorum/protocols/cas-operation'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import type { TypedField } from '../../membership/field-types'
-import type { RowsAsk, StrongRequest } from './messages'
-import type { RegisterValue, StrongAcceptor } from './register-value'
+import type { RegisterValue, StrongAcceptor } from '../register/register-value'
+import type { RowsAsk, StrongRequest } from '../wire/messages'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
 
 export interface StrongSettings {

@@ -2,7 +2,7 @@
  * Combines the calls that share a round into one change of their register.
  *
  * To members and engines it is an ordinary operation. Its stored result lists what became of each call, so that any
- * store can resume one of them (`handles/rounds.ts`).
+ * store can resume one of them (`rounds.ts`).
  */
 
 import { isBytes } from '../../../codec/byte-values'
@@ -10,9 +10,9 @@ import { sizeOfValue } from '../../../codec/size-writer'
 import { findLast } from '../../../core/collections/arrays'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
 import { RowLog } from '../../row-log/row-log'
-import type { RegisterChange } from './messages'
-import { checkResult, entryIn, layoutEntry, type RegisterValue } from './register-value'
-import { digestOf } from './results'
+import { checkResult, entryIn, layoutEntry, type RegisterValue } from '../register/register-value'
+import { digestOf } from '../register/results'
+import type { RegisterChange } from '../wire/messages'
 
 /**
  * The stored result of a shared operation. `since` is a position of the register from before it began. A call whose
