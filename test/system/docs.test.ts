@@ -9,7 +9,7 @@ import { pages, regionOf, sourceReader, syncPage } from '../../scripts/fences.mj
 import { tableMaker } from '../../scripts/tables.mjs'
 import { instruments } from '../../src/runtime/telemetry/instruments'
 import { anchorsOf, linksOf } from '../support/markdown'
-import { root } from '../support/source'
+import { filesIn, root } from '../support/source'
 
 const tableOf = tableMaker(root, { ...meldkit, instruments, uses })
 const read = (page: string) => readFileSync(join(root, page), 'utf8')
@@ -22,6 +22,17 @@ describe.each(pages(root))('%s', page => {
   test('its links lead to files and headings that exist', () => {
     expect(linksOf(read(page)).filter(link => !leadsSomewhere(page, link))).toEqual([])
   })
+})
+
+test('the pages for contributors name only source files that exist', () => {
+  const files = ['src', 'test', 'scripts', 'bench', 'examples'].flatMap(folder =>
+    filesIn(folder, '.ts').map(path => `/${folder}/${path}`),
+  )
+  const missing = pages(root)
+    .filter(page => page.startsWith('docs/internals/'))
+    .flatMap(page => [...read(page).matchAll(/`([\w/-][\w./-]*\.ts)`/g)].map(([, path]) => ({ page, path })))
+    .filter(({ path }) => !files.some(file => file.endsWith(`/${path}`)))
+  expect(missing).toEqual([])
 })
 
 test('each example of the essentials is a line of examples/essentials.ts', () => {
