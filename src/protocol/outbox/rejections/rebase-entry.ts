@@ -97,18 +97,27 @@ export const needsLost = 'It depends on a change that the server has lost.'
 const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions =>
   pass.trail === undefined ? pass : versionsFor(type, pass.trail, pass, entry)
 
-/** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
-export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
+/** The outcome of rebasing one entry: its new form, or the reason why it becomes void. */
+export type Rebased =
+  | { readonly kind: 'kept'; readonly entry: Entry }
+  | { readonly kind: 'void'; readonly reason: string }
+
+export const keptAs = (entry: Entry): Rebased => ({ kind: 'kept', entry })
+export const voidFor = (reason: string): Rebased => ({ kind: 'void', reason })
+
+/** Rebases an entry that is not void itself. */
+export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Rebased {
   const { voids, irreversible } = pass
   const { undoes = emptyContext() } = entry
-  if (!contextsDisjoint(undoes, voids)) return undoesVoid
-  if (!contextsDisjoint(undoes, irreversible)) return restoresVoid
-  if (entry.isVetoed) return hasDots(undoes) ? restoresVoid : needsVoid
-  if (needsMissing(type, pass, entry)) return needsLost
+  if (!contextsDisjoint(undoes, voids)) return voidFor(undoesVoid)
+  if (!contextsDisjoint(undoes, irreversible)) return voidFor(restoresVoid)
+  if (entry.isVetoed) return voidFor(hasDots(undoes) ? restoresVoid : needsVoid)
+  if (needsMissing(type, pass, entry)) return voidFor(needsLost)
   const { was, now } = authorsVersions(type, pass, entry)
   const delta = rebaseDelta(type, entry.delta, was, now, { voids })
-  if (delta === entry.delta) return entry
-  return delta === undefined || createsPrivateRow(type, pass, entry.delta, delta) ? needsVoid : { ...entry, delta }
+  if (delta === entry.delta) return keptAs(entry)
+  if (delta === undefined || createsPrivateRow(type, pass, entry.delta, delta)) return voidFor(needsVoid)
+  return keptAs({ ...entry, delta })
 }
 
 /**
@@ -136,17 +145,14 @@ function createsPrivateRow(
  * An undo of a void change is void at once, unless it is vetoed or also reverts a change outside `decided`. Without the
  * undo, a repeated removal would become empty, and could not replace that change if it is rejected too.
  */
-export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
+export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Rebased {
   const form = rebased(type, pass, entry)
-  if (typeof form !== 'string') return form
-  const isCertain = form === undoesVoid && !entry.isVetoed
+  if (form.kind === 'kept') return form
+  const isCertain = form.reason === undoesVoid && !entry.isVetoed
   if (isCertain && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided)) return form
   const { was, now } = authorsVersions(type, pass, entry)
-  return {
-    ...entry,
-    delta: rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta,
-    isVetoed: true,
-  }
+  const delta = rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta
+  return keptAs({ ...entry, delta, isVetoed: true })
 }
 
 /** Returns true if the dots of an entry are among those of some whole changes, such as the voids. O(log n). */
@@ -233,10 +239,14 @@ export function settleAll(
   privateMaps: readonly string[],
 ): readonly Entry[] {
   let pass = startPass(base, voids, entries, privateMaps)
+  const settledForm = (entry: Entry): Entry => {
+    if (entry.isVoid) return entry
+    if (isIn(voids, entry)) return blanked(type, entry)
+    const form = rebasedOrVetoed(type, pass, entry, base.seen)
+    return form.kind === 'kept' ? form.entry : blanked(type, entry)
+  }
   return entries.map(entry => {
-    const isVoided = isIn(voids, entry)
-    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry, base.seen)
-    const settled = typeof form === 'string' ? blanked(type, entry) : form
+    const settled = settledForm(entry)
     pass = advanced(type, pass, entry, settled)
     return settled
   })

@@ -1,10 +1,9 @@
 /**
- * Settles the outbox after a rejection: one pass removes the rejected content, rebases the later changes, and reports
- * to the application.
+ * Settles the outbox after a rejection, a drop or a reset: installs the rebased entries, reports to the application,
+ * and sends them again.
  */
 
 import {
-  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -16,14 +15,11 @@ import { counterMax } from '../../../clocks/dot'
 import { replicaIdParts } from '../../../clocks/replica-id'
 import { mapReplicas } from '../../../clocks/replica-map'
 import { operationId } from '../../../core/base/outcome'
-import { merge } from '../../../replica/merge'
-import { type Delta, emptyDelta, type Seed } from '../../../replica/replica'
-import { authorOf, hasTotals, lostSeeds, neighborsOf, omitsSeed, rebasesAlone } from '../../../replica/settle'
+import { authorOf, hasTotals, lostSeeds } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
-import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../../base/field-set'
+import { fieldSet, unite } from '../../base/field-set'
 import { commonDots, hasDots, hasMissing } from '../../base/ledger'
-import { privateMapsIn } from '../../base/row-markers'
 import type { ClassSettings } from '../../kernel/class-settings'
 import {
   addIrreversible,
@@ -31,7 +27,6 @@ import {
   confirmedOf,
   contactOf,
   followerOf,
-  hasUpstream,
   isAuthorityPeer,
   isFollowerPeer,
   isServer,
@@ -44,15 +39,13 @@ import {
   ownerOf,
   post,
   setFollower,
-  unknownReason,
   upstreamOf,
   warn,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
-import { dotsOf, type Entry } from '../../state/entry'
 import type { NodeState } from '../../state/node-state'
-import { allEntries, emptyOutbox, endOf, entriesMax, type Outbox, standingDots, withEntry } from '../../state/pages'
+import { allEntries, type Outbox, standingDots } from '../../state/pages'
 import { lacksOf } from '../../state/partial-state'
 import { schemasOf } from '../../state/schema-state'
 import type { WithTabs } from '../../state/tab-state'
@@ -65,9 +58,9 @@ import { blocked } from '../common/link-receiving'
 import { restarted } from '../common/link-sending'
 import { lostAnywhere } from '../common/returned-dots'
 import type { Base, OutboxSettings } from '../common/settings'
-import { hasMissed } from './author-versions'
+import { type RejectedEntry, settleEntries, withSeeds } from './client-pass'
 import { dependentOn, overturnedBy } from './overturned'
-import { advanced, blanked, isIn, type Pass, rebasedOrVetoed, startPass, undecidedIn, withLoss } from './rebase-entry'
+import { isIn } from './rebase-entry'
 
 export const currentBase = (node: OfNode & Pick<NodeState, 'partial'>, settings: ClassSettings): Base => ({
   version: baseOf(node, settings.of),
@@ -86,69 +79,15 @@ export function settleOutbox(
   base?: Base,
   dropped?: Reason,
 ): void {
-  const { type } = settings[of]
-  const { ledger, reasons } = context.outbox[of]
-  const { version, ledger: baseLedger, lacks } = base ?? currentBase(context, settings[of])
+  const ledger = ledgerIn(context, of)
   const { outbox: before, reported } = followerOf(context, of)
-  const entries = withSeeds(type, allEntries(type, before, schemasOf(context)), base?.lostSeeds ?? [])
-  const [open, start] = undecidedIn(type, version, baseLedger, entries)
-  const isOpen = new Set(open)
-  const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
-  const found: Reason[] = []
-  let pass: Pass = withLoss(type, startPass(start, ledger.voids, open, privateMapsIn(lacks, of)), baseLedger)
-  let outbox = emptyOutbox(endOf(before))
-  // The rejected changes in hidden fields. Testing their join first avoids most checks against each one.
-  const hidden: Delta<AnyCrdt>[] = []
-  let rejected = emptyDelta(type)
-  const moved: string[] = []
-  // A connected authority has decided about a whole submit and confirms it next, so these entries need not be packed
-  // into pages.
-  const recentMax = hasUpstream(context) && entries.length <= entriesMax ? entriesMax : undefined
-  const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
-  // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
-  const mustVeto = (entry: Entry): boolean =>
-    (refused !== undefined &&
-      [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
-    (needsHidden(type, rejected, entry, lacks) &&
-      hidden.some(each => !hasMissed(pass.trail, entry, dotsOf(each)) && needsHidden(type, each, entry, lacks)))
-  const kept = (entry: Entry): Entry | string => {
-    if (entry.isVoid) return entry
-    const isVetoed = (base?.vetoed !== undefined && isIn(base.vetoed, entry)) || (isOpen.has(entry) && mustVeto(entry))
-    const form = isVetoed ? { ...entry, isVetoed } : entry
-    return isOpen.has(entry) ? rebasedOrVetoed(type, pass, form, start.seen) : form
-  }
-  for (const entry of entries) {
-    const { delta, isVoid } = entry
-    const dots = dotsOf(delta)
-    const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
-    // Another follower may still restore a change that the authority has lost, so later entries stay as they are.
-    if (isDropped && contextLeq(dots, version.seen)) {
-      pass = advanced(type, pass, entry, entry)
-      continue
-    }
-    const isVoided = !isVoid && isIn(ledger.voids, entry)
-    const form = isDropped || isVoided ? unknownReason : kept(entry)
-    const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
-    const { was } = pass
-    if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
-    if (settled?.isVetoed) addIrreversible(context, of, dots)
-    if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
-    if (refused !== undefined && typeof form !== 'string') moved.push(...fieldsWithMoves(type, entry, form))
-    if (typeof form !== 'string' || isVoid) continue
-    if (!isEmpty(lacks) && namesHeld(type, delta.state).some(name => hasField(lacks, name))) {
-      hidden.push(delta)
-      rejected = merge(type, rejected, delta)
-    }
-    const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
-    if (!isDropped && !known.has(keyOf(dots))) found.push(reason)
-    if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
-  }
-  // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a
-  // neighbor.
-  if (refused !== undefined) found.push(refused)
-  if (moved.length > 0) warnOfMoves(context, moved)
-  keepReasons(context, of, found)
-  addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
+  const settled = settleEntries(context, settings[of], base ?? currentBase(context, settings[of]), dropped)
+  const { outbox, pass } = settled
+  for (const rejection of settled.unreported) report(context, settings[of], rejection)
+  if (settled.moved.length > 0) warnOfMoves(context, settled.moved)
+  keepReasons(context, of, settled.reasons)
+  const ownVoids = subtractContexts(outbox.voids, ledger.voids)
+  addIrreversible(context, of, [settled.vetoed, pass.irreversible, ownVoids].reduce(joinContexts))
   setFollower(context, of, {
     outbox,
     isExact: false,
@@ -171,14 +110,6 @@ function restartLinks(context: StepContext, of: DataClass, shift: number, isAfte
   }
 }
 
-/** Returns the fields in which a rebase has moved an insertion of an entry next to another element. */
-function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly string[] {
-  if (made.delta === settled.delta) return []
-  return fieldsAcross(type, made.delta.state, settled.delta.state)
-    .filter(({ type: field, parts }) => !contextLeq(neighborsOf(field, parts[0]), neighborsOf(field, parts[1])))
-    .map(({ name }) => name)
-}
-
 /** Dropped content can return, and then counts as concurrent with the insertions that were moved away from it. */
 function warnOfMoves(context: StepContext, fields: readonly string[]): void {
   warn(
@@ -187,21 +118,6 @@ function warnOfMoves(context: StepContext, fields: readonly string[]): void {
       `Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. ` +
       'If that content is accepted later, their order can change.',
   )
-}
-
-/**
- * Adds each lost seed (the initial content of a field) to the first edit of that field, which would otherwise replace
- * it.
- */
-function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly Seed[]): readonly Entry[] {
-  if (seeds.length === 0) return entries
-  let left = seeds
-  return entries.map(entry => {
-    const omitted = left.filter(seed => omitsSeed(entry.delta, seed))
-    left = left.filter(seed => seed.isUntouched(entry.delta.state))
-    const delta = omitted.reduce((all, seed) => merge(type, all, seed.delta), entry.delta)
-    return delta === entry.delta ? entry : { ...entry, delta }
-  })
 }
 
 /**
@@ -244,22 +160,6 @@ function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old
     .flatMap(field => (hasTotals(field.type, field.parts[0]) ? field.name : []))
   return { ...old, version, ledger: next.ledger, lacks: unite(next.lacks, fieldSet(covered)) }
 }
-
-/**
- * Returns true if an entry follows a rejected change in a field that this store may no longer read. A rebase needs that
- * field's content, unless `rebasesAlone` holds.
- *
- * @param rejected The join of the rejected changes. The versions of a pass would not show what they removed from a
- * hidden field.
- */
-export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: Entry, lacks: FieldSet): boolean {
-  if (rejected.state === type.bottom) return false
-  return fieldsAcross(type, delta.state, rejected.state).some(
-    ({ name, type: field, parts }) => hasField(lacks, name) && !rebasesAlone(field, parts[0], parts[1]),
-  )
-}
-
-const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
 
 /**
  * Removes entries that the server has refused without a verdict. A store with its own server connection may have other
@@ -320,11 +220,8 @@ function isOfNeighbor({ outbox, tabs }: StepContext & Partial<WithTabs>, writer:
 /** A neighbor that is still connected reports its own changes, and so do the clients of an edge. */
 function report(
   context: StepContext,
-  type: AnyCrdt,
-  of: DataClass,
-  { delta, isForeign }: Entry,
-  why: Reason,
-  before: Delta<AnyCrdt>,
+  { of, type }: ClassSettings,
+  { entry: { delta, isForeign }, why, before }: RejectedEntry,
 ): void {
   const { upstream } = context.outbox
   const writer = authorOf(delta)

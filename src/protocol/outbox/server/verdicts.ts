@@ -31,8 +31,7 @@ import { advanced, needsVoid, type Pass, rebased, startPass, withLoss } from '..
 import { mayVoid, problemOf, safeBlank, withValidStamps } from './checks'
 import { checkedDots, refuseForged, typeOf } from './incoming'
 import { hasEqualServers } from './other-servers'
-import type { RunLengths } from './run-lengths'
-import { runLengths } from './run-lengths'
+import { type RunLengths, runLengths } from './run-lengths'
 
 type Version = Replica<AnyCrdt>
 
@@ -210,17 +209,17 @@ function rebaseRun(inbound: Inbound, decisions: Decisions, entries: readonly Ent
       countReplicas(dots) === 1 && contextsDisjoint(dots, pass.now.seen) && contextsDisjoint(dots, ledger.voids)
     if (entry.isVoid || !isNew || isCostly(pass.trail)) break
     const form = rebased(type, pass, entry)
-    if (typeof form === 'string') {
-      if (steps.length === 0) return { kind: 'failed', reason: form }
+    if (form.kind === 'void') {
+      if (steps.length === 0) return { kind: 'failed', reason: form.reason }
       break
     }
-    const delta = withValidStamps(inbound, pass.now, form.delta)
+    const delta = withValidStamps(inbound, pass.now, form.entry.delta)
     if (!decisions.isExclusive && (delta !== entry.delta || !contextsDisjoint(dots, servers.holds))) {
       if (steps.length === 0) return { kind: 'contested' }
       break
     }
-    decisions.hasLowered ||= delta.stamp < form.delta.stamp
-    const settled = delta === form.delta ? form : { ...form, delta }
+    decisions.hasLowered ||= delta.stamp < form.entry.delta.stamp
+    const settled = delta === form.entry.delta ? form.entry : { ...form.entry, delta }
     // While `was` and `now` are the same version, give both the corrected entry, so that they never differ by
     // timestamps alone.
     pass = advanced(type, pass, pass.was === pass.now ? settled : entry, settled)

@@ -4,7 +4,7 @@
 import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica, resettableCounter } from 'meldkit'
 import { expect, test } from 'vitest'
 import { fieldSet } from '../../../../src/protocol/base/field-set'
-import { needsHidden } from '../../../../src/protocol/outbox/rejections/rebase-outbox'
+import { needsHidden } from '../../../../src/protocol/outbox/rejections/client-pass'
 import type { AnyEdit } from '../stories'
 
 const type = openStruct({
