@@ -17,7 +17,7 @@ import type { NodeState } from '../../protocol/state/node-state'
 import { type Groups, hiddenFor, hidesAll } from '../../protocol/state/partial-state'
 import { recordOf, text } from '../../protocol/wire/formats'
 import type { MessageCodec } from '../../protocol/wire/node-message'
-import { connectionOf } from '../membership/operations'
+import { connectionOf, hasVote, isVoter } from '../membership/operations'
 import { selectionsPart } from '../strong/register/register-value'
 import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues } from './last-values'
 import { type TabMessage, tabFormats } from './tab-messages'
@@ -94,7 +94,7 @@ export function livePart(
 ): Part<WithLive, LiveMessage | TabMessage, LiveRequest | KeepRequest | InheritRequest | { readonly kind: 'quit' }> {
   const mayWatch = (context: Context, from: string, key: string): boolean =>
     !hidesAll(groups, key, hiddenFor(context, from)) &&
-    (keys.includes(key) || (isMember(context, from) && context.live.size < keysMax))
+    (keys.includes(key) || (isVoter(context, from) && context.live.size < keysMax))
   return {
     name: 'live',
     requests: ['watch', 'unwatch', 'keep', 'inherit', 'quit'],
@@ -126,7 +126,7 @@ export function livePart(
       else if (kind === 'watch' && mayWatch(context, from, key)) {
         setListed(context, key, 'peers', from, true)
         sendTo(context, [from], 'changed', key)
-      } else if (kind === 'changed' && isMember(context, from)) {
+      } else if (kind === 'changed' && isVoter(context, from)) {
         const watch = watchOf(context, key)
         if (hasReaders(context, watch)) notify(context, key, { ...watch, sources: listed(watch.sources, from, true) })
       }
@@ -136,7 +136,7 @@ export function livePart(
       followUser(context)
       dropHiddenValues(context)
       for (const [key, watch] of context.live) {
-        if (isMember(context, peer) && hasReaders(context, watch)) sendTo(context, [peer], 'watch', key)
+        if (isVoter(context, peer) && hasReaders(context, watch)) sendTo(context, [peer], 'watch', key)
         if (watch.peers.includes(peer)) sendTo(context, [peer], 'changed', key)
       }
     },
@@ -184,10 +184,8 @@ function setListed(context: Context, key: string, list: 'fields' | 'peers', name
 
 /** Returns true if this node learns of changes of a key: it is a member, or one sends it notices. */
 export function isWatching(node: NodeState & WithLive, key: string): boolean {
-  return isMember(node, node.self) || watchOf(node, key).sources.length > 0
+  return hasVote(node) || watchOf(node, key).sources.length > 0
 }
-
-const isMember = ({ members }: Pick<NodeState, 'members'>, name: string): boolean => votersOf(members).includes(name)
 
 function listed(names: readonly string[], name: string, isIn: boolean): readonly string[] {
   if (names.includes(name) === isIn) return names
@@ -209,7 +207,7 @@ function sendTo(context: Context, peers: readonly string[], kind: LiveMessage['k
  * directly.
  */
 function hasReaders(context: Context, { fields, peers }: Watch): boolean {
-  return fields.length > 0 || peers.some(name => !isMember(context, name))
+  return fields.length > 0 || peers.some(name => !isVoter(context, name))
 }
 
 /** Stores a watch. This node watches the members while it has readers. */
@@ -228,7 +226,7 @@ function notify(
   context: Context,
   key: string,
   watch: Watch,
-  to: readonly string[] = watch.peers.filter(name => !isMember(context, name)),
+  to: readonly string[] = watch.peers.filter(name => !isVoter(context, name)),
 ): void {
   update(context, key, { ...watch, notices: watch.notices + 1 })
   sendTo(context, to, 'changed', key)

@@ -1,6 +1,6 @@
 /**
- * Adopts later epochs (versions of the member list), resumes unfinished changes of members, and rejects removed
- * members. A store loads this code when the members change.
+ * Adopts later epochs, resumes unfinished changes of members, and rejects removed members. A store loads this code when
+ * the members change.
  */
 
 import type { ChangeFilter } from '../../protocol/base/change-filter'
@@ -74,8 +74,8 @@ function look(context: StepContext): void {
 }
 
 /**
- * Intercepts a removed member's message, and returns true if it is dropped. The sender receives the current member list, unless it sent a
- * list itself: two removed members would answer each other forever.
+ * Intercepts a removed member's message, and returns true if it is dropped. The sender receives the current member
+ * list, unless it sent a list itself: two removed members would answer each other forever.
  */
 function interceptRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
   const received = message as MembersMessage

@@ -1,6 +1,6 @@
 /**
  * The names of the numbered records that follow a snapshot. Strong registers, live values and quorum fields share them.
- * What the records hold differs (docs/internals/strong-maps.md#what-stays-separate).
+ * Their content differs (docs/internals/strong-maps.md#what-stays-separate).
  */
 
 /** Marks a numbered record. No key of a field or group starts with this character. */

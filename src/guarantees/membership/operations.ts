@@ -1,8 +1,8 @@
 /**
  * The steps that strong and quorum fields share: admitting and running operations, and checking and refusing requests.
  *
- * Members are the stores that vote, and an epoch is a version of their list. Counting and retries belong to the
- * operation itself (`quorum/protocols/operation.ts`).
+ * Counting and retries belong to the operation itself (`quorum/protocols/operation.ts`).
+ * docs/internals/node.md#strong-data has the terms.
  */
 
 import { show } from '../../core/base/error'

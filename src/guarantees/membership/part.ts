@@ -1,5 +1,5 @@
 /**
- * Keeps the member list up to date, by comparing its version (the epoch) with peers and spreading later ones.
+ * Keeps the member list up to date, by comparing its epoch with peers and spreading later ones.
  *
  * `epochs.ts` has the rarely needed steps. Changing the members is a strong operation (`strong/reconfigure.ts`).
  */

@@ -183,18 +183,23 @@ export interface Answer {
   readonly rows: () => readonly Rows[]
 }
 
-/**
- * Adds an answer to the cache. Returns `outdated` if it does not continue the member's last one.
- *
- * Returns `reset` if the member has lost changes. The cache is then emptied, or it would show them forever.
- */
+/** An answer that does not count. */
+export type Unusable =
+  /** It does not continue the member's last one. */
+  | { readonly kind: 'outdated' }
+  /** The member has lost changes. The cache was emptied, or it would show them forever. */
+  | { readonly kind: 'reset' }
+
+export type Received = { readonly kind: 'cached'; readonly finding: Finding } | Unusable
+
+/** Adds an answer to the cache. */
 export function receiveAnswer(
   context: QuorumContext,
   key: string,
   field: QuorumField,
   member: string,
   { hash, isWhole, isLate, rows }: Answer,
-): Finding | 'outdated' | 'reset' {
+): Received {
   const { type } = field.declared
   const cache = cacheOf(context, key, field)
   const last = cache.members.get(member)
@@ -204,12 +209,12 @@ export function receiveAnswer(
   const version = (known ? [known] : isWhole ? [noVersion] : bases)
     .map(base => changes.reduce((sum, { seen }) => versionWith(sum, seen), base))
     .find(each => each.hash === (hash ?? each.hash))
-  if (version === undefined) return 'outdated'
+  if (version === undefined) return { kind: 'outdated' }
   const { written } = cache
   const isShort = last !== undefined && !contextLeq(last.seen, version.seen)
   if (isShort || (!isLate && written?.by.includes(member) && !contextLeq(written.seen, version.seen))) {
     put(context, key, emptyCache(type))
-    return 'reset'
+    return { kind: 'reset' }
   }
   const history = changes.reduce((sum, each) => extended(type, sum, each), cache.history)
   // Equal versions share one object for their set of change ids, which makes comparing them quick.
@@ -217,7 +222,7 @@ export function receiveAnswer(
   const assumed = cache.source && cache.members.size === 0 ? { seen, hash: version.hash } : cache.assumed
   const answered = { seen, hash: version.hash, needsWhole: hash === undefined, offered: last?.offered }
   putMember(context, key, member, answered, { ...cache, history, assumed })
-  return { history, hash: version.hash }
+  return { kind: 'cached', finding: { history, hash: version.hash } }
 }
 
 /** Returns the changes that a member lacks, and the hash of its version; undefined if it needs the whole copy. */

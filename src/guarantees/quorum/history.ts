@@ -1,8 +1,8 @@
 /**
  * A copy of a quorum map or set with its latest changes, so that a peer receives only those that it lacks.
  *
- * A state is determined by the dots (change ids) that it has seen. So their hash names a version on every node, in 8
- * bytes for any number of writers.
+ * A state is determined by the dots that it has seen. So their hash names a version on every node, in 8 bytes for any
+ * number of writers.
  */
 
 import {

@@ -1,4 +1,8 @@
-/** The node's part for quorum fields. It routes requests, messages and timers to the coordinator and the replica. */
+/**
+ * The node's part for quorum fields. It routes requests, messages and timers to the coordinator and the replica.
+ *
+ * docs/internals/node.md#quorum-data has the terms.
+ */
 
 import { invariant, show } from '../../core/base/error'
 import { failed } from '../../core/base/outcome'
@@ -17,6 +21,7 @@ import { closeRequest } from '../membership/in-transit'
 import { numberMark } from '../membership/numbered-records'
 import {
   answeredRun,
+  deny,
   denyHiddenAsk,
   isHiddenFrom,
   isHiddenFromSelf,
@@ -24,12 +29,13 @@ import {
   type RunTimer,
   refuseHiddenRequest,
   runOf,
+  sendRefusal,
 } from '../membership/operations'
 import { sweepPins } from '../membership/pins'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { dropFormerMembers } from './cache'
-import { type QuorumMessage, quorumCodec } from './codec'
+import { type CopyAsk, type QuorumMessage, quorumCodec } from './codec'
 import {
   begin,
   beginInternal,
@@ -43,7 +49,7 @@ import {
 } from './coordinator'
 import { copiesOf } from './copy'
 import { fieldOf } from './hosted'
-import { proxyWorkFor } from './proxy'
+import { checkRequest } from './proxy'
 import {
   answerRequest,
   dropDamagedCopies,
@@ -54,7 +60,7 @@ import {
   type QuorumSettings,
   tryPeerCopy,
 } from './replica'
-import { answerOf, receiveChanges } from './rounds'
+import { readResponse, receiveChanges } from './rounds'
 import {
   copyAt,
   emptyQuorumData,
@@ -157,49 +163,81 @@ export function quorumPart(
 
 /** Handles a message, which may come from this node itself. */
 function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
-  const { data } = settings
-  const { kind, name } = message
-  if (kind === 'read' && isAnswered(context, from, message)) return
-  if (kind === 'read' || kind === 'write' || kind === 'repair') {
-    const work = proxyWorkFor(context, settings, from, message)
-    if (work === undefined) answerRequest(context, settings, from, message)
-    else if (work !== 'answered') readForClient(context, settings, message.key, work)
+  if (message.kind === 'read' || message.kind === 'write' || message.kind === 'repair') {
+    receiveRequest(context, settings, from, message)
     return
   }
+  const { name } = message
   closeRequest(context, from, name)
   if (isVoter(context, from)) receiveInWindow(context, from, name)
   const run = answeredRun(context, context.quorum.running, name)
-  if (run === undefined) {
+  if (run !== undefined) receiveResponse(context, settings, from, run, message)
+  else if (message.kind === 'changes') {
     // Late answers are cached too. Otherwise a member that always answers last would send more changes with each read.
-    if (
-      kind === 'changes' &&
-      tryPeerCopy(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
-    )
-      readFieldAgain(context, settings, message.key)
-    return
+    const received = tryPeerCopy(context, from, () => receiveChanges(context, settings, from, message, true))
+    if (received?.kind === 'reset') readFieldAgain(context, settings, message.key)
   }
-  const response = { from, call: name.call, ...context.moment }
+}
+
+function receiveRequest(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
+  if (ask.kind === 'read' && isAnswered(context, from, ask)) return
+  const verdict = checkRequest(context, settings, from, ask)
+  switch (verdict.kind) {
+    case 'answer':
+      answerRequest(context, settings, from, ask)
+      return
+    case 'read first':
+      readForClient(context, settings, ask.key, verdict.work)
+      return
+    case 'refuse':
+      sendRefusal(context, from, 'quorum', ask.name)
+      return
+    case 'deny':
+      note(context, 'quorum change rejected')
+      deny(context, from, 'quorum', ask.name, verdict.reason)
+      return
+  }
+}
+
+function receiveResponse(
+  context: QuorumContext,
+  settings: QuorumSettings,
+  from: string,
+  run: QuorumRun,
+  message: Exclude<QuorumMessage, CopyAsk>,
+): void {
+  const { data } = settings
   // A denied read repair does not end the read, because members verify such values themselves (`proxy.ts`).
   const isRepair = run.made === undefined && run.state.phase === 'store'
-  const isDecided = run.work.kind === 'quorum' && !isRepair && isVoter(context, from)
-  if (kind === 'denied' && isDecided) {
+  if (message.kind === 'denied' && run.work.kind === 'quorum' && !isRepair && isVoter(context, from)) {
     denied(context, settings, run, message.reason)
     return
   }
   let next = run
-  const answer = tryPeerCopy(context, from, () => {
+  const response = tryPeerCopy(context, from, () => {
     try {
-      return answerOf(context, settings, from, run, message)
+      return readResponse(context, settings, from, run, message)
     } catch (error) {
       const field = { name: run.key, type: fieldOf(context, data, run.key).declared.type }
       if (isOtherType(error)) next = { ...run, conflict: typeConflict(field, `it has another type on ${from}`) }
       throw error
     }
-  })
-  if (answer === 'outdated') note(context, 'outdated changes dropped')
-  else if (answer === 'reset') readFieldAgain(context, settings, run.key)
-  else if (answer === undefined) step(context, data, next, { kind: 'failure', isCertain: true, ...response })
-  else tryPeerCopy(context, from, () => step(context, data, run, { kind: 'answer', answer, ...response }))
+  }) ?? { kind: 'refused' }
+  const event = { from, call: message.name.call, ...context.moment }
+  switch (response.kind) {
+    case 'answer':
+      tryPeerCopy(context, from, () => step(context, data, run, { kind: 'answer', answer: response.answer, ...event }))
+      return
+    case 'refused':
+      step(context, data, next, { kind: 'failure', isCertain: true, ...event })
+      return
+    case 'outdated':
+      note(context, 'outdated changes dropped')
+      return
+    case 'reset':
+      readFieldAgain(context, settings, run.key)
+      return
+  }
 }
 
 /** Reads on behalf of a client. A client runs one operation per field, so a new request replaces its earlier one. */

@@ -5,7 +5,17 @@ import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAnswer, QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import { isVoter } from '../membership/operations'
-import { countRepair, type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor } from './cache'
+import {
+  countRepair,
+  type Finding,
+  joinFindings,
+  knownFor,
+  noteRefusal,
+  type Received,
+  receiveAnswer,
+  repairFor,
+  type Unusable,
+} from './cache'
 import type { ChangesMessage, CopyAsk, QuorumMessage } from './codec'
 import type { Copy, PreparedWrite } from './copy'
 import { noVersion, type Rows } from './history'
@@ -59,7 +69,14 @@ export function requestMessage(
   return { ...about, kind: 'write', copy: copies.encode(copy as Copy) }
 }
 
-type Received = ReturnType<typeof receiveAnswer>
+/** The meaning of a member's response for its round. */
+type RoundResponse =
+  | { readonly kind: 'answer'; readonly answer: QuorumAnswer<Copy> }
+  | { readonly kind: 'refused' }
+  | Unusable
+
+const refused: RoundResponse = { kind: 'refused' }
+const answered = (answer: QuorumAnswer<Copy>): RoundResponse => ({ kind: 'answer', answer })
 
 /**
  * Adds the changes that a member has sent to the cache, if this node reads their field. Throws if they do not decode or
@@ -72,32 +89,34 @@ export function receiveChanges(
   { key, hash, isWhole, copies: encoded }: Pick<ChangesMessage, 'key' | 'isWhole' | 'copies'> & { hash?: number },
   isLate: boolean,
 ): Received {
-  if (!cacheAt(context, key) || !isVoter(context, from)) return 'outdated'
+  if (!cacheAt(context, key) || !isVoter(context, from)) return { kind: 'outdated' }
   const field = fieldOf(context, data, key)
   const rows = () => encoded.map(bytes => field.copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
   return receiveAnswer(context, key, field, from, { hash, isWhole, isLate, rows })
 }
 
-/** Returns undefined for a refusal. Throws if a copy does not decode or merge. */
-export function answerOf(
+/** Decodes a response, and updates the cache. Throws if a copy does not decode or merge. */
+export function readResponse(
   context: QuorumContext,
   settings: QuorumSettings,
   from: string,
   { key, epoch, made }: QuorumRun,
   message: Exclude<QuorumMessage, CopyAsk>,
-): QuorumAnswer<Copy> | Exclude<Received, Finding> | undefined {
+): RoundResponse {
   const { kind } = message
   if (kind === 'refusal') noteRefusal(context, key, from)
-  if (kind === 'refusal' || kind === 'denied') return undefined
-  if (kind === 'stored') return { kind, epoch, durability: 'durable' }
+  if (kind === 'refusal' || kind === 'denied') return refused
+  if (kind === 'stored') return answered({ kind, epoch, durability: 'durable' })
   const field = fieldOf(context, settings.data, key)
   const copy = kind === 'found' ? message.copy : undefined
   if (!countsFindings(field, made)) {
-    if (kind === 'changes') return undefined
-    return { kind: 'found', epoch, found: copy && field.copies.decode(copy, settings.limits, schemasOf(context, from)) }
+    if (kind === 'changes') return refused
+    const found = copy && field.copies.decode(copy, settings.limits, schemasOf(context, from))
+    return answered({ kind: 'found', epoch, found })
   }
   const answer = kind === 'changes' ? message : { isWhole: true, copies: copy ? [copy] : [] }
-  const finding = receiveChanges(context, settings, from, { ...answer, key }, false)
-  if (typeof finding === 'string') return finding
-  return { kind: 'found', epoch, found: finding.history.hash === noVersion.hash ? undefined : finding }
+  const received = receiveChanges(context, settings, from, { ...answer, key }, false)
+  if (received.kind !== 'cached') return received
+  const { finding } = received
+  return answered({ kind: 'found', epoch, found: finding.history.hash === noVersion.hash ? undefined : finding })
 }

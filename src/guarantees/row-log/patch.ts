@@ -1,8 +1,8 @@
 /**
  * The patches of a `RowLog`. A patch replaces or deletes whole rows.
  *
- * Rows are never merged, so a dot (the writer id and counter of a write) only has to be unique within its row. Clients
- * can therefore change different rows concurrently, all under the single writer id of strong data.
+ * Rows are never merged, so a dot only has to be unique within its row. Clients can therefore change different rows
+ * concurrently, all under the single writer id of strong data.
  */
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'

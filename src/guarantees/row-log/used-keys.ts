@@ -1,6 +1,5 @@
 /**
- * Records which keys of a map or set a recipe (the callback of `change`) uses, so that it can run on a partly loaded
- * map.
+ * Records which keys of a map or set a recipe uses, so that it can run on a partly loaded map.
  *
  * A run is valid only if the map had the current row for each of these keys. Otherwise the caller discards it, even if
  * it threw.

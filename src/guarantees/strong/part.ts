@@ -1,4 +1,8 @@
-/** The node's part for strong fields and for changes of the members. It routes requests, messages and timers. */
+/**
+ * The node's part for strong fields and for changes of the members. It routes requests, messages and timers.
+ *
+ * docs/internals/node.md#strong-data has the terms and the folders.
+ */
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'

@@ -1,6 +1,5 @@
 /**
- * Changes the members by joint consensus: enter a joint epoch, transfer all data, then settle on the new members. An
- * epoch is a version of the member list. In a joint epoch, both the old and the new members vote.
+ * Changes the members by joint consensus: enter a joint epoch, transfer all data, then settle on the new members.
  *
  * The member list is a strong register, so each epoch is decided once. Any member can finish a change that another has
  * begun. `quorum/systems/configuration.ts` has the rules of epochs.

@@ -121,7 +121,7 @@ export type Groups = { readonly [key: string]: readonly string[] }
 
 /**
  * Returns true if a list hides every field of a register. If it hides only some, the content decides
- * (`strong/permissions.ts`).
+ * (`guarantees/strong/clients/permissions.ts`).
  */
 export function hidesAll(groups: Groups, key: string, hidden: readonly string[]): boolean {
   return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).every(name => isHidden(hidden, name))

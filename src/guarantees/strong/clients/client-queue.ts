@@ -1,5 +1,5 @@
 /**
- * The queue of clients (peers without a vote) that use a strong register through this member.
+ * The queue of clients that use a strong register through this member.
  *
  * Writers take turns. Each receives the newest state, including changes that are not agreed on yet, and its result goes
  * to the next writer. All changes made during one CASPaxos round are proposed together in the next. A change is done

@@ -1,6 +1,5 @@
 /**
- * Serves the strong operations of clients, which are peers without a vote. Clients take turns to write, and
- * `client-queue.ts` has their queue.
+ * Serves the strong operations of clients. Clients take turns to write, and `client-queue.ts` has their queue.
  *
  * To a client, a member acts as a single acceptor. It answers `prepare` with the state to build on, and `accept` once
  * the change is agreed on. The client's ballots are ignored. Real acceptors could not authorize a client: it could

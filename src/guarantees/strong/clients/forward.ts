@@ -33,7 +33,7 @@ const checksMax = 1
 
 type ProxyRequest = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 
-/** What becomes of a request after the change filter. */
+/** The change filter's verdict on a request. */
 type Verdict =
   | { readonly kind: 'forward'; readonly request: ProxyRequest }
   /** It builds on an outdated state. */

@@ -1,8 +1,8 @@
 /**
  * A member's CASPaxos acceptors, one per strong register. An answer is sent only once the vote is on disk, and only for
- * a request of the current epoch (version of the member list).
+ * a request of the current epoch.
  *
- * `proposer.ts` runs the operations, and `clients/clients.ts` serves peers that have no vote.
+ * `proposer.ts` runs the operations, and `clients/clients.ts` serves clients.
  */
 
 import { isWellFormed } from '../../../clocks/replica-id'

@@ -1,7 +1,6 @@
 /**
- * The member list is kept in a strong register, and an epoch is one version of it. A change takes two steps, as in
- * Raft's joint consensus: to a joint epoch with the old and new members, and then to a settled epoch. `reconfigure.ts`
- * runs them.
+ * Keeps the member list in a strong register. A change takes two steps, as in Raft's joint consensus: to a joint epoch
+ * with the old and new members, and then to a settled epoch. `reconfigure.ts` runs them.
  */
 
 import { type Json, valuesEqual } from '../../../codec/value'

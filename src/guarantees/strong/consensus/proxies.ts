@@ -1,6 +1,5 @@
 /**
- * Chooses the member that runs a node's strong operations (its proxy), and keeps the hint that saves the next operation
- * a round trip.
+ * Chooses the proxy of a node's strong operations, and keeps the hint that saves the next operation a round trip.
  *
  * | route of an operation | event                                                 | next route                      |
  * |-----------------------|-------------------------------------------------------|---------------------------------|

@@ -65,7 +65,7 @@ const lapOf = ({ route }: RunningOperation): number => (route.kind === 'direct' 
 
 const missedLaps = (run: RunningOperation): number => Math.floor(run.retries.misses / lapOf(run))
 
-/** What an operation does when its timer fires. `run` is its next state. */
+/** The next step of an operation when its timer fires. `run` is its next state. */
 export type TimerVerdict =
   | { readonly kind: 'wait'; readonly run: RunningOperation; readonly ms: number }
   | { readonly kind: 'retry'; readonly run: RunningOperation }

@@ -1,9 +1,9 @@
 /**
- * Shortens the messages between members whose register holds a log (a map or set, stored as a snapshot with patches).
- * They are completed on arrival, so CASPaxos sees whole states only.
+ * Shortens the messages between members whose register holds a log. They are completed on arrival, so CASPaxos sees
+ * whole states only.
  *
  * An accept names the ballot whose state it extends. A member with another state answers `lacks`, and receives the
- * patches that it is missing. Peers of earlier releases receive whole states without logs.
+ * patches that it is missing. `earlier-releases.ts` converts the messages for release 0.1.
  */
 
 import { isBytes, sameBytes } from '../../../codec/byte-values'

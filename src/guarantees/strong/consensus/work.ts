@@ -1,4 +1,7 @@
-/** Translates between a node's requests and CASPaxos: the operation for each kind of work, and the reply for its outcome. */
+/**
+ * Translates between a node's requests and CASPaxos: the operation for each kind of work, and the reply for its
+ * outcome.
+ */
 
 import type { OperationId, Outcome } from '../../../core/base/outcome'
 import { mapOutcome } from '../../../core/base/outcome'

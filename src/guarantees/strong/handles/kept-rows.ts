@@ -1,6 +1,6 @@
 /**
  * Keeps the selections of strong maps up to date while they have subscribers, and then as long as the node keeps their
- * filters (`protocol/partial-sync/subscriptions.ts`). A selection is the part of a map that matches one filter.
+ * filters (`protocol/partial-sync/subscriptions.ts`).
  */
 
 import { memoByIdentity } from '../../../core/base/memo'

@@ -1,9 +1,9 @@
 /**
  * Reads and writes one field of a strong register. A `register` field is stored as a plain value, and a map or set as a
- * log: a snapshot followed by patches. Any other type is stored as an encoded replica.
+ * log. Any other type is stored as an encoded replica.
  *
- * An encoded replica is stored with its layout, which describes its type. To acceptors, engines and release 4cafbd4,
- * that is one more field of the group.
+ * An encoded replica is stored with its layout. To acceptors, engines and release 4cafbd4, that is one more field of
+ * the group.
  */
 
 import { isBytes } from '../../../codec/byte-values'

@@ -1,7 +1,4 @@
-/**
- * The entries of a strong register: the data of its fields, and their layouts (type descriptions). `field-data.ts`
- * interprets them.
- */
+/** The entries of a strong register: the data of its fields, and their layouts. `field-data.ts` interprets them. */
 
 import { replicaId } from '../../../clocks/replica-id'
 import { isBytes, sameBytes } from '../../../codec/byte-values'

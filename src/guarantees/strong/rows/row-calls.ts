@@ -6,7 +6,7 @@
  * |                  | a request                                                | `waiting` |
  * | `waiting`        | it is the first of its register, and makes its request   | `paused`  |
  * | `asking`         | an answer has other rows, and it makes its next request  | `paused`  |
- * | `asking`         | all members have refused, or its member is gone          | `paused`  |
+ * | `asking`         | all members have refused, or its member has left         | `paused`  |
  * | `asking`         | its member refuses or is silent, and another is reached  | `asking`  |
  * | `paused`         | a member is reached, at once or when the timer fires     | `asking`  |
  * | any              | an outcome, a cancellation or a handover to the proposer | removed   |

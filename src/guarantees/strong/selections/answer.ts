@@ -1,4 +1,4 @@
-/** Answers a client's reads with selections: the parts of maps that its filters and read rules let through. */
+/** Answers a client's reads with selections. */
 
 import { cutText, filterOf } from '../../../protocol/selection/filter'
 import { prepareFilter } from '../../../protocol/selection/selection'

@@ -1,6 +1,5 @@
 /**
- * Applies read rules to a client's writes, before `rows/row-batch.ts` handles them. A selection is the part of
- * a map that they let through.
+ * Applies read rules to a client's writes, before `rows/row-batch.ts` handles them.
  *
  * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
  */

@@ -2,8 +2,8 @@
  * The node's part for read rules and filters on strong maps. It is added with the first peer or subscriber that has
  * one.
  *
- * A selection is the part of a map that a filter or read rule lets through. A client removes the rows that it must no
- * longer hold from its cache and its disk.
+ * A client removes the rows that it must no longer hold from its cache and its disk. docs/internals/strong-maps.md has
+ * the terms.
  */
 
 import { eachChange, orderedMap } from '../../../core/collections/ordered-map'

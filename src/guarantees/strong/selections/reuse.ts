@@ -1,7 +1,4 @@
-/**
- * Lets a client keep the rows that it holds already: after a reconnect, at another member, or with another limit. A
- * selection is the part of a map that a filter or read rule lets through.
- */
+/** Lets a client keep the rows that it holds already: after a reconnect, at another member, or with another limit. */
 
 import { knowsTransfers } from '../../../protocol/base/traffic'
 import { send } from '../../../protocol/kernel/effects'
@@ -59,7 +56,9 @@ export function seedWindow(context: SelectionContext, fields: Fields, name: stri
   setCopy(context, key, { whole: { ...whole, ...withEntry({}, name, entry, entryIn(data, layoutEntry(other))) } })
 }
 
-/** On a member: looks for the rows of a version that it has not sent last. Returns `asking` until the client has said. */
+/**
+ * On a member: looks for the rows of a version that it has not sent last. Returns `asking` until the client answers.
+ */
 export function findHeldRows(
   context: SelectionContext,
   request: RowRequest,

@@ -1,6 +1,5 @@
 /**
- * Keeps each client's selections (the rows that its filters and read rules let through) up to date, and notifies only
- * the clients whose rows have changed.
+ * Keeps each client's selections up to date, and notifies only the clients whose rows have changed.
  *
  * Another member's notice does not name the changed rows. So this member reads the register, and compares.
  */

@@ -1,4 +1,4 @@
-/** The state of `part.ts`. A selection is the part of a map that a filter or read rule lets through. */
+/** The state of `part.ts`. */
 
 import type { AnyChamp } from '../../../core/collections/champ'
 import type { OrderedMap } from '../../../core/collections/ordered-map'

@@ -99,7 +99,7 @@ interface CallBase {
   readonly since: number | undefined
 }
 
-/** What a call has learned since it began. */
+/** The state of a call that has begun. */
 export interface CallProgress extends CallBase {
   readonly startMs: number
   /** The latest request. Undefined only while the first one is made. */

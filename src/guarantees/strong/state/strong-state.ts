@@ -1,8 +1,6 @@
 /**
- * A node's state for strong fields: its CASPaxos acceptors, its operations, and the queues in which clients (peers
- * without a vote) take turns to write.
- *
- * An epoch is a version of the member list. During a change, both the old and the new members vote in a joint epoch.
+ * A node's state for strong fields: its CASPaxos acceptors, its operations, and the queues in which clients take turns
+ * to write.
  */
 
 import { newPace, type Pace } from '../../../core/base/admission'

@@ -1,9 +1,4 @@
-/**
- * The messages and requests of strong data, which members agree on with CASPaxos.
- *
- * A register stores a map or set as a log: a snapshot followed by patches. A tail is the last patches of a log. A
- * layout describes the type of a field.
- */
+/** The messages and requests of strong data, which members agree on with CASPaxos. */
 
 import { operationIdParts } from '../../../core/base/outcome'
 import type { Scalar } from '../../../core/collections/key'
