@@ -5,7 +5,7 @@
  * *ordered* calls before it have their results, unless the server cannot run calls. A call is ordered if it is queued,
  * or was made without a connection.
  *
- * The outbox obeys a *fence*: the ids (*dots*) of the changes that may leave. Only the first open call sets it, and it
+ * The outbox obeys a *fence*: the dots of the changes that may leave. Only the first open call sets it, and it
  * covers all that this call waits for. So calls and changes never wait for each other in a cycle.
  */
 

@@ -76,29 +76,37 @@ function loadDeferred(context: StepContext, { of, type }: ClassSettings, { recor
  * saved.
  */
 function mergeDeferred(context: StepContext, settings: ClassSettings): void {
-  const { of, type } = settings
+  const { of } = settings
   const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))
-  const stays = ({ number, version, lacks }: DeferredMerge): boolean => {
-    const { replica } = context[of].sync
-    if (!isReady || hasConflictingEdition(replica.seen, version.seen)) return true
-    const all = merge(type, deltaOf(replica), hasRetiredWriters(replica.seen) ? version : withoutEdition(type, version))
-    // A field that the version lacked must not look as if its content was removed.
-    const state = withFieldsOf(
-      type,
-      all.state,
-      replica.state,
-      unite(fieldsOf(context, settings, lacks), lacksOf(context, settings)),
-    )
-    const delta = diff(type, { ...all, state }, replica)
-    const next = merge(type, replica, delta)
-    if (next !== replica) keepOwn(context, settings, next, delta)
-    // Delete the record in the same write, so that changes which the server rejects are not sent again.
-    if (context[of].disk.writing ?? context.outbox[of].disk.writing) return true
-    write(context, settings)
-    persist(context, keyOf(of, number), undefined)
-    return false
+  const left: DeferredMerge[] = []
+  for (const deferred of context[of].deferred) {
+    const isDone = isReady && tryMerge(context, settings, deferred)
+    if (!isDone) left.push(deferred)
   }
-  setDeferred(context, of, context[of].deferred.filter(stays))
+  setDeferred(context, of, left)
+}
+
+/** Merges a deferred version if its edition allows that. Returns true once its record is deleted. */
+function tryMerge(context: StepContext, settings: ClassSettings, { number, version, lacks }: DeferredMerge): boolean {
+  const { of, type } = settings
+  const { replica } = context[of].sync
+  if (hasConflictingEdition(replica.seen, version.seen)) return false
+  const all = merge(type, deltaOf(replica), hasRetiredWriters(replica.seen) ? version : withoutEdition(type, version))
+  // A field that the version lacked must not look as if its content was removed.
+  const state = withFieldsOf(
+    type,
+    all.state,
+    replica.state,
+    unite(fieldsOf(context, settings, lacks), lacksOf(context, settings)),
+  )
+  const delta = diff(type, { ...all, state }, replica)
+  const next = merge(type, replica, delta)
+  if (next !== replica) keepOwn(context, settings, next, delta)
+  // Delete the record in the same write, so that changes which the server rejects are not sent again.
+  if (context[of].disk.writing ?? context.outbox[of].disk.writing) return false
+  write(context, settings)
+  persist(context, keyOf(of, number), undefined)
+  return true
 }
 
 export const oldStorage: OldStorage = { restoreWriters, loadDeferred, deferMerge, mergeDeferred }
