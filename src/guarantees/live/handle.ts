@@ -15,8 +15,7 @@ import type { Subscribe } from '../../runtime/watchers'
 import type { RegisterValue } from '../strong/register/register-value'
 import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import type { WithLive } from './part'
-import type { Source } from './sources'
-import { sourceOf } from './sources'
+import { type Source, sourceOf } from './sources'
 import { expectsValue } from './tab-values'
 
 /** A field's value as entries that can be saved. */

@@ -23,8 +23,7 @@ import {
   withoutDiffs,
   writeRegister,
 } from '../strong/consensus/vote-records'
-import type { StrongAcceptor } from '../strong/register/register-value'
-import { mapOf, type RegisterValue } from '../strong/register/register-value'
+import { mapOf, type RegisterValue, type StrongAcceptor } from '../strong/register/register-value'
 import { changedData } from '../strong/register/state-diff'
 import type { SavedRegister } from '../strong/state/strong-state'
 

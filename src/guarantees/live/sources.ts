@@ -8,8 +8,7 @@ import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine/engine'
 import { mapOf } from '../strong/register/register-value'
 import type { WithStrong } from '../strong/state/strong-state'
-import type { LiveRequest, WithLive } from './part'
-import { isWatching } from './part'
+import { isWatching, type LiveRequest, type WithLive } from './part'
 
 /** A source of notices. The store notifies its subscribers after each one. */
 export interface Source {

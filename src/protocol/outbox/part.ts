@@ -54,11 +54,12 @@ import { outboxCodec } from '../wire/outbox-codec'
 import type { Role } from '../wire/outbox-messages'
 import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
 import { endLinksAndResets, requestSavedReports } from './client/follow'
-import { checkpoint, guarded, type Message, receive, showJoined } from './client/receive'
+import { receive, showJoined } from './client/receive'
 import { arrange, connected, firstRole, forget } from './client/roles'
 import { startFollower, trimOutbox } from './client/shown'
 import { checkStall, watchStall } from './client/stall'
 import { submitAll } from './client/submit'
+import { checkpoint, guarded, type Message } from './common/rollback'
 import type { OutboxSettings } from './common/settings'
 
 export function replicatedPart(settings: OutboxSettings): Part {

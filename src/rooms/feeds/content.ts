@@ -15,8 +15,12 @@ import type { WithQuorum } from '../../guarantees/quorum/state'
 import { recordsByKey, votePrefix, withRecords } from '../../guarantees/strong/consensus/vote-records'
 import { decodeAcceptor } from '../../guarantees/strong/register/codec'
 import { valueIn, versionsKnownTo } from '../../guarantees/strong/register/field-data'
-import type { StrongAcceptor } from '../../guarantees/strong/register/register-value'
-import { entryIn, isSameEntry, type RegisterValue } from '../../guarantees/strong/register/register-value'
+import {
+  entryIn,
+  isSameEntry,
+  type RegisterValue,
+  type StrongAcceptor,
+} from '../../guarantees/strong/register/register-value'
 import type { WithStrong } from '../../guarantees/strong/state/strong-state'
 import { byClass, confirmedOf } from '../../protocol/kernel/outbox-context'
 import { schemasOf } from '../../protocol/state/schema-state'

@@ -6,8 +6,7 @@ import { RowLog } from '../../row-log/row-log'
 import { isReadable, versionsKnownTo, withoutLogs } from '../register/field-data'
 import { entryIn, hasLogs } from '../register/register-value'
 import type { StrongContext, StrongSettings } from '../state/strong-state'
-import type { StrongMessage } from '../wire/messages'
-import { stateIn, withValue } from '../wire/messages'
+import { type StrongMessage, stateIn, withValue } from '../wire/messages'
 
 /** Returns true for a peer of release 0.1, which knows no logs. */
 export const isEarlierRelease = (node: Pick<NodeState, 'outbox'>, peer: string): boolean =>

@@ -3,15 +3,13 @@
  * outcome.
  */
 
-import type { OperationId, Outcome } from '../../../core/base/outcome'
-import { mapOutcome } from '../../../core/base/outcome'
+import { mapOutcome, type OperationId, type Outcome } from '../../../core/base/outcome'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
 import type { CasAnswer, CasOptions } from '../../../quorum/protocols/cas-operation'
 import { casChange, casPrepared, casRead } from '../../../quorum/protocols/cas-paxos'
 import type { CasChange } from '../../../quorum/protocols/cas-state'
 import { asUnknown } from '../../membership/operations'
-import type { RegisterValue } from '../register/register-value'
-import { checkData, checkResult } from '../register/register-value'
+import { checkData, checkResult, type RegisterValue } from '../register/register-value'
 import { trimRows, writersMax } from '../register/results'
 import { isSameState } from '../register/state-diff'
 import type { RunningOperation, StrongContext, StrongWork, WaitingOperation } from '../state/strong-state'

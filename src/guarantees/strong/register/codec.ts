@@ -16,8 +16,7 @@ import {
 import { type Ballot, ballotOf } from '../../../quorum/protocols/acceptor'
 import { type CasRow, type CasState, emptyCasState } from '../../../quorum/protocols/cas-state'
 import { appended, LogTail, logAt, ownTail, RowLog } from '../../row-log/row-log'
-import type { StrongAcceptor } from './register-value'
-import { namesMax, type RegisterEntry, type RegisterValue } from './register-value'
+import { namesMax, type RegisterEntry, type RegisterValue, type StrongAcceptor } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
 
 export function writeBallot(to: BlobWriter, { counter, proposer }: Ballot): void {

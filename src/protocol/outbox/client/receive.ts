@@ -8,14 +8,11 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
-import { DecodeError } from '../../../codec/format'
-import { ForkedReplicaError } from '../../../replica/chain'
 import { classes, type DataClass } from '../../base/data-class'
 import { withVoids } from '../../base/ledger'
 import {
   confirmedOf,
   contactOf,
-  disconnect,
   findContact,
   followerOf,
   isAuthorityPeer,
@@ -33,12 +30,9 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { receiveSyncMessage } from '../../replicated/part'
-import { asked } from '../../state/link'
-import { markNeedsUpgrade } from '../../sync/core/receive-changes'
-import type { SyncState } from '../../sync/core/sync-state'
-import type { ClassMessage } from '../../wire/node-message'
-import type { Body, BodyOf, OutboxMessage, Reason } from '../../wire/outbox-messages'
+import type { Body, BodyOf, Reason } from '../../wire/outbox-messages'
 import { restarted } from '../common/link-sending'
+import type { Message } from '../common/rollback'
 import type { OutboxSettings } from '../common/settings'
 import { adoptLedger, endLinks, receiveAnswer, restartMachine } from './follow'
 import { arrange } from './roles'
@@ -152,39 +146,4 @@ function receiveSaved(context: StepContext, settings: OutboxSettings, body: Body
 function receiveClock(context: StepContext, body: BodyOf<'clock'>): void {
   for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
   context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
-}
-
-export type Message = ClassMessage | OutboxMessage
-
-/** Returns a function that rolls the step back to this point. */
-export function checkpoint(context: StepContext): () => void {
-  const { eventual, causal, outbox, partial, token } = context
-  const effects = context.effects.length
-  const gained = context.gained.length
-  return () => {
-    Object.assign(context, { eventual, causal, outbox, partial, token })
-    context.effects.length = effects
-    context.gained.length = gained
-    context.joined.length = 0
-  }
-}
-
-/** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
-export function guarded(context: StepContext, from: string, run: () => void, message?: Message): void {
-  const restore = checkpoint(context)
-  try {
-    run()
-  } catch (error) {
-    if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
-    restore()
-    const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
-    if (error instanceof DecodeError && error.code === 'upgrade') {
-      // The peer has a newer schema, so block its later entries too.
-      for (const each of of ? [of] : classes) {
-        moveLink(context, from, each, asked)
-        const sync = context[each].sync as SyncState<never>
-        if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
-      }
-    } else disconnect(context, from, error.message)
-  }
 }

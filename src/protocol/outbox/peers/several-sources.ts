@@ -44,7 +44,7 @@ import type { ClassMessage } from '../../wire/node-message'
 import type { Body, BodyOf } from '../../wire/outbox-messages'
 import { adoptLedger, claimOf, endLink, endLinks, sendRepair } from '../client/follow'
 import { awaitsTab } from '../client/queries'
-import { checkpoint, receiveAsFollower, showJoined } from '../client/receive'
+import { receiveAsFollower, showJoined } from '../client/receive'
 import { arrange, isFollowing } from '../client/roles'
 import {
   announced,
@@ -56,6 +56,7 @@ import {
   ledgerWithin,
   waitsForMissing,
 } from '../common/agreement'
+import { checkpoint } from '../common/rollback'
 import type { OutboxSettings } from '../common/settings'
 
 /** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
