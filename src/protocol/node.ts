@@ -113,7 +113,7 @@ function dispatch(context: StepContext, event: NodeEvent): void {
       request(context, event)
       break
     case 'message':
-      for (const part of context.parts) if (part.refuses?.(context, event.from, event.message)) return
+      for (const part of context.parts) if (part.intercept?.(context, event.from, event.message)) return
       deliver(context, event.from, event.message)
       break
     case 'timer': {

@@ -38,7 +38,7 @@ export function membershipPart(
     requests: ['members'],
     start: schedulePoll,
     request: (context, event) => partFor(context, 'strong')?.request?.(context, event),
-    refuses: (context, from, message) =>
+    intercept: (context, from, message) =>
       context.members.removed.includes(from) && epochs().interceptRemoved(context, from, message),
     message(context, from, message) {
       const { members } = context

@@ -110,7 +110,7 @@ export function recoveryPart(
       forgetPeer(context, peer)
     },
     disconnected: forgetPeer,
-    refuses(context, from, message) {
+    intercept(context, from, message) {
       const { to } = message
       // A peer that sends such a message before its handshake runs an earlier release, which sends no handshake.
       if (isReliable && (to === 'strong' || to === 'quorum')) countHandshake(context, from)

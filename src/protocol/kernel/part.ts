@@ -62,8 +62,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   readonly transfers?: Transfers<State>
 
   beforeEvent?(context: StepContext & State, before: NodeState): void
-  /** Returns true to drop a message of a peer, whichever part it is for. */
-  refuses?(context: StepContext & State, from: string, message: NodeMessage): boolean
+  /** May handle a peer's message, whichever part it is for. Returns true to keep it from that part. */
+  intercept?(context: StepContext & State, from: string, message: NodeMessage): boolean
   /** Does one piece of work that it has put off in this step. Returns false if there is none. */
   followUp?(context: StepContext & State): boolean
   afterEvent?(context: StepContext & State, before: NodeState): void

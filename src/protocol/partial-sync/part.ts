@@ -85,7 +85,7 @@ export function rowsPart(settings: RowsSettings): Part {
       if (isConnected(context, from)) receive(context, settings, from, body)
     },
     timer: (context, [, name, id]) => runTimer(context, settings, name, id),
-    refuses: deferHello,
+    intercept: deferHello,
     connected: (context, { peer }) => forget(context, peer),
     disconnected: forget,
     beforeEvent(context: RowsContext, before) {

@@ -184,7 +184,7 @@ export function selectionPart(fields: Fields): Part {
       if (isOnline(context)) dropIdle(context, false)
     },
     message: (context, from, message) => receive(context, fields, from, message),
-    refuses: (context, from, message) => intercept(context, fields, from, message),
+    intercept: (context, from, message) => intercept(context, fields, from, message),
     connected: (context, { peer }) => connected(context, fields, peer),
     disconnected(context, peer, isRenewed) {
       if (isRenewed) context.renewing = [...context.renewing, peer]
