@@ -3,6 +3,7 @@
 import { dirname } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { cycles, formProblems, importProblems, rowOf, type Table } from '../support/architecture'
+import { questionsWithEffects } from '../support/questions'
 import { source, sources } from '../support/source'
 import { entries, folders } from './architecture-table'
 
@@ -22,6 +23,10 @@ describe('src/', () => {
   test('each folder of the protocol has its own position in the order', () => {
     const inProtocol = files.filter(({ path }) => path.startsWith('protocol/'))
     expect(inProtocol.map(({ path }) => dirname(path)).filter(folder => !(folder in folders))).toEqual([])
+  })
+
+  test('a function that is named like a question has no effect', () => {
+    expect(questionsWithEffects(files.filter(({ path }) => /^(protocol|guarantees)\//.test(path)))).toEqual([])
   })
 
   test('there are no cycles', () => {
@@ -112,6 +117,14 @@ describe('the rules can fail', () => {
   test('a class passes in the files that the table names', () => {
     expect(form('runtime/timers.ts', 'export class A { y() { return 1 } }')).toBe(0)
     expect(form('runtime/other.ts', 'export class A { y() { return 1 } }')).toBe(1)
+  })
+
+  test('a question is reported if it has an effect, also through other functions', () => {
+    const effects = source('protocol/a.ts', 'function send(context) { context.effects.push(1) }')
+    const found = (text: string) => questionsWithEffects([source('protocol/b.ts', text), effects]).length
+    expect(found('function isLate(context) { context.saved = 1 }')).toBe(1)
+    expect(found('const servesClient = context => answer(context); const answer = context => send(context)')).toBe(1)
+    expect(found('const isLate = context => context.saved === 1; const answer = context => send(context)')).toBe(0)
   })
 
   test('an error class passes', () => {
