@@ -13,9 +13,9 @@ import { repeating } from '../../runtime/timers'
 import { timedOut } from '../../runtime/waiters'
 import type { Subscribe } from '../../runtime/watchers'
 import type { RegisterValue } from '../strong/register/register-value'
+import { type Source, sourceOf } from './handle-sources'
 import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
 import type { WithLive } from './part'
-import { type Source, sourceOf } from './sources'
 import { expectsValue } from './tab-values'
 
 /** A field's value as entries that can be saved. */
