@@ -118,7 +118,11 @@ function checkOperations({ trace }: Run, { all, xOf }: TimelinePage): void {
 
 function checkLabels({ trace }: Run, { all, xOf }: TimelinePage): void {
   const labels = all('.sheet > text').map(text => ({ x: numberAt(text, 'x'), words: text.textContent }))
+  const words = all('.sheet')
+    .map(sheet => sheet.textContent)
+    .join('\n')
   for (const entry of trace) {
+    if (entry.kind === 'fault') expect(words).toContain(entryWords(entry))
     if (entry.kind !== 'deliver' && entry.kind !== 'note') continue
     const lane = xOf(entry.node!)
     const beside = labels.filter(({ x }) => x > lane && x < lane + 30).map(({ words }) => words)
@@ -134,13 +138,13 @@ function checkText(run: Run): void {
   const lines = runText(run).split('\n')
   const [head, ...table] = lines.slice(lines.indexOf('') + 1)
   expect(lines[0]).toContain(`seed ${run.schedule.seed}`)
-  // A long run lacks its middle, so this checks only what comes before.
+  // A long run lacks its middle, and perhaps some lines of the moments next to it.
   const gap = table.findIndex(line => line.includes('lines omitted'))
-  const lastMoment = gap < 0 ? undefined : table[gap - 1]!.trim().split('  ')[0]
+  const timeOf = (line: string) => run.trace.find(({ atUs }) => line.trimStart().startsWith(momentText(atUs)))!.atUs
+  const isOmitted = (atUs: number) => gap >= 0 && timeOf(table[gap - 1]!) <= atUs && atUs <= timeOf(table[gap + 1]!)
   const columns = [...head!.matchAll(/\S+/g)]
-  for (const entry of run.trace) {
+  for (const entry of run.trace.filter(({ atUs }) => !isOmitted(atUs))) {
     const moment = momentText(entry.atUs)
-    if (moment === lastMoment) break
     const atMoment = table.filter(line => line.trimStart().startsWith(moment))
     if (entry.kind === 'fault') expect(atMoment.join('\n')).toContain(`-- ${entryWords(entry)}`)
     if (entry.kind !== 'request') continue
