@@ -106,7 +106,7 @@ test('a tab of a room client stays offline when it takes over the storage', asyn
   await setOffline(second, false)
   await eventually(() => onServer('jazz')).toEqual({ count: 2, tags: ['a', 'b'] })
   expect(browser.connections.size).toBe(1)
-  expect(lines().filter(line => line.includes('tags'))).toEqual([expect.stringMatching(/^ann:\w+ added tags.a$/)])
+  expect(lines().filter(line => line.includes('tags'))).toEqual([expect.stringMatching(/^ann:[\w-]+ added tags.a$/)])
 })
 
 test('a tab without the storage passes on its changes when it is closed offline', async () => {
