@@ -1,4 +1,4 @@
-/** A follower's pass over its outbox, which removes the rejected content and rebases the later entries. It has no effect. */
+/** A follower's pass over its outbox, which removes rejected content and rebases later entries. It has no effect. */
 
 import {
   type CausalContext,
