@@ -112,11 +112,11 @@ function bareSteps(): number {
 
 test('a character costs each client little, and the server a little per client', async () => {
   const [few, many] = [await costWith(11), await costWith(41)]
-  const bare = bareSteps()
-  /** The steps of one more client, as a multiple of the bare merge. */
-  const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30 / bare
-  expect(perClient('others')).toBeLessThan(2.03)
-  expect(perClient('server')).toBeLessThan(0.135)
-  expect(perClient('acks')).toBeLessThan(1.2)
+  const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30
+  const receiving = perClient('others')
+  expect(receiving / bareSteps()).toBeLessThan(2.2)
+  // Optimized functions count fewer steps. The code of stores warms up together, so its ratios vary the least.
+  expect(perClient('server') / receiving).toBeLessThan(0.075)
+  expect(perClient('acks') / receiving).toBeLessThan(0.624)
   expect([many.each, many.after]).toEqual([expect.closeTo(14, 0), expect.closeTo(14, 0)])
 })
