@@ -200,7 +200,7 @@ const store = [
     summary: 'Put fields in PostgreSQL, Redis, NATS, etcd or memcached.',
     guide: 'docs/engines.md',
     lowLevel: /^Write/,
-    pattern: /^meldkit\/engine\/|^meldkit\/store \S*\/engine-/,
+    pattern: /^meldkit\/engine\/|^meldkit\/store \S*\/engine[-/]/,
     subtopics: {
       PostgreSQL: /^meldkit\/engine\/postgres /,
       Redis: /^meldkit\/engine\/redis /,
