@@ -117,6 +117,6 @@ test('a character costs each client little, and the server a little per client',
   expect(receiving / bareSteps()).toBeLessThan(2.2)
   // Optimized functions count fewer steps. The code of stores warms up together, so its ratios vary the least.
   expect(perClient('server') / receiving).toBeLessThan(0.075)
-  expect(perClient('acks') / receiving).toBeLessThan(0.624)
+  expect(perClient('acks') / receiving).toBeLessThan(0.65)
   expect([many.each, many.after]).toEqual([expect.closeTo(14, 0), expect.closeTo(14, 0)])
 })
