@@ -35,9 +35,11 @@ export class Timers {
 
   /** Sets a timer, in place of one of the same name. */
   set(timer: string, afterMs: number, detail?: unknown): void {
-    const dueMs = this.#clock.monotonicMs() + afterMs
+    const nowMs = this.#clock.monotonicMs()
+    const dueMs = nowMs + afterMs
     const at = this.#running.get(timer)
-    if (at !== undefined && at.wakeMs <= dueMs) {
+    // An overdue timer is replaced. If it were kept, its delay would be added to `afterMs`.
+    if (at !== undefined && nowMs <= at.wakeMs && at.wakeMs <= dueMs) {
       at.dueMs = dueMs
       return
     }

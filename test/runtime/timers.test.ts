@@ -1,10 +1,24 @@
-// The timer that wakes subscribers of values that change with time alone.
+// Named timers, and the timer that wakes subscribers of values that change with time alone.
 
 import { bounded, pnCounter } from 'meldkit'
 import { open } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { alarm } from '../../src/runtime/timers'
+import { alarm, Timers } from '../../src/runtime/timers'
 import { ownTime } from '../store/support'
+
+test.each([3, 400])('a timer that is postponed after a pause of %i ms fires on time', async pauseMs => {
+  const { clock, pass } = ownTime()
+  const fire = vi.fn()
+  let pausedMs = 0
+  const timers = new Timers({ ...clock, monotonicMs: () => clock.monotonicMs() + pausedMs }, fire)
+  timers.set('batch', 5)
+  pausedMs = pauseMs
+  timers.set('batch', 5)
+  await pass(4)
+  expect(fire).toHaveBeenCalledTimes(0)
+  await pass(4)
+  expect(fire).toHaveBeenCalledTimes(1)
+})
 
 test('an alarm fires once, at the earliest requested time, and keeps no process alive', async () => {
   const { clock, count, pass } = ownTime()

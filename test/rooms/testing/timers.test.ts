@@ -1,10 +1,12 @@
 // The same application under real and fake timers. No test moves time for an ordinary operation.
 
+import { causal, lwwMap } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { callsOf, checkToken, issueToken, open } from 'meldkit/store'
+import { callsOf, checkToken, issueToken, open, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 import { actions, everything, fakeTimers, schema } from './support'
 
 const secret = 'a secret of 32 random characters'
@@ -162,4 +164,34 @@ describe('fake timers', () => {
     await ann.close()
     await server.close()
   })
+})
+
+test('settle delivers rejections, wherever the process pauses', slow, async () => {
+  const uptime = process.uptime
+  let reads = 0
+  let pauseAt = -1
+  let pausedSeconds = 0
+  const spy = vi.spyOn(process, 'uptime').mockImplementation(() => {
+    if (reads++ === pauseAt) pausedSeconds += 0.4
+    return uptime() + pausedSeconds
+  })
+  onTestFinished(() => spy.mockRestore())
+  const board = { cards: causal(lwwMap<string>()) }
+  const rules = rulesOf(board, { cards: { read: ({ row }) => row === 'ann' } })
+  // Each round pauses at a later read of the clock, until a round ends before its pause.
+  for (let round = 0; round === 0 || reads > round; round += 10) {
+    pauseAt = -1
+    await using app = await testRooms(board, { rules })
+    const server = await app.server.open('jazz')
+    for (const owner of ['ann', 'bob']) server.cards.change(cards => cards.set(owner, owner))
+    const ann = await app.client('jazz', { onRejected: nothing })
+    await app.offline(ann)
+    server.cards.change(cards => cards.set('ann', 'bob'))
+    for (const key of ['ann', 'bob']) ann.cards.change(cards => cards.set(key, 'ann'))
+    reads = 0
+    pauseAt = round
+    await app.online(ann)
+    expect([...ann.cards.value], `pause at read ${round}`).toEqual([])
+  }
+  expect(pauseAt).toBeGreaterThan(20)
 })
