@@ -108,7 +108,9 @@ function projects() {
 
 export default defineConfig({
   plugins: [claims({ folders: [here('./examples/'), here('./.generated/')] })],
-  resolve: { alias: { ...alias, ...react, ...native } },
+  resolve: {
+    alias: { ...alias, ...react, ...native, 'vitest-environment-dom': here('./test/support/dom-environment.ts') },
+  },
   test: {
     tags: [
       { name: 'slow', description: 'Skipped by `npm test`, and run by `npm test -- --slow`.' },

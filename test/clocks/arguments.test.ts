@@ -7,6 +7,7 @@ import * as quorum from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
 import { versionOf } from '../../src/clocks/checked/causal-context'
 import { counterOf as uncheckedCounterOf } from '../../src/clocks/version-vector'
+import { slow } from '../support/depth'
 import { filesIn, root } from '../support/source'
 import { formsOf, type Samples, samples } from './samples'
 
@@ -147,7 +148,7 @@ describe('arguments', () => {
     expect(Object.keys(parameters).sort()).toEqual(names.sort())
   })
 
-  test.each(Object.entries(parameters))('%s accepts every form and refuses malformed input', (name, kinds) => {
+  test.each(Object.entries(parameters))('%s accepts every form and refuses malformed input', slow, (name, kinds) => {
     expect(problemsOf(functions[name as Name] as Callable, kinds, name.endsWith('FromJson'))).toEqual([])
   })
 

@@ -126,7 +126,7 @@ describe('a causal context', () => {
     )
   })
 
-  test('handles 2^50 dots for each of 1,000 writers without iterating over them', () => {
+  test('handles 2^50 dots for each of 1,000 writers without iterating over them', slow, () => {
     let huge = emptyContext()
     for (let i = 0; i < 1000; i++) huge = addRange(huge, replicaId(`writer ${i}`), 1, counterMax)
     const [alice] = ids as [(typeof ids)[0] & string]

@@ -66,7 +66,7 @@ function run(history: readonly Action[]): readonly Holder[] {
 }
 
 describe('an interval tree clock', () => {
-  test('orders stamps exactly as the sets of events that they have seen', () => {
+  test('orders stamps exactly as the sets of events that they have seen', slow, () => {
     fc.assert(
       fc.property(actions, history => {
         const live = run(history)

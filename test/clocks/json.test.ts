@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { InvariantError } from 'meldkit'
 import * as clocks from 'meldkit/clocks'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { deepFreeze } from './history'
 import { oddIds, samples } from './samples'
 
@@ -110,7 +110,7 @@ describe.each(Object.keys(kinds) as (keyof typeof kinds)[])('%s', name => {
     expect(fromJson(toJson(clock))).toEqual(clock)
   }
 
-  test('survives plain data, JSON text and copies', () => {
+  test('survives plain data, JSON text and copies', slow, () => {
     for (const clock of kinds[name][1].valid) expectRoundTrips(clock)
     fc.assert(fc.property(valid, expectRoundTrips))
   })

@@ -23,6 +23,7 @@ import {
 } from '../../src/clocks/replica-map'
 import type { Node } from '../../src/clocks/replica-tree'
 import { heapPart } from '../../src/core/base/heap-size'
+import { slow } from '../support/depth'
 
 const names = Array.from({ length: 3000 }, (_, i) => replicaId(`page-${(i * 7919) % 3000}`))
 const larger = (a: number, b: number) => (b > a ? b : a)
@@ -58,7 +59,7 @@ function unshared(map: ReplicaMap<unknown>, other: ReplicaMap<unknown>): number 
 }
 
 describe('a map of many replicas', () => {
-  test('answers as a Map does, after joins and changes in any order', () => {
+  test('answers as a Map does, after joins and changes in any order', slow, () => {
     fc.assert(
       fc.property(
         fc.array(part, { minLength: 2, maxLength: 5 }),
@@ -96,7 +97,7 @@ describe('a map of many replicas', () => {
     )
   })
 
-  test.each([1, 7919, 2999])('grows to any height, one by one and all at once, in steps of %i', step => {
+  test.each([1, 7919, 2999])('grows to any height, one by one and all at once, in steps of %i', slow, step => {
     const entries = Array.from({ length: 3000 }, (_, i): [ReplicaId, number] => {
       return [replicaId(`p${10_000 + ((i * step) % 3000)}`), i + 1]
     })

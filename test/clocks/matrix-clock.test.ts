@@ -12,6 +12,7 @@ import {
 import { type ReplicaId, replicaId } from '../../src/clocks/replica-id'
 import { emptyReplicaMap } from '../../src/clocks/replica-map'
 import { counterOf, versionLeq, versionVector } from '../../src/clocks/version-vector'
+import { slow } from '../support/depth'
 import { deepFreeze } from './history'
 
 const ids = ['alice', 'bob', 'carol'].map(name => replicaId(name))
@@ -41,7 +42,7 @@ const known = (list: readonly Ack[]): MatrixClock =>
   )
 
 describe('a matrix clock', () => {
-  test('calls a dot stable exactly when every member acknowledged it in that epoch, the newest', () => {
+  test('calls a dot stable exactly when every member acknowledged it in that epoch, the newest', slow, () => {
     fc.assert(
       fc.property(acks, members, fc.integer({ min: 1, max: 2 }), (list, who, epoch) => {
         const matrix = known(list)

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isReplicaId, isWellFormed, replicaId, replicaIdLengthMax, replicaIdParts } from '../../src/clocks/replica-id'
 import { InvariantError } from '../../src/core/base/error'
+import { slow } from '../support/depth'
 
 const most = 2 ** 53 - 1
 
@@ -91,7 +92,7 @@ describe('a replica id', () => {
   })
 })
 
-describe('well-formed text', () => {
+describe('well-formed text', slow, () => {
   test('survives UTF-8 encoding', () => {
     const unit = fc.oneof(fc.integer({ min: 0xd7fe, max: 0xe001 }), fc.nat(0xffff))
     fc.assert(

@@ -10,6 +10,7 @@ import {
   replicaMapOf,
   setOf,
 } from '../../src/clocks/replica-map'
+import { slow } from '../support/depth'
 
 const ids = ['__proto__', 'a', 'a#2', 'b', 'constructor', 'z'].map(name => replicaId(name))
 const entries = fc.array(fc.tuple(fc.constantFrom(...ids), fc.integer({ min: 1, max: 5 })), { maxLength: 10 })
@@ -46,7 +47,7 @@ describe('a replica map', () => {
     )
   })
 
-  test('is joined entry by entry, and keeps the reference of the side that the other adds nothing to', () => {
+  test('is joined entry by entry, and keeps the reference of the side that the other adds nothing to', slow, () => {
     fc.assert(
       fc.property(entries, entries, (listA, listB) => {
         const [a, b] = [replicaMapOf(listA), replicaMapOf(listB)]

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { countRuns, inRuns, type Runs, subtractRuns, uniteRuns } from '../../src/clocks/causal-context'
 import { counterMax } from '../../src/clocks/dot'
+import { slow } from '../support/depth'
 
 /** A set of counters in a small range, so that gaps, touching runs and overlaps are frequent. */
 const counters = fc.uniqueArray(fc.integer({ min: 1, max: 24 }), { maxLength: 24 }).map(list => new Set(list))
@@ -20,7 +21,7 @@ const union = (a: ReadonlySet<number>, b: ReadonlySet<number>) => new Set([...a,
 const minus = (a: ReadonlySet<number>, b: ReadonlySet<number>) => new Set([...a].filter(n => !b.has(n)))
 
 describe('runs', () => {
-  test('behave like sets in membership, size, union and difference, and stay canonical', () => {
+  test('behave like sets in membership, size, union and difference, and stay canonical', slow, () => {
     fc.assert(
       fc.property(counters, counters, (a, b) => {
         const runs = runsOf(a)

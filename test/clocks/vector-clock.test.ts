@@ -4,12 +4,13 @@ import { replicaId } from '../../src/clocks/replica-id'
 import { replicaMapOf } from '../../src/clocks/replica-map'
 import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick } from '../../src/clocks/vector-clock'
 import { versionVector } from '../../src/clocks/version-vector'
+import { slow } from '../support/depth'
 import { deepFreeze, eventHistory, orderOf, runHistory } from './history'
 
 const ids = ['alice', 'bob', '__proto__'].map(name => replicaId(name))
 
 describe('a vector clock', () => {
-  test('orders two events exactly as their causal pasts', () => {
+  test('orders two events exactly as their causal pasts', slow, () => {
     fc.assert(
       fc.property(eventHistory, history => {
         const events = runHistory(history, vectorClock(), {

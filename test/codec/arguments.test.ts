@@ -25,6 +25,7 @@ import {
   versionVector,
   view,
 } from '../../src/index'
+import { slow } from '../support/depth'
 
 /** Expects an InvariantError with this code, whose message matches every pattern. */
 function expectInvariant(call: () => unknown, code: InvariantCode, ...patterns: readonly RegExp[]): void {
@@ -98,7 +99,7 @@ const noJson: readonly (readonly [string, unknown])[] = [
 ]
 
 describe('a value that is not JSON', () => {
-  test.each(noJson)('is refused by registers: %s', (_, value) => {
+  test.each(noJson)('is refused by registers: %s', slow, (_, value) => {
     for (const type of [lwwRegister<Json>(null), mvRegister<Json>()]) {
       expectRefused(type, edit => edit.set(value as Json), 'value', /^Cannot save .*\. Nothing was written\.$/s)
     }

@@ -20,6 +20,7 @@ import {
 import { checkLinearizable, checkRegister, historyText, parseHistory, registerModel } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { toBase64Url } from '../../src/codec/byte-values'
+import { slow } from '../support/depth'
 import { decodeFault, headerSize, resealed } from './support'
 
 const Note = lwwRegister<Json>(null)
@@ -41,7 +42,7 @@ const { value } = fc.letrec<{ value: Json }>(tie => ({
 }))
 
 describe('bytes as values', () => {
-  test('are the same after bytes and after JSON, with records that look like them', () => {
+  test('are the same after bytes and after JSON, with records that look like them', slow, () => {
     fc.assert(
       fc.property(value, of => {
         const note = written(of)

@@ -96,7 +96,7 @@ describe('a damaged message', () => {
     })
   })
 
-  test('of one type is refused by every other', () => {
+  test('of one type is refused by every other', slow, () => {
     const first = goldenTypes.map(name => of(name)[0] as Uint8Array)
     goldenTypes.forEach((name, i) => {
       first.forEach((bytes, j) => {
@@ -106,7 +106,7 @@ describe('a damaged message', () => {
     })
   })
 
-  test('with trailing bytes is refused', () => {
+  test('with trailing bytes is refused', slow, () => {
     for (const { type, hex } of goldens) {
       const longer = Uint8Array.from([...bytesOf(hex), 0])
       expect(decodeFault(typeOf(type), longer)?.code).toBe('checksum')

@@ -54,7 +54,7 @@ const { value } = fc.letrec<{ value: Storable }>(tie => ({
   ),
 }))
 
-test('dates are the same after bytes, JSON and a structured clone', () => {
+test('dates are the same after bytes, JSON and a structured clone', slow, () => {
   fc.assert(
     fc.property(value, value, value, (note, item, row) => {
       deepStrictEqual(view(Note, written(note)), note)
@@ -78,7 +78,7 @@ test('a list of dates and bytes obeys the laws', slow, () => {
   assertLaws({ name: 'dates', type, edits: value, apply: (items, item) => items.insert(0, item) }, { histories: 8 })
 })
 
-test('damaged messages with dates are refused, or decode as other canonical values', () => {
+test('damaged messages with dates are refused, or decode as other canonical values', slow, () => {
   const bytes = Uint8Array.of(1)
   const wholes: [AnyCrdt, Uint8Array][] = [
     [Note, encode(Note, written([noon(), new Date(-5), bytes]))],

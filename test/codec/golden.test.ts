@@ -5,6 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type AnyCrdt, type Delta, decode, encode, equal, fromJson, toJson } from '../../src/index'
+import { slow } from '../support/depth'
 import { bytesOf, type Golden, goldenTypes, handMade, history, typeOf } from './golden'
 import { goldenFile, readGoldens, releasedFile } from './golden-file'
 
@@ -53,7 +54,7 @@ describe('golden encodings', () => {
     }
   })
 
-  test.each(goldenTypes)('of %s match their JSON form', name => {
+  test.each(goldenTypes)('of %s match their JSON form', slow, name => {
     const type = typeOf(name)
     for (const { hex, json } of readable.filter(golden => golden.type === name)) {
       const delta = fromJson(type, JSON.parse(json))

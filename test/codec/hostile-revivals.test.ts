@@ -1,4 +1,5 @@
 // Replaces numbers in sequences with undone deletions. Each result is refused, or is canonical and can be merged.
+// @module-tag slow
 
 import { type AnyCrdt, DecodeError, type Delta, fromJson, merge, toJson, view } from 'meldkit'
 import { expect, test } from 'vitest'

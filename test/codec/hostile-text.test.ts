@@ -22,7 +22,7 @@ import {
 import { comparePositions } from '../../src/types/sequences/run'
 import type { Span } from '../../src/types/sequences/span'
 import { eachSpan } from '../../src/types/sequences/span-tree'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { readGoldens } from './golden-file'
 import { bytesOfBody, framed, readerOf, varint } from './support'
 
@@ -305,7 +305,7 @@ function damaged(value: unknown, places: readonly number[], how: number, by: num
   return value.with(at, damaged(item, [...places.slice(1), places[0]!], how, by))
 }
 
-test('a text with replaced numbers is refused or valid', () => {
+test('a text with replaced numbers is refused or valid', slow, () => {
   const jsons = readGoldens()
     .filter(({ type }) => type === 'text')
     .map(({ json }) => JSON.parse(json) as { readonly state: unknown })

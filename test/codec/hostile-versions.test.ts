@@ -42,7 +42,7 @@ const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const numRuns = byDepth(2000, 3000, 200_000)
 const rebuilt = (outline: string) => rebuild(allTypes, outline, shape => commonLeaf(allTypes, shape))
 
-test('the catalog has every exported type and lattice', () => {
+test('the catalog has every exported type and lattice', slow, () => {
   const sources = readdirSync('src/types', { recursive: true, encoding: 'utf8' })
     .filter(file => file.endsWith('.ts'))
     .map(file => readFileSync(`src/types/${file}`, 'utf8'))
@@ -123,7 +123,7 @@ const outlines = fc
   )
   .map(([outer, leaf]) => outer.reduce((inner, name) => `${name}(${inner})`, leaf))
 
-test('an outline is rebuilt exactly or not at all', () => {
+test('an outline is rebuilt exactly or not at all', slow, () => {
   const isExact = (outline: string) => {
     const type = rebuilt(outline)
     return type === undefined || outlineOf(type) === outline
@@ -133,7 +133,7 @@ test('an outline is rebuilt exactly or not at all', () => {
     for (const depth of [40, 50_000]) expect(rebuilt(`${start.repeat(depth)}text1${')'.repeat(depth)}`)).toBeUndefined()
 })
 
-test('any description is refused, or reads any bytes without another error', () => {
+test('any description is refused, or reads any bytes without another error', slow, () => {
   const orJunk = (good: fc.Arbitrary<unknown>) =>
     fc.oneof({ weight: 15, arbitrary: good }, { weight: 1, arbitrary: fc.jsonValue({ maxDepth: 1 }) })
   const fields = (depth: number): fc.Arbitrary<unknown> => {
@@ -185,7 +185,7 @@ function readers(type: AnyCrdt, value: unknown, limits: MemoryLimits = {}): (() 
 }
 const limit = expect.objectContaining({ name: 'DecodeError', code: 'limit' })
 
-test.each([struct, openStruct])('records nest up to the limit, in all containers: %#', record => {
+test.each([struct, openStruct])('records nest up to the limit, in all containers: %#', slow, record => {
   const nested = (depth: number): [AnyCausalCrdt, unknown] => {
     if (depth === 0) return [lwwRegister(0), 1]
     const [type, value] = nested(depth - 1)

@@ -35,12 +35,16 @@ const samples: readonly (readonly [name: string, bytes: Uint8Array])[] = [
   ['stored bytes', random(40)],
 ]
 
-test.each([64, 127, 128, 700])('the candidates in %i bytes are those that a table of all hashes finds', length => {
-  const bytes = prose(40_000)
-  // The last four offsets are too close to the end for the longer hashes.
-  const start = (tables: readonly Int32Array[]) => tables.map(table => table.slice(0, length - 4))
-  expect(start(hashChains(bytes.slice(0, length)))).toEqual(start(hashChains(bytes)))
-})
+test.each([64, 127, 128, 700])(
+  'the candidates in %i bytes are those that a table of all hashes finds',
+  slow,
+  length => {
+    const bytes = prose(40_000)
+    // The last four offsets are too close to the end for the longer hashes.
+    const start = (tables: readonly Int32Array[]) => tables.map(table => table.slice(0, length - 4))
+    expect(start(hashChains(bytes.slice(0, length)))).toEqual(start(hashChains(bytes)))
+  },
+)
 
 describe('packing', () => {
   const bytes = fc.oneof(
@@ -56,7 +60,7 @@ describe('packing', () => {
       .map(runs => Uint8Array.from(runs.flatMap(([byte, times]) => new Array<number>(times).fill(byte)))),
   )
 
-  test('round-trips at any offset in a buffer, and adds at most one byte', () => {
+  test('round-trips at any offset in a buffer, and adds at most one byte', slow, () => {
     fc.assert(
       fc.property(bytes, fc.nat(9), fc.nat(9), (of, before, behind) => {
         const packed = pack(of)
@@ -68,21 +72,25 @@ describe('packing', () => {
     )
   })
 
-  test.each([0, 1, 2, 63, 64, 65, 66, 257, 258, 259, 260, 261, 262, 5000])('round-trips %i equal bytes', size => {
+  test.each([0, 1, 2, 63, 64, 65, 66, 257, 258, 259, 260, 261, 262, 5000])('round-trips %i equal bytes', slow, size => {
     for (const byte of [0, 1, 97, 255]) {
       const of = new Uint8Array(size).fill(byte)
       expect(read(pack(of))).toEqual(of)
     }
   })
 
-  test.each([4095, 4096, 4097, 4098, 4099, 4100])('round-trips %i literals, and refuses them when truncated', size => {
-    const next = noise(size)
-    const of = Uint8Array.from({ length: size }, () => 97 + (next() % 26))
-    const packed = pack(of)
-    expect(read(packed)).toEqual(of)
-    for (const cut of [1, 2, 3, 4, 5, 1000]) expectRefused(packed.subarray(0, packed.length - cut))
-    expectRefused(Uint8Array.from([...packed, 0]))
-  })
+  test.each([4095, 4096, 4097, 4098, 4099, 4100])(
+    'round-trips %i literals, and refuses them when truncated',
+    slow,
+    size => {
+      const next = noise(size)
+      const of = Uint8Array.from({ length: size }, () => 97 + (next() % 26))
+      const packed = pack(of)
+      expect(read(packed)).toEqual(of)
+      for (const cut of [1, 2, 3, 4, 5, 1000]) expectRefused(packed.subarray(0, packed.length - cut))
+      expectRefused(Uint8Array.from([...packed, 0]))
+    },
+  )
 
   test('round-trips the final literals, however many the last read decodes', slow, () => {
     const next = noise(1)
@@ -129,7 +137,7 @@ describe('packing', () => {
     )
   })
 
-  test('is as short as deflate at its best, within 5 %', () => {
+  test('is as short as deflate at its best, within 5 %', slow, () => {
     for (const of of [prose(20_000), column(20_000), ...(isDeep ? [prose(100_000), column(120_000)] : [])]) {
       expect(read(pack(of))).toEqual(of)
       expect(pack(of).length).toBeLessThan(1.05 * deflateRawSync(of, { level: 9 }).length)
@@ -146,7 +154,7 @@ describe('packing', () => {
     expect(pack(of).length).toBe(of.length + 1)
   })
 
-  test('matches across the whole input, farther than deflate', () => {
+  test('matches across the whole input, farther than deflate', slow, () => {
     // Deflate looks back 32,768 bytes.
     const once = random(byDepth(40_000, 150_000, 150_000))
     const twice = Uint8Array.from([...once, ...once])
@@ -189,7 +197,7 @@ describe('the parts', () => {
   test.each([
     ['the cheapest', (of: Uint8Array) => optimalParse(of, hashChains(of), new Uint8Array(330).fill(5), 16)],
     ['a quick', greedyParse],
-  ])('%s parse covers the input with valid matches', (_, make) => {
+  ])('%s parse covers the input with valid matches', slow, (_, make) => {
     const of = prose(5000)
     const steps = make(of)
     let at = 0
@@ -202,7 +210,7 @@ describe('the parts', () => {
 })
 
 describe('unpacking', () => {
-  test.each(samples)('refuses every truncation, and trailing bytes: %s', (_, of) => {
+  test.each(samples)('refuses every truncation, and trailing bytes: %s', slow, (_, of) => {
     const packed = pack(of)
     const isStored = packed[0] === 0
     for (let length = 0; length < packed.length; length++) {
@@ -213,7 +221,7 @@ describe('unpacking', () => {
     for (const byte of [0, 1, 0xff]) expectRefused(Uint8Array.from([...packed, byte]))
   })
 
-  test.each(samples)('answers every flipped bit with bytes or a refusal: %s', (_, of) => {
+  test.each(samples)('answers every flipped bit with bytes or a refusal: %s', slow, (_, of) => {
     const packed = pack(of)
     let refused = 0
     for (let bit = 0; bit < 8 * packed.length; bit++) {
@@ -224,7 +232,7 @@ describe('unpacking', () => {
     expect(refused).toBeGreaterThan(0)
   })
 
-  test('answers random bytes, and a packed form with a random end, with bytes or a refusal', () => {
+  test('answers random bytes, and a packed form with a random end, with bytes or a refusal', slow, () => {
     const packed = pack(prose(2000))
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(packed.length), (of, kept) => {

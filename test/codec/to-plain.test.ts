@@ -24,6 +24,7 @@ import {
 } from 'meldkit'
 import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 const viewOf = <T extends AnyCrdt>(type: T, content: unknown) =>
   view(type, reconcile(type, replica(type, 'ann'), content)[0])
@@ -91,7 +92,7 @@ test('a shared part is copied each time, and a cycle stays a cycle', () => {
   expect([a === b, a === shared, a[0] === a, b[0] === b]).toEqual([false, false, true, true])
 })
 
-test('a value may be deeper than the call stack', () => {
+test('a value may be deeper than the call stack', slow, () => {
   let deep: unknown[] = []
   for (let i = 0; i < 20_000; i++) deep = [deep]
   let depth = 0

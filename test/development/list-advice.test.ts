@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { pages } from '../../scripts/fences.mjs'
+import { slow } from '../support/depth'
 import { filesIn, root } from '../support/source'
 
 /** Returns the calls of `movableList` that have a row type, but no `onConflict` of their own. */
@@ -32,7 +33,7 @@ test('each movableList of records in a guide, an example or a starter has onConf
   for (const path of [...pages(root), ...examplesIn('examples')]) expect(unsafeCalls(read(path)), path).toEqual([])
 })
 
-test('each movableList of records in a hover text has onConflict', () => {
+test('each movableList of records in a hover text has onConflict', slow, () => {
   for (const path of filesIn('src', '.ts'))
     expect(unsafeCalls(`${read(`src/${path}`).match(/\/\*\*.*?\*\//gs)}`), path).toEqual([])
 })

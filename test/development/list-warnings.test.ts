@@ -19,6 +19,7 @@ import { open } from 'meldkit/store'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { AnyCrdt } from '../../src/types/contract'
 import type { RowOptions } from '../../src/types/row-marks'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 
 const warn = vi.spyOn(console, 'warn')
@@ -40,6 +41,7 @@ test.each([
   ['keep', 3, 0],
 ] as const)(
   'with onConflict %s, two undos turn 3 votes into %i, after %i warnings',
+  slow,
   async (onConflict, votes, count) => {
     const users = [await user({ onConflict }), await user({ onConflict })] as const
     const sync = () => {
@@ -90,7 +92,7 @@ test('there is no warning in production', async () => {
   expect(await warnedPaths(struct({ late: Cards }))).toEqual(['board.late'])
 })
 
-test.each(['development', 'production'])('only a development bundle has the warning: %s', async mode => {
+test.each(['development', 'production'])('only a development bundle has the warning: %s', slow, async mode => {
   const { outputFiles } = await build({
     entryPoints: [`${root}src/edit/list-warnings.ts`],
     define: { 'process.env.NODE_ENV': `"${mode}"` },

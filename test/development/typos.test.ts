@@ -10,6 +10,7 @@ import { Doc } from 'yjs'
 import { z } from 'zod'
 import { didYouMean } from '../../src/core/base/nearest-name'
 import { network } from '../protocol/partial-sync/support'
+import { slow } from '../support/depth'
 import { naming } from '../support/naming'
 
 const schema = { cards: causal(lwwMap()), stock: strong(register(0)) }
@@ -33,7 +34,7 @@ test.each<[object, string]>([
   [{ strong: ['stok'] }, 'stock'],
   [{ actions: ['relase'] }, 'release'],
   [{ wirte: true }, 'write'],
-])('only the server learns the nearest name for the permissions %j', async (permissions, name) => {
+])('only the server learns the nearest name for the permissions %j', slow, async (permissions, name) => {
   const onError = vi.fn()
   const options = { actions: makeActions(), authorize: () => permissions, onError }
   const clientErrors: string[] = []
@@ -55,7 +56,7 @@ test.each<[object, string]>([
   expect(() => server.permit('bob', permissions)).toThrow(hint(name))
 })
 
-test.each(['plan', 'planElse'] as const)('the server logs an unknown follow-up once: %s', async name => {
+test.each(['plan', 'planElse'] as const)('the server logs an unknown follow-up once: %s', slow, async name => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
   onTestFinished(() => warn.mockRestore())
   const actions = makeActions()

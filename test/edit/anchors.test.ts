@@ -4,6 +4,7 @@ import { causal, orMap, pnCounter, richDocument, text, weak, withInitial } from 
 import { type Anchor, anchorAt, authorsOf, carets, rangeOfAnchor, type UserLabel } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
+import { slow } from '../support/depth'
 import { modelEditor } from './model-editor'
 
 const schema = {
@@ -112,7 +113,7 @@ test.each<[UserLabel | null, object]>([
   [{ name: 'n'.repeat(5000) }, { name: 'n'.repeat(200) }],
   [null, {}],
   [profile, { name: 'Ann' }],
-])('only the name and color of a user are shared: %#', async (user, label) => {
+])('only the name and color of a user are shared: %#', slow, async (user, label) => {
   const { ann } = await pair('tea')
   modelEditor(ann.note, { carets: ann.carets, user }).select({ anchor: 0, head: 0 }, true)
   await tick()

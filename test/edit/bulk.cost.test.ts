@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // @module-tag slow
 // An edit of every line costs its author and its readers linear work.
 

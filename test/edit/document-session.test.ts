@@ -1,4 +1,5 @@
 // Edits of lines and blocks together with a server that rejects some, reloads and undo.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { causal, richDocument } from 'meldkit'
@@ -6,7 +7,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { withVersions } from '../protocol/schema-versions/support'
-import { byDepth, slow } from '../support/depth'
+import { byDepth } from '../support/depth'
 import { modelEditor } from './model-editor'
 
 const schema = { page: causal(richDocument()) }
@@ -58,7 +59,7 @@ test(
   }),
 )
 
-test('all editors end equal, and text that was accepted stays unless it was deleted', slow, async () => {
+test('all editors end equal, and text that was accepted stays unless it was deleted', async () => {
   const session = withVersions(async (tools, actions: [number, number, number][]) => {
     const { server, users } = await team(tools)
     const kept = new Set<string>()

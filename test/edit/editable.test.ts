@@ -204,7 +204,7 @@ function stepsOf(drawn: number[][], length: number, texts: string[], isRich: boo
   })
 }
 
-test('two transformed edits give the same text in either order, unless both have priority', () => {
+test('two transformed edits give the same text in either order, unless both have priority', slow, () => {
   const start = after([], [{ insert: 'abcdefgh' }])
   const law = (otherWins: boolean) =>
     fc.property(draws, draws, (x, y) => {

@@ -7,6 +7,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import type { Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { append, inWorld, Shop, stackOf, undoRecords } from './undo-support'
 
 const single = { groupMs: 0 }
@@ -180,6 +181,7 @@ test(
 
 test.each([false, true])(
   'a rejected change is not reverted twice (reload: %s)',
+  slow,
   inWorld(async ({ open, pass, wait }, reloads: boolean) => {
     const [hub, storage] = [inProcessHub(), memoryStorage()]
     const server = await open({

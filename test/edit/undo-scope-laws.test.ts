@@ -1,9 +1,10 @@
 // Properties of an editor's undo, for texts in every kind of container.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as undoRevert from '../../src/edit/undo-revert'
-import { byDepth, slow } from '../support/depth'
+import { byDepth } from '../support/depth'
 import { replacing } from '../system/outbox-model/mutants'
 import { type Container, containers, type Part, tracker } from './undo-scope-world'
 import { inWorld, type World } from './undo-support'
@@ -110,13 +111,11 @@ const numRuns = byDepth(6, 20, 500)
 
 test.each(containers)(
   "$name: an editor's undo and redo change nothing outside its path",
-  slow,
   inWorld((world, container: Container) => fc.assert(staysInside(world, container), { numRuns })),
 )
 
 test.each(containers)(
   '$name: an editor goes through the earlier values of its text',
-  slow,
   inWorld((world, container: Container) => fc.assert(walksBack(world, container), { numRuns })),
 )
 
@@ -135,7 +134,6 @@ const mutants = [
 
 test.each(mutants)(
   'the properties fail for $name',
-  slow,
   inWorld(async (world, { law, apply }: (typeof mutants)[number]) => {
     const restore = apply()
     const result = await fc

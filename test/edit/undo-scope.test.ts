@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { evolve, inside, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { naming } from '../support/naming'
 import { modelEditor } from './model-editor'
 import { type Container, containers, tracker } from './undo-scope-world'
@@ -16,7 +17,7 @@ const typeIn = (app: App, row: string, insert: string) =>
   app.inEditor(app.stepOf(row), 'title', editor => editor.type({ insert }))
 const undoIn = (app: App, row: string) => app.inEditor(app.stepOf(row), 'title', editor => editor.undo())
 
-describe.each(containers)('$name', (container: Container) => {
+describe.each(containers)('$name', slow, (container: Container) => {
   const story = (name: string, body: (app: App) => unknown) =>
     test(
       name,

@@ -43,6 +43,7 @@ async function typed({ open, pass }: World): Promise<MemoryStorage> {
 
 test(
   'after every write, the stored steps are those of the stored data',
+  slow,
   inWorld(async ({ open, pass }) => {
     const [storage, page, writes] = [memoryStorage(), fakePage(), [] as RecordChange[][]]
     const shop = await open({ storage: logged(storage, writes), page })
@@ -199,6 +200,7 @@ const users = {
 
 test.each(['undoOf', 'editor'] as const)(
   '%s: stores that open before the previous one has closed, as in StrictMode, keep the saved steps',
+  slow,
   inWorld(async (world, user: keyof typeof users) => {
     const storage = await typed(world)
     let shop = await world.open({ storage })

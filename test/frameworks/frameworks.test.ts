@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The components of docs/frameworks/, compiled and run by Vue, Svelte and Solid, and the bindings on their own.
 
 import { causal, eventual, lwwRegister, pnCounter, register, session, strong, text } from 'meldkit'
@@ -66,8 +66,8 @@ const apps = {
   },
 }
 
-describe.each(Object.entries(apps))('the %s component', (_, app) => {
-  test('renders local and remote changes, and unsubscribes when it is unmounted', slow, async () => {
+describe.each(Object.entries(apps))('the %s component', slow, (_, app) => {
+  test('renders local and remote changes, and unsubscribes when it is unmounted', async () => {
     const run = await bundle<{ start: (target: Element) => () => unknown }>(app.browser, 'browser')
     const hub = inProcessHub({ reconnectMs: 2 })
     const server = await openShop({ replica: 'server', members: ['server'], peers: [hub.transport('server')] })
@@ -152,7 +152,7 @@ test('a Svelte store calls its subscriber immediately, and within a local change
   unsubscribe()
 })
 
-test('a Svelte component follows a replaced prop', async () => {
+test('a Svelte component follows a replaced prop', slow, async () => {
   type App = { start: (target: Element, props: object) => () => unknown } & typeof import('svelte/store')
   const run = await bundle<App>(
     `import { mount, unmount } from 'svelte'; import Title from '../../test/frameworks/Title.svelte'
@@ -176,7 +176,7 @@ test('a Svelte component follows a replaced prop', async () => {
   await unmount()
 })
 
-test.each(['solid-js', 'solid-js-1'])('an accessor follows a replaced field with %s', async name => {
+test.each(['solid-js', 'solid-js-1'])('an accessor follows a replaced field with %s', slow, async name => {
   type Solid = typeof import('solid-js') & typeof import('meldkit/solid')
   const run = await bundle<Solid>(`export * from 'solid-js'; export * from 'meldkit/solid'`, 'browser', {
     'solid-js': name,

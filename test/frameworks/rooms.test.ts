@@ -1,5 +1,6 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Rooms and the status of a client in Vue, Svelte and Solid.
+// @module-tag slow
 
 import type { RoomClientStatus, RoomState } from 'meldkit/rooms/client'
 import { readableRoom, readableStatus } from 'meldkit/svelte'

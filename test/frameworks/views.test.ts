@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // A join of two fields in each framework.
 
 import { eventual, join, lwwMap, pnCounter } from 'meldkit'
@@ -9,6 +9,7 @@ import { useView } from 'meldkit/vue'
 import { createElement } from 'react'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { effectScope, reactive, ref, watchSyncEffect } from 'vue'
+import { slow } from '../support/depth'
 import { doing, show } from './react/support'
 import { bundle, counting } from './support'
 
@@ -67,7 +68,7 @@ const mounts: Record<string, Mount> = {
   'Solid 2': solid('solid-js'),
 }
 
-describe.each(Object.entries(mounts))('a join of two fields in %s', (_, mount) => {
+describe.each(Object.entries(mounts))('a join of two fields in %s', slow, (_, mount) => {
   test('renders once for a transaction, never for other changes, and unsubscribes', async () => {
     const team = await openTeam()
     const { store, count } = counting(team, ['owners', 'names'])

@@ -23,6 +23,7 @@ import { planOf } from '../../src/store/make-plan'
 import type { Store } from '../../src/store/store'
 import { pnCounter } from '../../src/types/pn-counter'
 import { until } from '../store/support'
+import { slow } from '../support/depth'
 import { highest, highestFacts } from './fixtures/highest/declaration'
 import { runtime } from './fixtures/highest/handle'
 import type { RaiseRequest, WithScores } from './fixtures/highest/part'
@@ -80,7 +81,7 @@ async function firstProblem() {
   return undefined
 }
 
-test('it keeps its promise in the simulator, under crashes, partitions and lost writes', async () => {
+test('it keeps its promise in the simulator, under crashes, partitions and lost writes', slow, async () => {
   expect(await firstProblem()).toBeUndefined()
 })
 
@@ -93,7 +94,7 @@ test.each([
     }),
   ],
   ['ignores its peers', /differ/, () => ({ message() {} })],
-])('the simulator finds a part that %s', async (_, found, mistake) => {
+])('the simulator finds a part that %s', slow, async (_, found, mistake) => {
   const part: typeof runtime.part = (...args) => ({ ...runtime.part!(...args), ...mistake(runtime.part!(...args)) })
   Object.assign(runtimes, { highest: { code: present({ runtime: { ...runtime, part } }), part: 'highest' } })
   expect(await firstProblem()).toMatch(found)

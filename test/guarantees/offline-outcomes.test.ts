@@ -8,6 +8,7 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, test } from 'vitest'
 import { slowCluster } from '../store/slow-stores'
 import { type FullStore, withStores } from '../store/virtual-stores'
+import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
 
 const calls = {
@@ -21,7 +22,7 @@ const calls = {
 
 const startingWith = (text: string) => expect.stringMatching(new RegExp(`^${text}`))
 
-describe.each(Object.entries(calls))('%s', (_, given) => {
+describe.each(Object.entries(calls))('%s', slow, (_, given) => {
   const call: (store: FullStore, options?: AskOptions) => Promise<unknown> = given
 
   test(
@@ -73,6 +74,7 @@ test(
 
 test(
   'a sale in flight is unknown as soon as its connection is permanently lost, and can be retried',
+  slow,
   withStores(async stores => {
     const { client, far } = await slowCluster(stores, { members: ['a'], clientMs: 2000 })
     const kim = await client('kim')
@@ -129,6 +131,7 @@ describe('an error thrown from a value that may be stale is no decision', () => 
 
   test.each(['cut', 'stall'] as const)(
     'on a member after a %s',
+    slow,
     withStores(async (stores, fault) => {
       const [a] = await stores.openMembers()
       await stores.wait(a.stock.update(sold => sold + 1))

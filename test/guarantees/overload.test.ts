@@ -100,7 +100,7 @@ describe.each([
   ['clients', 'seats'],
   ['clients', 'votes'],
   ['engine', 'stock'],
-] as const)('with %s, calls of %s', (setup, field) => {
+] as const)('with %s, calls of %s', slow, (setup, field) => {
   const add = adders[field]
 
   test(
@@ -150,7 +150,6 @@ describe.each([
 
   test(
     'beyond the capacity fail as overloaded, and have no effect',
-    slow,
     withStores(async stores => {
       const shop = (await setups[setup](stores)).shops[0]!
       const calls: Promise<Result>[] = []
@@ -257,6 +256,7 @@ test(
 
 test(
   'a long wait for a connection does not make the calls behind it overloaded',
+  slow,
   withStores(async stores => {
     const { shops, mute } = await setups.members(stores)
     mute(true)

@@ -11,8 +11,9 @@ import { assembly, cut, decodePart, encodePart, partOverhead } from '../../src/g
 import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-stream'
 import { isTokenLong, missingIn, tokenIn } from '../../src/guarantees/session/frontier'
 import { latestOf } from '../../src/guarantees/weak/state'
+import { slow } from '../support/depth'
 
-describe('the results of calls', () => {
+describe('the results of calls', slow, () => {
   const kept = { result: { kind: 'ok', value: 1 }, action: 'buy', owner: '', read: undefined } as const
   const call = (number: number) => operationId(callerOf('ann', 0), number)
 

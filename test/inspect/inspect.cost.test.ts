@@ -1,4 +1,5 @@
 // The inspector's work for one change does not grow with the data.
+// @module-tag slow
 
 import { inspect, snapshotOf } from 'meldkit/inspect'
 import { open } from 'meldkit/store'

@@ -6,6 +6,7 @@ import { callsOf, open, pendingChanges } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { silence } from '../rooms/testing/support'
+import { slow } from '../support/depth'
 import type { actions } from './shop'
 import { fieldOf, linesOf, shop } from './support'
 
@@ -74,7 +75,7 @@ describe('a snapshot', () => {
     expect(snapshotOf(await app.server.open('shop')).rejections).toMatchObject([{ subject: 'prices by ann', reason }])
   })
 
-  test('keeps the latest 200 rejections', async () => {
+  test('keeps the latest 200 rejections', slow, async () => {
     const { app, ann } = await shop()
     const lines = linesOf(ann)
     for (let i = 0; i < 300; i++) ann.prices.change(prices => prices.set(`p${i}`, -1))
@@ -214,7 +215,7 @@ describe('the log', () => {
 })
 
 describe('inspecting', () => {
-  test('loads no rows, sends nothing, and counts as no read', async () => {
+  test('loads no rows, sends nothing, and counts as no read', slow, async () => {
     const observer = { read: vi.fn(), transferred: vi.fn() }
     const { app, ann, bob } = await shop({ onDemand: ['prices', 'seats'], observer })
     bob.prices.change(prices => prices.set('tea', 3))

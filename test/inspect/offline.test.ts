@@ -8,11 +8,13 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { engineSwitch } from '../../src/store/engine-switch'
 import { newBrowser } from '../rooms/client/browser'
 import { add, eventually, serve } from '../rooms/client/server'
+import { slow } from '../support/depth'
 import type { actions } from './shop'
 import { linesOf, shop } from './support'
 
 test.each(Array.from({ length: 20 }, (_, i) => i + 1))(
   'switching amid changes, reloads and rejections loses nothing, seed %i',
+  slow,
   async seed => {
     const faults = vi.spyOn(console, 'error')
     onTestFinished(() => faults.mockRestore())
@@ -72,7 +74,7 @@ test.each(Array.from({ length: 20 }, (_, i) => i + 1))(
   },
 )
 
-test('calls and strong updates fail while the switch is off', async () => {
+test('calls and strong updates fail while the switch is off', slow, async () => {
   const { ann } = await shop()
   await setOffline(ann, true)
   expect((await ann.stock.update(stock => stock - 1)).kind).toBe('failed')

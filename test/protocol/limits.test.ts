@@ -3,6 +3,7 @@
 import { addWinsSet, operationId } from 'meldkit'
 import { expect, test } from 'vitest'
 import { status } from '../../src/protocol/status'
+import { slow } from '../support/depth'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
@@ -21,7 +22,7 @@ function started(names: readonly string[], more: { strong?: readonly string[]; o
   return net
 }
 
-test('a member keeps at most 1,024 registers that it does not know for the other members', () => {
+test('a member keeps at most 1,024 registers that it does not know for the other members', slow, () => {
   const net = started(['ann', 'bob'], { strong: ['stock'] })
   for (let i = 1; i <= 1200; i++) {
     const name = { operation: operationId('bob', i), attempt: i, call: 1 }
@@ -42,7 +43,7 @@ test('the limit on operations also applies within one register', () => {
   expect(running.length + waiting.length).toBe(3)
 })
 
-test('a node remembers as many records as its disk has', () => {
+test('a node remembers as many records as its disk has', slow, () => {
   const net = started(['ann'])
   for (let i = 0; i < 200; i++) {
     net.ask('ann', tag(`${i}`))

@@ -16,6 +16,7 @@ import { describe, expect, test } from 'vitest'
 import { valueIn, withChange } from '../../src/guarantees/strong/register/field-data'
 import type { NodeReply } from '../../src/protocol/kernel/node-event'
 import { receiptIn, status } from '../../src/protocol/status'
+import { slow } from '../support/depth'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
@@ -97,7 +98,7 @@ describe('local changes', () => {
 })
 
 describe('the disk', () => {
-  test('holds few records, whatever was written', () => {
+  test('holds few records, whatever was written', slow, () => {
     const net = started(['ann'])
     for (let i = 0; i < 200; i++) {
       net.ask('ann', tag(`tag ${i}`))
@@ -164,7 +165,7 @@ describe('the disk', () => {
 })
 
 describe('strong data', () => {
-  test('is the same on all members, and fails without a majority', () => {
+  test('is the same on all members, and fails without a majority', slow, () => {
     const net = started()
     const sell: NodeRequest = {
       kind: 'update',
@@ -193,7 +194,7 @@ describe('strong data', () => {
     expect(requests.map((_, at) => net.reply(`till${at}`)?.kind)).toEqual(['unknown', 'unknown', 'unknown'])
   })
 
-  test('keeps a queued operation waiting for a majority while members refuse', () => {
+  test('keeps a queued operation waiting for a majority while members refuse', slow, () => {
     const net = started()
     const put = (stock: number): NodeRequest => {
       return { kind: 'update', key: 'stock', change: () => ({ data: { stock }, result: null }), otherwise: 'queue' }
@@ -265,36 +266,40 @@ describe('members', () => {
     expect(net.ask('ann', { kind: 'read', key: 'stock' })).toMatchObject({ kind: 'failed' })
   })
 
-  test('are not settled before the transfer is complete, even by a member that missed the previous change', () => {
-    const net = started()
-    net.ask('ann', { kind: 'update', key: 'stock', change: () => ({ data: { stock: 5 }, result: null }) })
-    const next = ['eve', 'fay', 'gil']
-    for (const name of ['dan', ...next]) net.start(name, [])
-    const push = net.sent.push.bind(net.sent)
-    net.sent.push = (...sent) => {
-      const [{ from, message }] = sent as [(typeof net.sent)[number]]
-      const { strong, members } = net.state(from)
-      const isSettling = strong.running.some(({ work }) => work.kind === 'settle')
-      // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for the
-      // second.
-      if (from === 'ann' && isSettling && members.epoch === 2) net.cut.add('ann')
-      if (from === 'bob' && message.to === 'strong' && members.epoch === 4) net.cut.add('bob')
-      return push(...sent)
-    }
-    net.ask('ann', { kind: 'members', add: ['dan'], remove: [] })
-    net.run(5000)
-    expect(['ann', 'bob'].map(name => net.state(name).members.epoch)).toEqual([2, 3])
-    net.ask('bob', { kind: 'members', add: next, remove: [...members, 'dan'] })
-    net.sent.push = push
-    net.cut.delete('ann')
-    net.run(300)
-    net.cut.delete('bob')
-    net.run(5000)
-    expect(net.state('eve').members).toMatchObject({ epoch: 5, members: next })
-    expect(net.ask('eve', { kind: 'read', key: 'stock' })).toMatchObject({ value: { data: { stock: 5 } } })
-  })
+  test(
+    'are not settled before the transfer is complete, even by a member that missed the previous change',
+    slow,
+    () => {
+      const net = started()
+      net.ask('ann', { kind: 'update', key: 'stock', change: () => ({ data: { stock: 5 }, result: null }) })
+      const next = ['eve', 'fay', 'gil']
+      for (const name of ['dan', ...next]) net.start(name, [])
+      const push = net.sent.push.bind(net.sent)
+      net.sent.push = (...sent) => {
+        const [{ from, message }] = sent as [(typeof net.sent)[number]]
+        const { strong, members } = net.state(from)
+        const isSettling = strong.running.some(({ work }) => work.kind === 'settle')
+        // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for the
+        // second.
+        if (from === 'ann' && isSettling && members.epoch === 2) net.cut.add('ann')
+        if (from === 'bob' && message.to === 'strong' && members.epoch === 4) net.cut.add('bob')
+        return push(...sent)
+      }
+      net.ask('ann', { kind: 'members', add: ['dan'], remove: [] })
+      net.run(5000)
+      expect(['ann', 'bob'].map(name => net.state(name).members.epoch)).toEqual([2, 3])
+      net.ask('bob', { kind: 'members', add: next, remove: [...members, 'dan'] })
+      net.sent.push = push
+      net.cut.delete('ann')
+      net.run(300)
+      net.cut.delete('bob')
+      net.run(5000)
+      expect(net.state('eve').members).toMatchObject({ epoch: 5, members: next })
+      expect(net.ask('eve', { kind: 'read', key: 'stock' })).toMatchObject({ value: { data: { stock: 5 } } })
+    },
+  )
 
-  test('need no transfer of registers that clients have read or changed in the joint epoch', () => {
+  test('need no transfer of registers that clients have read or changed in the joint epoch', slow, () => {
     const net = started()
     net.start('dan', [])
     net.run(10)
@@ -397,7 +402,7 @@ describe('members', () => {
   })
 })
 
-test('one member compacts the changes that all have saved', () => {
+test('one member compacts the changes that all have saved', slow, () => {
   const net = started()
   for (const each of ['a', 'b'])
     net.ask('ann', {

@@ -1,4 +1,5 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
+// @module-tag slow
 
 // A document that editors of 0ea9a66 wrote, with whole blocks and an array of comments.
 

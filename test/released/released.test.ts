@@ -33,6 +33,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type Clock, systemClock } from '../../src/runtime/platform'
 import { network } from '../protocol/support/pair'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { plain } from './plain'
 import { changedSchema, schema, todoFields, types } from './schema'
@@ -61,7 +62,7 @@ async function shownBy(handle: Handle, name: string): Promise<unknown> {
   return name.startsWith('session') ? (outcome.value as { readonly value: unknown }).value : outcome.value
 }
 
-describe.each(versions.map(({ name }) => name))('version %s', version => {
+describe.each(versions.map(({ name }) => name))('version %s', slow, version => {
   const { shown, encoded } = writtenBy(version)
 
   test.each(Object.keys(encoded))('encoded %s', name => {
@@ -187,7 +188,7 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
 
   const written = Object.entries(sources).filter(([name]) => isFirst || name !== 'stream')
 
-  describe.each(written)('%s under another schema', (_, source) => {
+  describe.each(written)('%s under another schema', slow, (_, source) => {
     const local = Object.keys(shown).filter(name => /^(eventual|causal) (?!presence)/.test(name))
     const withRecords = local.filter(name => / (orMap|struct|listOfStructs)$/.test(name))
     const showsAll = (store: object, names = local) => {

@@ -21,6 +21,7 @@ import { deltaOf, emptyDeltaLog, replicaOf } from '../../src/replica/replica'
 import { planOf } from '../../src/store/make-plan'
 import { loadAllTypes } from '../../src/store/type-code'
 import { type AnyEdit, type Story, story, transports } from '../protocol/outbox/stories'
+import { slow } from '../support/depth'
 import { disk } from '../support/world/disk'
 import { deferredRecord, recordsOf, retire, withReturned } from './old-records'
 
@@ -112,6 +113,7 @@ describe.each(transports)('an old client, %s', (_, hasRoles) => {
 
   test.each(cases)(
     'with %s sends its unsent changes once',
+    slow,
     story(hasRoles, async (world, name: keyof typeof versions) => {
       const server = await serve(world)
       const options = {
@@ -134,6 +136,7 @@ describe.each(transports)('an old client, %s', (_, hasRoles) => {
 
   test.each(cases)(
     'sends a version with %s that it had set aside, and deletes the record',
+    slow,
     story(hasRoles, async (world, name: keyof typeof versions) => {
       const records = recordsOf(type, name === 'the last edition' ? first.version : second.version)
       records.set('eventual/aside/7', deferredRecord(type, versions[name]))
@@ -168,6 +171,7 @@ describe.each(transports)('an old client, %s', (_, hasRoles) => {
 
   test.each([false, true])(
     'hands its storage to a tab that has the restored writers (the tab is online: %s)',
+    slow,
     story(hasRoles, async (world, isOnline: boolean) => {
       const server = await serve(world)
       const shared = { replica: 'ann', disk: disk(world, 2, recordsOf(type, versions['the first edition'])) }

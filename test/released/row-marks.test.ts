@@ -16,6 +16,7 @@ import {
 import { expect, test } from 'vitest'
 import { seal } from '../../src/codec/envelope'
 import { fingerprintOf } from '../../src/types/shape'
+import { slow } from '../support/depth'
 
 const Title = lwwRegister('')
 const cases: [type: AnyCrdt, create: string, argument: unknown, row: unknown][] = [
@@ -41,7 +42,7 @@ test('row marks keep their bytes', () => {
   `)
 })
 
-test('with any bit flipped, they are refused or read as written', () => {
+test('with any bit flipped, they are refused or read as written', slow, () => {
   for (const { type, bytes } of stored)
     for (let bit = 80; bit < 8 * bytes.length; bit++) {
       const body = bytes.with(bit >> 3, bytes[bit >> 3]! ^ (1 << (bit & 7))).subarray(10)

@@ -13,6 +13,7 @@ import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { open, type Store } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deadline, socketTo, urlOf } from '../rooms/support'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { plain } from './plain'
 
@@ -86,7 +87,7 @@ test.each(['ann', 'guest'])('%s shows the unsent changes while offline', async n
   expect([store.status().damaged, store.status().kept]).toEqual([[], []])
 })
 
-test('the server and its clients open whole, and every change counts once, also after a restart', async () => {
+test('the server and its clients open whole, and every change counts once, also after a restart', slow, async () => {
   const copy = copyOfShop()
   const { server, ann, guest, all, close } = await resume(copy)
   await showAll(all, values)

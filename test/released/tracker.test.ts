@@ -16,6 +16,7 @@ import { action, actionsOf, callsOf, open, rulesOf, type Store } from 'meldkit/s
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { deadline, socketTo, urlOf } from '../rooms/support'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { plain } from './plain'
 
@@ -125,7 +126,7 @@ async function contentOf(room: Store<typeof schema>) {
   }
 }
 
-test('the client shows its cached rows, pending changes and queued call while offline', async () => {
+test('the client shows its cached rows, pending changes and queued call while offline', slow, async () => {
   const ann = await client(copyOfTracker())
   const cached = Object.fromEntries(tasksWith(111).filter((_, i) => i % 6 === 0))
   expect(Object.fromEntries(ann.tasks.value)).toEqual({ ...cached, t6: { ...cached.t6, state: 'forbidden' } })

@@ -42,6 +42,7 @@ import { describe, expect, test } from 'vitest'
 import { versionOf } from '../../src/clocks/causal-context'
 import { plainOf } from '../../src/codec/plain'
 import { portableCodec } from '../../src/replica/portable'
+import { slow } from '../support/depth'
 
 /** Two versions of a type, and a replica of each that holds `value`. */
 function versions<O extends AnyCrdt, N extends AnyCrdt>(Old: O, New: N, value: unknown) {
@@ -80,7 +81,7 @@ describe.each(containers)('%s', (_, wrap, holding) => {
     holding([row('a', 1), row('a', 2)]),
   )
 
-  test('undo and redo of a removal include unknown fields', () => {
+  test('undo and redo of a removal include unknown fields', slow, () => {
     const [removed] = reconcile(Old, old, holding([]))
     const back = undone(Old, old, removed)
     const gone = redo(Old, back.replica, back.history)
@@ -89,7 +90,7 @@ describe.each(containers)('%s', (_, wrap, holding) => {
     expect(shown(undo(Old, gone.replica, gone.history).replica)).toEqual(shown(old))
   })
 
-  test('reconcile with a view transfers them', () => {
+  test('reconcile with a view transfers them', slow, () => {
     const other = down(reconcile(New, fresh, holding([row('a', 5), row('a', 2), row('a', 7)]))[0])
     for (const from of [old, replica(Old, 'empty')])
       expect(shown(reconcile(Old, from, view(Old, other))[0])).toEqual(shown(other))

@@ -199,7 +199,7 @@ describe.each([
   })
 })
 
-test('a copy that passes for an original breaks the law', () => {
+test('a copy that passes for an original breaks the law', slow, () => {
   const disguised: Copy = value => ({ ...clone(value), origin: (value as Any).origin })
   const Note = textFixture as unknown as Fixture<AnyCrdt, unknown>
   expect(() => copiesWork(Note, disguised, 200)).toThrow(/Property failed/)

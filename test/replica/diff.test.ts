@@ -13,7 +13,7 @@ import {
   type Replica,
   replica,
 } from '../../src/index'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { Board, hexOf, line, orders, runsOf, Tags, tagsOf } from './support'
 
 /**
@@ -56,24 +56,28 @@ function play(steps: readonly { at: number; to: number; edit: number; send: numb
 }
 
 describe('a difference', () => {
-  test('merged into the older has the effect of merging the newer, for any two versions, with gaps or without', () => {
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 30 }), steps => {
-        const nodes = play(steps)
-        for (const newer of nodes) {
-          for (const older of nodes) {
-            const delta = diff(Board, newer, older)
-            const merged = merge(Board, older, newer)
-            expect(hexOf(Board, merge(Board, older, delta))).toBe(hexOf(Board, merged))
-            if (merged === older) expect(delta.seen.ids).toEqual([])
+  test(
+    'merged into the older has the effect of merging the newer, for any two versions, with gaps or without',
+    slow,
+    () => {
+      fc.assert(
+        fc.property(fc.array(step, { maxLength: 30 }), steps => {
+          const nodes = play(steps)
+          for (const newer of nodes) {
+            for (const older of nodes) {
+              const delta = diff(Board, newer, older)
+              const merged = merge(Board, older, newer)
+              expect(hexOf(Board, merge(Board, older, delta))).toBe(hexOf(Board, merged))
+              if (merged === older) expect(delta.seen.ids).toEqual([])
+            }
           }
-        }
-      }),
-      { numRuns: byDepth(60, 300, 5000) },
-    )
-  })
+        }),
+        { numRuns: byDepth(60, 300, 5000) },
+      )
+    },
+  )
 
-  test('and merges of all replicas in any order give equal bytes', () => {
+  test('and merges of all replicas in any order give equal bytes', slow, () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), steps => {
         const nodes = play(steps)
@@ -145,7 +149,7 @@ describe('changes since', () => {
     expect(changesSince(Tags, version, version.seen)).toMatchObject({ kind: 'delta', delta: { seen: { ids: [] } } })
   })
 
-  test('a version within the log are a delta, and since an earlier one a snapshot', () => {
+  test('a version within the log are a delta, and since an earlier one a snapshot', slow, () => {
     let version = replica(Tags, 'alice')
     const versions = [version]
     for (let i = 0; i < 1100; i++) {

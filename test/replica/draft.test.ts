@@ -148,7 +148,7 @@ function storyProblem(type: DocType, verb: DraftVerb, steps: Story): string | un
   return hexOf(type, merge(type, alice, bob)) === hexOf(type, merge(type, bob, alice)) ? undefined : 'do not converge'
 }
 
-describe('a draft', () => {
+describe('a draft', slow, () => {
   test('does what its recipe does to plain data, and what mutators do, from any version; equal parts stay ===', () => {
     fc.assert(
       fc.property(story, steps => {
@@ -180,7 +180,7 @@ describe('a draft', () => {
       expect(found(docOf(undefined, Broken))).toMatch(/as plain data|yet is another version|another object/)
     })
 
-    test('a set that writes what is there already is noticed by the parts that are no longer ===', slow, () => {
+    test('a set that writes what is there already is noticed by the parts that are no longer ===', () => {
       const Broken: AddWinsSet<string> = withReconcile(addWinsSet<string>(), facetsOf, (scope, next, keyOf) => {
         facetsOf(addWinsSet<string>()).reconcile(scope, next, keyOf)
         for (const tag of (next as Set<string>).keys()) addWinsSet<string>().edit(scope).add(tag)

@@ -12,6 +12,7 @@ import {
   replicaId,
   view,
 } from '../../src/index'
+import { slow } from '../support/depth'
 import { hexOf, Likes, Tags } from './support'
 
 const add = (from: Replica<typeof Tags>, ...tags: readonly string[]) =>
@@ -74,7 +75,7 @@ describe('a fork', () => {
     expect(hexOf(Tags, ours)).toBe(before)
   })
 
-  test('that is older is found through a checkpoint, about one change in sixteen', () => {
+  test('that is older is found through a checkpoint, about one change in sixteen', slow, () => {
     let [ours, theirs] = [add(start, 'left'), add(start, 'right')]
     let found = 0
     let merged = 0

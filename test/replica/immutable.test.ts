@@ -43,6 +43,7 @@ import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { textOf } from '../../src/codec/plain'
 import { flipBytes, whileTampered } from '../../src/lab/laws/tamper'
+import { slow } from '../support/depth'
 
 const pixels = (): Uint8Array => Uint8Array.of(3, 1, 2)
 const tile = () => ({ at: new Date(5), layers: [pixels()] })
@@ -87,7 +88,7 @@ const writes: typeof methods = [bytes => Reflect.set(bytes, 0, 9), bytes => new 
 describe.each(holders)('bytes in %s', (_, type, content, path) => {
   const written = () => reconcile(type, replica(type, 'ann'), content)[0]
 
-  test('can be edited in a draft, which peers see and the old version does not', () => {
+  test('can be edited in a draft, which peers see and the old version does not', slow, () => {
     const before = written()
     const shown = textOf(view(type, before))
     for (const edit of [...methods, ...writes]) {

@@ -36,13 +36,14 @@ import { histories, interpret, plainOf } from 'meldkit/laws'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../support/arbitraries'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const throughJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value) ?? 'null')
 const imported = (type: AnyCrdt, json: unknown): unknown => view(type, reconcile(type, replica(type, 'me'), json)[0])
 
 test.each(fixtures.map(fixture => [fixture.name, fixture] as const))(
   'an exported %s is imported completely, or rejected',
+  slow,
   (name, { type, edits, plain = (value: unknown) => value, ...fixture }) => {
     // The rights of a bounded counter belong to replicas, not to its content.
     const content = (value: unknown) =>

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { change, type Delta, decode, encode, equal, leq, merge, replica } from '../../src/index'
+import { slow } from '../support/depth'
 import { hexOf, line, orders, runsOf, Tags, tagsOf } from './support'
 
 describe('deltas', () => {
@@ -19,7 +20,7 @@ describe('deltas', () => {
     }
   })
 
-  test('may be merged in arbitrary groups', () => {
+  test('may be merged in arbitrary groups', slow, () => {
     for (const order of orders(deltas)) {
       for (let cut = 1; cut < order.length; cut++) {
         const group = (part: readonly Delta<typeof Tags>[]) => part.reduce((all, delta) => merge(Tags, all, delta))
@@ -70,7 +71,7 @@ describe('deltas', () => {
   })
 })
 
-describe('a group of deltas', () => {
+describe('a group of deltas', slow, () => {
   test('has the same effect as a value and as bytes, on any receiver', () => {
     const { version, deltas } = line(
       tags => ['a', 'b'].forEach(tags.add),

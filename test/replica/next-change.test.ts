@@ -1,4 +1,5 @@
 // The compact encodings of a writer's next change, `encodeNext` and `briefOf`, round-trip and handle damage safely.
+// @module-tag slow
 
 import {
   change,

@@ -3,7 +3,7 @@ import { addWinsSet, change, type Delta, encode, merge, orMap, overhead, pnCount
 import { histories, interpret } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../support/arbitraries'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { Board, Tags, Title } from './support'
 
 const runs = byDepth(6, 30, 2000)
@@ -19,6 +19,7 @@ const partsOf = ({ frame, history, content, metadata }: ReturnType<typeof overhe
 describe('the parts of an overhead', () => {
   test.each(fixtures.map(fixture => [fixture.name, fixture] as const))(
     'of %s are not negative and add up to the encoded length, for replicas and deltas',
+    slow,
     (_, fixture) => {
       const { type } = fixture
       const property = fc.property(histories(fixture.edits), history => {

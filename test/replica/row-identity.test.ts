@@ -26,7 +26,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 // biome-ignore lint/suspicious/noExplicitAny: the mutators and values of several types
 type Any = any
@@ -219,7 +219,7 @@ describe.each([
   })
 
   const numRuns = byDepth(100, 500, 3000)
-  test.each(Object.entries(laws))('%s', (_, law) => fc.assert(law(type, moves), { numRuns, seed }))
+  test.each(Object.entries(laws))('%s', slow, (_, law) => fc.assert(law(type, moves), { numRuns, seed }))
 
   const facets = facetsOf(type)
   const blind: AnyCrdt = {

@@ -1,4 +1,5 @@
 // After an undo, rows are as if the change had never been made. A row is always complete or absent.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { type AnyCrdt, branch, type Facets, facetsOf, record, redo, undo } from 'meldkit'

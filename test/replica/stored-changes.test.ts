@@ -82,8 +82,8 @@ function answersAreExact(fixture: Fixture<AnyCrdt, unknown>, answer: Answer, num
   )
 }
 
-describe('the answer of a loaded replica is complete, and safe for any other replica', () => {
-  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
+describe('the answer of a loaded replica is complete, and safe for any other replica', slow, () => {
+  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
     answersAreExact(fixture, (type, server, seen) => changesSince(type, server, seen).delta, byDepth(3, 60, 600))
   })
 

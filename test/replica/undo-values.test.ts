@@ -1,4 +1,5 @@
 // Undo skips steps without a visible effect. Values of different kinds are never the same, whatever they contain.
+// @module-tag slow
 
 import { change, lwwRegister, record, replica, undo, undoHistory, view } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -39,8 +39,8 @@ import { settles, spares, undoVerbs, walks } from './undo-properties'
 const runs = byDepth(10, 100, 20_000)
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
-describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
-  test('undo and redo restore each earlier view for a single user', slow, () => {
+describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
+  test('undo and redo restore each earlier view for a single user', () => {
     fc.assert(walks(fixture, undoVerbs), { numRuns: runs, seed })
   })
 
@@ -49,7 +49,7 @@ describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (
   })
 })
 
-test('undo subtracts only the counts that no deletion has removed', () => {
+test('undo subtracts only the counts that no deletion has removed', slow, () => {
   fc.assert(settles(pnCounter(), undoVerbs), { numRuns: 5 * runs, seed })
 })
 

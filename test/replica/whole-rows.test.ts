@@ -39,6 +39,7 @@ import { treeWith } from '../../src/types/sequences/tree/tree'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
 import { replay } from '../../src/types/sequences/tree/tree-shape'
 import { withVersions } from '../protocol/schema-versions/support'
+import { slow } from '../support/depth'
 import { containers, Row, type Rows, undoReloaded, write } from './row-histories'
 
 type Any = Replica<AnyCrdt>
@@ -160,7 +161,7 @@ describe.each(Object.entries(containers))('%s', (_, make) => {
     expect(removesOnly(writer => rows.type.write(writer, state))).toBe(true)
   })
 
-  test('marks cost no bytes per typed character', () => {
+  test('marks cost no bytes per typed character', slow, () => {
     const [marked, plain] = [make(keep), make()].map(rows => {
       let { alice, edit } = story(rows)
       for (let i = 1; i < 200; i++) alice = edit(alice, all => rows.at(all as never, 0, 'milk').note.insert(i, 'a'))
@@ -333,6 +334,7 @@ test('an undo from decoded states leaves an untouched register alone', () => {
 
 test(
   'stores keep a row with fields that its deleter does not know, after the option is added',
+  slow,
   withVersions(async ({ start, stop, pass }) => {
     const storage = memoryStorage()
     const first = await start({ items: eventual(orMap(Row)) }, 'phone', { storage })

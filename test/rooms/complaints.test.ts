@@ -9,7 +9,7 @@ import { slow } from '../support/depth'
 import { type Client, connect, deadline, items, pause, refusalOf, serve, socketTo, table, until } from './support'
 
 // https://github.com/ueberdosis/hocuspocus/issues/752
-test('a user whose rights are revoked does not stay connected', async () => {
+test('a user whose rights are revoked does not stay connected', slow, async () => {
   const banned = new Set<string>()
   const { join, server } = await serve({
     authorize: ({ credentials: id }) =>
@@ -27,7 +27,7 @@ test('a user whose rights are revoked does not stay connected', async () => {
 })
 
 // https://github.com/yjs/y-websocket/issues/87
-test('a refused client stops reconnecting', async () => {
+test('a refused client stops reconnecting', slow, async () => {
   const { url } = await serve({
     authorize: ({ credentials }) => credentials === 'new' || { refuse: 'Signed out', retry: credentials === 'busy' },
   })

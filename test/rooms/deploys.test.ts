@@ -5,6 +5,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { type RelayEngine, rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '../../src/runtime/platform'
+import { slow } from '../support/depth'
 import { member, two } from './members'
 import {
   deadline,
@@ -193,7 +194,7 @@ describe('two processes with load and save', () => {
     expect([fails, await ann.stock.read(deadline)]).toMatchObject([false, { value: 8 }])
   })
 
-  test('the late save of one does not restore a room that the other has deleted', async () => {
+  test('the late save of one does not restore a room that the other has deleted', slow, async () => {
     const { hooks } = revisionTable()
     const [old, next] = [await serve({ ...hooks, saveAfter: 0 }), await serve(hooks)]
     const ann = await old.join('a')

@@ -1,4 +1,5 @@
 // An engine can fail between the check at the start of a server and its first write.
+// @module-tag slow
 
 import { eventual, pnCounter } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -6,7 +7,6 @@ import { rooms } from 'meldkit/rooms'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { until } from './support'
 
-const slow = { tags: ['slow'] }
 const failure = { kind: 'failed', reason: 'No write.' } as const
 
 function setUp() {
@@ -18,24 +18,20 @@ function setUp() {
   return { database, publish, onError, start: () => rooms({ visits: eventual(pnCounter()) }, options) }
 }
 
-test.each([true, false])(
-  'a server waits for an engine that fails as it starts (stays down: %s)',
-  slow,
-  async isDown => {
-    const { database, publish, onError, start } = setUp()
-    publish.mockImplementationOnce(async () => {
-      if (isDown) database.cut()
-      return failure
-    })
-    const server = await start()
-    onTestFinished(server.close)
-    expect([server.status().isReady, onError.mock.calls.length]).toEqual([!isDown, 1])
-    database.heal()
-    await until(() => server.status().isReady)
-  },
-)
+test.each([true, false])('a server waits for an engine that fails as it starts (stays down: %s)', async isDown => {
+  const { database, publish, onError, start } = setUp()
+  publish.mockImplementationOnce(async () => {
+    if (isDown) database.cut()
+    return failure
+  })
+  const server = await start()
+  onTestFinished(server.close)
+  expect([server.status().isReady, onError.mock.calls.length]).toEqual([!isDown, 1])
+  database.heal()
+  await until(() => server.status().isReady)
+})
 
-test('rooms rejects if the engine answers and keeps refusing writes', slow, async () => {
+test('rooms rejects if the engine answers and keeps refusing writes', async () => {
   const { publish, start } = setUp()
   publish.mockResolvedValue(failure)
   await expect(start()).rejects.toThrow('rooms: the engine cannot be used. No write.')

@@ -1,4 +1,5 @@
 // Rooms on the HTTP server of a framework, whose routes and own WebSockets go on working.
+// @module-tag slow
 
 import { once } from 'node:events'
 import type { Server } from 'node:http'

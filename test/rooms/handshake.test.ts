@@ -1,4 +1,5 @@
 // The cost of opening a room: frames, writes to the socket, and saves.
+// @module-tag slow
 
 import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'

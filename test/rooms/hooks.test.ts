@@ -1,12 +1,13 @@
 // The calls of onChange and onClose: their order, their retries, and the end of the server.
 
 import { expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { type Client, deadline, gate, hurried, type Options, pause, serve } from './support'
 
 const retries = hurried(250, 500, 1000, 2000, 4000)
 const add = (client: Client, item: string) => client.cart.change(cart => cart.add(item)).reached('accepted', deadline)
 
-test('calls of onChange do not overlap, and the changes during one join the next', async () => {
+test('calls of onChange do not overlap, and the changes during one join the next', slow, async () => {
   const slow = gate()
   const onChange = vi.fn<NonNullable<Options['onChange']>>().mockReturnValueOnce(slow.opened)
   const { join, server } = await serve({ onChange })
@@ -33,7 +34,7 @@ test.each([
   expect([count, errors.splice(0).length]).toEqual([calls, Math.min(failures, 6)])
 })
 
-test('close waits for all hooks, and they can still open rooms', async () => {
+test('close waits for all hooks, and they can still open rooms', slow, async () => {
   const done: string[] = []
   const [changed, closed] = [gate(), gate()]
   const { join, server } = await serve({

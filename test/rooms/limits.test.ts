@@ -62,7 +62,7 @@ describe('beyond the memory budget', () => {
   })
 })
 
-describe('unfinished messages', () => {
+describe('unfinished messages', slow, () => {
   /** Starts a message and holds back its end. Resolves to a function that returns why the connection was closed. */
   async function begin(url: string, credentials: string, bytes: number) {
     const after = (ms: number, run: () => void) => clearTimeout.bind(null, setTimeout(run, ms).unref())

@@ -69,7 +69,7 @@ describe('a deleted room', () => {
     expect([[...rows.keys()], onOpen.mock.calls]).toEqual([['~deleted~a'], []])
   })
 
-  test('leaves no data in the stream or the snapshot of an engine', async () => {
+  test('leaves no data in the stream or the snapshot of an engine', slow, async () => {
     const engine = memoryEngine()
     const one = await member(engine)
     const ann = await one.join('a')
@@ -82,7 +82,7 @@ describe('a deleted room', () => {
     expect(snapshot.kind === 'ok' && Buffer.from(snapshot.value!.bytes).includes('private')).toBe(false)
   })
 
-  test('is not filled by a storage of release 0.1, which remembers no room', async () => {
+  test('is not filled by a storage of release 0.1, which remembers no room', slow, async () => {
     const { server, url, join } = await serve()
     const storage = memoryStorage()
     const ann = await join('a', { storage })
@@ -102,7 +102,7 @@ describe('a deleted room', () => {
     expect(items(await join('a'))).toEqual([])
   })
 
-  test('gets its next generation back from a client, after the server has lost its disk', async () => {
+  test('gets its next generation back from a client, after the server has lost its disk', slow, async () => {
     const first = await serve()
     await first.server.delete('a')
     const storage = memoryStorage()
@@ -115,7 +115,7 @@ describe('a deleted room', () => {
     await until(() => items(bob).join() === 'milk')
   })
 
-  test('can be deleted by its own hook', async () => {
+  test('can be deleted by its own hook', slow, async () => {
     const { server, join } = await serve({ onChange: ({ room }): Promise<void> => server.delete(room) })
     const ann = await join('a', { onError() {} })
     ann.cart.change(cart => cart.add('last'))
@@ -133,23 +133,27 @@ test('missing hooks are named, and nothing changes', async () => {
 })
 
 describe('a backup', () => {
-  test('has what a busy room has accepted, and its clients return the newer changes after a restore', async () => {
-    const { server, join } = await serve(level())
-    const ann = await join('a')
-    const backups: Uint8Array[] = []
-    for (let i = 1; i <= 5; i++) {
-      await ann.cart.change(cart => cart.add(`${i}`)).reached('accepted', deadline)
-      ann.note.change(note => note.insert(0, 'x'))
-      backups.push(await server.backup('a'))
-    }
-    await server.restore('copy', backups[2]!)
-    expect(items(await join('copy'))).toEqual(['1', '2', '3'])
-    await server.restore('a', backups[0]!)
-    const bob = await join('a')
-    await until(() => bob.cart.value.size === 5 && bob.note.value === 'xxxxx')
-  })
+  test(
+    'has what a busy room has accepted, and its clients return the newer changes after a restore',
+    slow,
+    async () => {
+      const { server, join } = await serve(level())
+      const ann = await join('a')
+      const backups: Uint8Array[] = []
+      for (let i = 1; i <= 5; i++) {
+        await ann.cart.change(cart => cart.add(`${i}`)).reached('accepted', deadline)
+        ann.note.change(note => note.insert(0, 'x'))
+        backups.push(await server.backup('a'))
+      }
+      await server.restore('copy', backups[2]!)
+      expect(items(await join('copy'))).toEqual(['1', '2', '3'])
+      await server.restore('a', backups[0]!)
+      const bob = await join('a')
+      await until(() => bob.cart.value.size === 5 && bob.note.value === 'xxxxx')
+    },
+  )
 
-  test('does not hide from a server that another one has written to its SQLite database', async () => {
+  test('does not hide from a server that another one has written to its SQLite database', slow, async () => {
     const run = newSqlJs()
     const [old, next] = [await serve({ ...sqlite(run), onError() {} }), await serve(sqlite(run))]
     const ann = await old.join('a')

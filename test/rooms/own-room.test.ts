@@ -72,7 +72,7 @@ const isMixUp = (store: Client): boolean => /room "[xy]" cannot sync with the ro
 const xNotY = naming('room "x"', 'cannot sync', 'room "y"')
 
 describe('the storage of a client', () => {
-  test('is refused by another room, and keeps its unsent changes for its own', async () => {
+  test('is refused by another room, and keeps its unsent changes for its own', slow, async () => {
     const [atServer, atClient]: [string[], string[]] = [[], []]
     const { server, url, join, storage } = await twoRooms({ onRefused: ({ reason }) => atServer.push(reason) })
     const lost = await connect(`${url}/y`, { storage, onRefused: (_, reason) => atClient.push(reason) })
@@ -88,7 +88,7 @@ describe('the storage of a client', () => {
     await until(() => other.cart.value.has('unsent'))
   })
 
-  test('without a record, as from an earlier release, adopts the next room', async () => {
+  test('without a record, as from an earlier release, adopts the next room', slow, async () => {
     const { server, join, storage } = await twoRooms()
     await forgetRoom(storage)
     const page = await join('y', { storage })
@@ -120,7 +120,7 @@ describe('the storage of a client', () => {
     expect(items(await start([], { storage, store: 'version-2' }))).toEqual(['milk'])
   })
 
-  test('fills its room on a server at another address that has lost its disk', async () => {
+  test('fills its room on a server at another address that has lost its disk', slow, async () => {
     const { storage } = await twoRooms()
     const moved = await serve({ path: '/new' })
     await join(`${moved.url}/new/x`, { storage })
@@ -145,7 +145,7 @@ describe('the storage of a client', () => {
     expect(last).toContain('room')
   })
 
-  test('syncs with only one of two rooms that it connects to at once', async () => {
+  test('syncs with only one of two rooms that it connects to at once', slow, async () => {
     const { server, url } = await twoRooms()
     const refused: string[] = []
     const both = await start([socketTo(`${url}/x`), socketTo(`${url}/y`)], { onRefused: (_, why) => refused.push(why) })
@@ -156,7 +156,7 @@ describe('the storage of a client', () => {
 })
 
 describe('tabs', () => {
-  test('of two rooms refuse each other, and keep syncing with their own', async () => {
+  test('of two rooms refuse each other, and keep syncing with their own', slow, async () => {
     const { url, storage, server } = await twoRooms()
     const hub = inProcessHub()
     const channel = delayed(hub.transport('second'))
@@ -170,7 +170,7 @@ describe('tabs', () => {
     expect(first.status().isRefusedForGood).toBe(false)
   })
 
-  test('do not carry a room from a neighbour to another room', async () => {
+  test('do not carry a room from a neighbour to another room', slow, async () => {
     const { url, storage, server } = await twoRooms()
     const [hub, socket, own] = [inProcessHub(), delayed(socketTo(`${url}/y`)), memoryStorage()]
     await start([hub.transport('first')], { storage })
@@ -196,7 +196,7 @@ describe('tabs', () => {
     expect([await contentOf(server, 'x'), await contentOf(server, 'y')]).toEqual([['of x'], ['of y']])
   })
 
-  test('learn the room of a neighbour without reconnecting', async () => {
+  test('learn the room of a neighbour without reconnecting', slow, async () => {
     const { url } = await twoRooms()
     const [hub, socket, storage] = [
       inProcessHub({ reconnectMs: 60_000 }),
@@ -212,7 +212,7 @@ describe('tabs', () => {
     expect(roomOf(storage)).toBe('x')
   })
 
-  test('do not take over the storage of another room', async () => {
+  test('do not take over the storage of another room', slow, async () => {
     const { join, storage, server } = await twoRooms()
     const errors: unknown[] = []
     const holder = await join('x', { storage })
@@ -228,7 +228,7 @@ describe('tabs', () => {
     expect(items(await join('x', { storage }))).toEqual(['of x'])
   })
 
-  test('report at their close the changes that such a storage has not saved', async () => {
+  test('report at their close the changes that such a storage has not saved', slow, async () => {
     const { join, storage, server } = await twoRooms()
     const errors: unknown[] = []
     const holder = await join('x', { storage })

@@ -5,6 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { checkToken, issueToken, open, type Rejection, rulesOf } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
 import { ownTime } from '../store/support'
+import { slow } from '../support/depth'
 import {
   connect,
   deadline,
@@ -54,7 +55,7 @@ describe('authorize', () => {
     [{ until: 1_800_000_000 }, 1],
     [{ until: new Date(Number.NaN) }, 1],
     [{ until: new Date('2020-01-01') }, 0],
-  ])('answer %# refuses the client, and opens no room', async (answer, errorCount) => {
+  ])('answer %# refuses the client, and opens no room', slow, async (answer, errorCount) => {
     const storage = vi.fn(() => memoryStorage())
     const { url, errors } = await serve({ authorize: () => answer as never, storage })
     const ann = await connect(`${url}/a`)
@@ -80,7 +81,7 @@ describe('authorize', () => {
     [{ room: 'a' }, ['a ann admin', 'a bob admin']],
     [{ user: { id: 'ann', role: 'admin' } }, ['a ann admin']],
     [{ room: 'b', user: { id: 'ann' } }, ['b ann guest']],
-  ])('reauthorize(%j) authorizes exactly the matching clients again', async (filter, wanted) => {
+  ])('reauthorize(%j) authorizes exactly the matching clients again', slow, async (filter, wanted) => {
     const asked: string[] = []
     const { server, join } = await serve({
       authorize({ credentials }) {
@@ -216,7 +217,7 @@ describe('rules', () => {
     expect(items(ann)).toEqual(['a', 'c'])
   })
 
-  test('are enforced without a preview: the author learns which change and why, and all converge', async () => {
+  test('are enforced without a preview: the author learns which change and why, and all converge', slow, async () => {
     const { join, server } = await ruled()
     const rejections: Rejection[] = []
     const [ann, bob] = await Promise.all([join('a', { onRejected: each => rejections.push(each) }), join('a')])
@@ -235,7 +236,7 @@ describe('rules', () => {
     expect([ann.export(), bob.export()]).toEqual(Array(2).fill((await server.open('a')).export()))
   })
 
-  test('hold when two clients each pass the preview', async () => {
+  test('hold when two clients each pass the preview', slow, async () => {
     const { join, server } = await ruled()
     const clients = await Promise.all([0, 1, 2, 3].map(() => join('a', { rules })))
     const outcomes = await Promise.all(

@@ -1,4 +1,5 @@
 // A quorum map of a room is a snapshot with a log: feeds, reports and backups have both.
+// @module-tag slow
 
 import { EventEmitter } from 'node:events'
 import { lwwMap, quorum } from 'meldkit'

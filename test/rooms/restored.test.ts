@@ -119,7 +119,7 @@ test('a room stops on an older dump of its engine', slow, async () => {
   expect(await sell(ann)).toMatchObject(stopped)
 })
 
-test('a server that keeps its rooms in memory starts them again without a stop', async () => {
+test('a server that keeps its rooms in memory starts them again without a stop', slow, async () => {
   const { ann, restart } = await moving({})
   for (const _ of [1, 2, 3]) {
     expect(await sell(ann)).toMatchObject({ value: 9 })

@@ -15,6 +15,7 @@ import {
   entriesOf,
   type LogEntry,
 } from '../../src/rooms/room-log'
+import { slow } from '../support/depth'
 
 const claim = (key: string, replaces = ''): LogEntry => ({ kind: 'claim', key, address: `ws://${key}`, replaces })
 
@@ -55,7 +56,7 @@ const law = (apply: typeof applyEntry) =>
     }
   })
 
-test('only the owner writes, a write is whole, and only a claim that names the owner replaces it', () => {
+test('only the owner writes, a write is whole, and only a claim that names the owner replaces it', slow, () => {
   fc.assert(law(applyEntry), { numRuns: 200 })
 })
 
@@ -104,18 +105,24 @@ test.each<[string, Uint8Array, number, number, (bytes: Uint8Array) => unknown]>(
   ['a room', encodeRoom(records), 3, 0x4d52, decodeRoom],
   ['a snapshot', encodeSnapshot({ ...emptyLog(), records }, owner), 0, 0x4d5301, decodeSnapshot],
   ['an entry', encodeEntry(messages[3] as LogEntry), 0, 0x4d4c01, decodeEntry],
-])('%s with other bytes under a right checksum decodes, or throws DecodeError', (_, good, start, mark, decode) => {
-  const edits = fc.array(fc.tuple(fc.integer({ min: start + 4, max: good.length - 1 }), fc.nat(255)), { maxLength: 3 })
-  const property = fc.property(edits, all => {
-    const bytes = good.slice()
-    for (const [at, byte] of all) bytes[at] = byte
-    putUint32(bytes, start, checksum(bytes, start + 4, bytes.length, mark))
-    try {
-      decode(bytes)
-    } catch (error) {
-      return all.length > 0 && error instanceof DecodeError
-    }
-    return true
-  })
-  fc.assert(property, { numRuns: 500 })
-})
+])(
+  '%s with other bytes under a right checksum decodes, or throws DecodeError',
+  slow,
+  (_, good, start, mark, decode) => {
+    const edits = fc.array(fc.tuple(fc.integer({ min: start + 4, max: good.length - 1 }), fc.nat(255)), {
+      maxLength: 3,
+    })
+    const property = fc.property(edits, all => {
+      const bytes = good.slice()
+      for (const [at, byte] of all) bytes[at] = byte
+      putUint32(bytes, start, checksum(bytes, start + 4, bytes.length, mark))
+      try {
+        decode(bytes)
+      } catch (error) {
+        return all.length > 0 && error instanceof DecodeError
+      }
+      return true
+    })
+    fc.assert(property, { numRuns: 500 })
+  },
+)

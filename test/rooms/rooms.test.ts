@@ -10,6 +10,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { savedStorage } from '../../src/rooms/saved-storage'
 import { systemClock } from '../../src/runtime/platform'
+import { slow } from '../support/depth'
 import {
   connect,
   deadline,
@@ -28,7 +29,7 @@ import {
 } from './support'
 
 describe('a room', () => {
-  test('is shared by its clients, and by no other room', async () => {
+  test('is shared by its clients, and by no other room', slow, async () => {
     const { join, server } = await serve()
     const [ann, bob, eve] = await Promise.all([join('a'), join('a'), join('b')])
     ann.cart.change(cart => cart.add('milk'))
@@ -59,7 +60,7 @@ describe('a room', () => {
     ['memory', {}],
     ['a storage', { storage: room => levelStorage(level.sublevel(room) as never) }],
     ['load and save', { ...table().hooks, saveAfter: '1h' }],
-  ])('is closed when unused, and opens again from %s', async (_, options) => {
+  ])('is closed when unused, and opens again from %s', slow, async (_, options) => {
     const onClose = vi.fn()
     const { join, server } = await serve({ ...options, idle: 0, onClose })
     const ann = await join('a')
@@ -153,7 +154,7 @@ describe('a room', () => {
 })
 
 describe('open on the server', () => {
-  test('returns a store that holds the room, and saves when it is closed', async () => {
+  test('returns a store that holds the room, and saves when it is closed', slow, async () => {
     const { hooks, rows } = table()
     const { server, join } = await serve({ ...hooks, idle: 0, saveAfter: '1h' })
     const [first, second] = [await server.open('a'), await server.open('a')]
@@ -213,7 +214,7 @@ describe('load and save', () => {
     expect(save.mock.calls.map(([, , revision]) => revision)).toEqual([1, 2])
   })
 
-  test('many changes are one save, and closing the server saves', async () => {
+  test('many changes are one save, and closing the server saves', slow, async () => {
     const save = vi.fn()
     const { join, server } = await serve({ load: () => undefined, save, saveAfter: '1h' })
     const ann = await join('a')
@@ -224,7 +225,7 @@ describe('load and save', () => {
     expect((await copy.server.open('a')).note.value).toBe('fedcba')
   })
 
-  test('reading saves nothing, and a sale is saved once, before it is confirmed', async () => {
+  test('reading saves nothing, and a sale is saved once, before it is confirmed', slow, async () => {
     const { hooks, rows } = table()
     await (await (await serve(hooks)).server.open('a')).close()
     const save = vi.fn(hooks.save)

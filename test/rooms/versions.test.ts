@@ -86,7 +86,7 @@ test('a version that cannot be stored is an error', slow, async () => {
   expect(errors.splice(0).join()).toContain('disk full')
 })
 
-test('a restore is an ordinary change: a concurrent edit survives it', async () => {
+test('a restore is an ordinary change: a concurrent edit survives it', slow, async () => {
   const { server, join } = await serve()
   const ann = await join('a')
   await ann.note.change(note => note.insert(0, 'one two')).reached('accepted', deadline)
@@ -132,7 +132,7 @@ const kinds: [string, meldkit.AnyCrdt, Step][] = [
   ['tree', meldkit.tree(lwwRegister('')), (tree, n) => tree.at(tree.create(null)).set(`${n}`)],
 ]
 
-test.each(kinds)('a %s is restored', async (_, type, step) => {
+test.each(kinds)('a %s is restored', slow, async (_, type, step) => {
   const { room, versions } = await roomOf({ field: causal(type) })
   room.field.change((edit: unknown) => step(edit, 1))
   const { id } = await versions.save('one')
@@ -187,6 +187,7 @@ test('the differences of a text lead from the one to the other', () => {
 
 test.each(['list', 'movableList'] as const)(
   'a restore keeps an offline edit on its row in a %s, after a restart',
+  slow,
   async name => {
     const { eventual, lwwRegister, struct } = meldkit
     const Row = struct({ title: lwwRegister('tea'), done: lwwRegister(false) })

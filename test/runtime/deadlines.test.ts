@@ -1,4 +1,5 @@
 // Deadlines of operations that first wait for something else.
+// @module-tag slow
 
 import { quorum, register } from 'meldkit'
 import { open } from 'meldkit/store'

@@ -9,6 +9,7 @@ import { addWinsSet, causal, eventual, pnCounter, presence, register, strong, we
 import { pageEvents } from '../../src/runtime/platform'
 import { open, type PageEvent, type StorageSession, type Store, type StoreOptions } from '../../src/store/index'
 import { closedAfterEach, fakePage, ownTime, until } from '../store/support'
+import { slow } from '../support/depth'
 import { fakeLocks } from '../support/locks'
 
 const schema = {
@@ -46,7 +47,7 @@ async function tabAndFriend(options: Partial<StoreOptions> = {}) {
 describe.each([
   ['without a storage', undefined],
   ['with a storage', memoryStorage('page')],
-])('a page that is left and restored, %s', (_, storage: MemoryStorage | undefined) => {
+])('a page that is left and restored, %s', slow, (_, storage: MemoryStorage | undefined) => {
   test('sends its last changes and removes its presence immediately, and restores its presence later', async () => {
     const { friend, tab, say, soon } = await tabAndFriend(storage && { storage })
     tab.cart.change(cart => cart.add('milk'))
@@ -260,7 +261,7 @@ test('a tab waits for the storage only once, however often its page is left and 
   expect(third.status().storage.kind).toBe('open')
 })
 
-test('a page that is left and immediately restored keeps working', async () => {
+test('a page that is left and immediately restored keeps working', slow, async () => {
   const { friend, tab, say, soon } = await tabAndFriend({ storage: memoryStorage() })
   for (let i = 0; i < 5; i++) for (const event of ['hide', 'show', 'show', 'hide', 'hide', 'show'] as const) say(event)
   tab.cart.change(cart => cart.add('milk'))

@@ -9,6 +9,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, StorageError, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { ownTime, quick, until } from './support'
 
 const schema = {
@@ -45,7 +46,7 @@ test('on a full disk: how many changes, in which fields, why, and how to keep th
   await next.close()
 })
 
-test('on a disk that does not answer', async () => {
+test('on a disk that does not answer', slow, async () => {
   const storage = memoryStorage('disk')
   const { clock, pass } = ownTime()
   const { store, errors } = await watched({ storage, clock })
@@ -63,7 +64,7 @@ test('on a disk that does not answer', async () => {
   )
 })
 
-test('while another tab holds the storage, unless that tab has the changes', async () => {
+test('while another tab holds the storage, unless that tab has the changes', slow, async () => {
   const storage = memoryStorage('disk')
   const hub = inProcessHub()
   const first = await open(schema, { replica: 'phone', storage, peers: [hub.transport('one')], sync: quick })
@@ -92,6 +93,7 @@ test('a second tab saves its changes if the first has just closed', async () => 
 
 test.each(['at once', 'after a while'])(
   'into a folder that was deleted meanwhile, which is made again: closed %s',
+  slow,
   async when => {
     const parent = mkdtempSync(join(tmpdir(), 'meldkit-closing-'))
     const storage = classicLevelStorage(join(parent, 'shop'))
@@ -132,7 +134,7 @@ test('nothing is reported if everything is saved, or there is no storage', async
   }
 })
 
-test('a change that arrives during the last write is saved too', async () => {
+test('a change that arrives during the last write is saved too', slow, async () => {
   const turns = async (count: number) => {
     for (let i = 0; i < count; i++) await new Promise(setImmediate)
   }

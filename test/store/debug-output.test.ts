@@ -27,6 +27,7 @@ import {
 import { editing, undoOf } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 const Nested = orMap(struct({ rows: list(struct({ cells: lwwMap() })) }))
 const nested = (cell: unknown) => ({ a: { rows: [{ cells: { cell } }] } }) as never
@@ -102,15 +103,19 @@ describe('the first ten frames of an error', () => {
   })
 })
 
-test.each([{}, { observer: {} }])('the console shows values instead of getters, with the options %o', async options => {
-  const shop = await open(schema, options)
-  const undo = undoOf(shop, ['prices'])
-  const receipt = shop.prices.change(prices => prices.set('tea', 3))
-  const rows = shop.prices.rows({ prefix: 't' })
-  for (const shown of [shop, shop.prices, shop.value, rows, editing(shop.prices)])
-    expect(inspect(shown)).toContain("'tea' => 3")
-  const all = [shop, shop.status(), rows, shop.seats.rows({ prefix: 't' }), undo, receipt, editing(shop.prices)]
-  expect(inspect(all, { depth: null })).not.toContain('Getter')
-  await shop.close()
-  expect(inspect(shop)).toContain("'tea' => 3")
-})
+test.each([{}, { observer: {} }])(
+  'the console shows values instead of getters, with the options %o',
+  slow,
+  async options => {
+    const shop = await open(schema, options)
+    const undo = undoOf(shop, ['prices'])
+    const receipt = shop.prices.change(prices => prices.set('tea', 3))
+    const rows = shop.prices.rows({ prefix: 't' })
+    for (const shown of [shop, shop.prices, shop.value, rows, editing(shop.prices)])
+      expect(inspect(shown)).toContain("'tea' => 3")
+    const all = [shop, shop.status(), rows, shop.seats.rows({ prefix: 't' }), undo, receipt, editing(shop.prices)]
+    expect(inspect(all, { depth: null })).not.toContain('Getter')
+    await shop.close()
+    expect(inspect(shop)).toContain("'tea' => 3")
+  },
+)

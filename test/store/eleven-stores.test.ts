@@ -56,7 +56,7 @@ function answerTo(url: string, protocols: string[] = ['meldkit.1']): Promise<num
   })
 }
 
-test('one HTTP server: each serves its path, and nothing of them is left when they are closed', async () => {
+test('one HTTP server: each serves its path, and nothing of them is left when they are closed', slow, async () => {
   const http = createServer()
   const port = await listening(http)
   const url = `ws://127.0.0.1:${port}`
@@ -87,22 +87,28 @@ test('one HTTP server: each serves its path, and nothing of them is left when th
   await new Promise(resolve => http.close(resolve))
 })
 
-test('one HTTP server: a store without a path is the fallback, and the newest store wins a shared path', async () => {
-  const http = createServer()
-  const url = `ws://127.0.0.1:${await listening(http)}`
-  const serve = (replica: string, path?: string) =>
-    enter({ replica, peers: [webSocketServer({ server: http, ...(path !== undefined && { path }) })] })
-  await serve('rest')
-  await serve('old', '/sync')
-  const newer = await serve('new', '/sync')
-  const client = await enter({ replica: 'client', peers: [webSocket(`${url}/sync?token=1`, { WebSocket })] })
-  const other = await enter({ replica: 'other', peers: [webSocket(`${url}/elsewhere`, { WebSocket })] })
-  await until(() => client.status().peers.new?.isConnected === true && other.status().peers.rest?.isConnected === true)
-  await newer.close()
-  await until(() => client.status().peers.old?.isConnected === true)
-  await Promise.all(opened.splice(0).map(store => store.close()))
-  await new Promise(resolve => http.close(resolve))
-})
+test(
+  'one HTTP server: a store without a path is the fallback, and the newest store wins a shared path',
+  slow,
+  async () => {
+    const http = createServer()
+    const url = `ws://127.0.0.1:${await listening(http)}`
+    const serve = (replica: string, path?: string) =>
+      enter({ replica, peers: [webSocketServer({ server: http, ...(path !== undefined && { path }) })] })
+    await serve('rest')
+    await serve('old', '/sync')
+    const newer = await serve('new', '/sync')
+    const client = await enter({ replica: 'client', peers: [webSocket(`${url}/sync?token=1`, { WebSocket })] })
+    const other = await enter({ replica: 'other', peers: [webSocket(`${url}/elsewhere`, { WebSocket })] })
+    await until(
+      () => client.status().peers.new?.isConnected === true && other.status().peers.rest?.isConnected === true,
+    )
+    await newer.close()
+    await until(() => client.status().peers.old?.isConnected === true)
+    await Promise.all(opened.splice(0).map(store => store.close()))
+    await new Promise(resolve => http.close(resolve))
+  },
+)
 
 test('one signal, which ends all waits', async () => {
   const stores = await Promise.all(eleven.map(replica => enter({ replica, members: ['a', 'b', replica] })))

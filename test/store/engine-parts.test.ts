@@ -10,48 +10,53 @@ import { withBlobs } from '../../src/protocol/wire/blobs'
 import type { EngineCopies } from '../../src/runtime/engine-adapter'
 import { systemClock } from '../../src/runtime/platform'
 import { Waiters } from '../../src/runtime/waiters'
+import { slow } from '../support/depth'
 
 type Change = Parameters<typeof runUpdate>[1]
 type Register = ReturnType<typeof registerOf>
 
-test('an update whose answer was lost applies once, even after the register has forgotten its writer', async () => {
-  const increment: Change = data => ({ data: { n: Number(data.n ?? 0) + 1 }, result: [] })
-  const placeOf = () => 0
-  let revision = 0
-  const stored = (value?: Uint8Array): Register => registerOf({ key: 'k', value, revision: `${revision++}` })
-  let register = stored()
-  const others = (count: number) => {
-    for (let i = 0; i < count; i++) {
-      const since = [register.state.places]
-      const [next] = changed([register], { id: operationId(`writer-${i}`, 1), make: increment, since, placeOf })
-      if (next?.kind === 'done') register = stored(bytesOfRegister(next.state, 1e6))
+test(
+  'an update whose answer was lost applies once, even after the register has forgotten its writer',
+  slow,
+  async () => {
+    const increment: Change = data => ({ data: { n: Number(data.n ?? 0) + 1 }, result: [] })
+    const placeOf = () => 0
+    let revision = 0
+    const stored = (value?: Uint8Array): Register => registerOf({ key: 'k', value, revision: `${revision++}` })
+    let register = stored()
+    const others = (count: number) => {
+      for (let i = 0; i < count; i++) {
+        const since = [register.state.places]
+        const [next] = changed([register], { id: operationId(`writer-${i}`, 1), make: increment, since, placeOf })
+        if (next?.kind === 'done') register = stored(bytesOfRegister(next.state, 1e6))
+      }
     }
-  }
-  const operation = {
-    id: operationId('me', 1),
-    isRetry: false,
-    since: undefined,
-    isOpen: false,
-    isOver: false,
-    problem: '',
-  }
-  const outcome = await runUpdate(operation, increment, {
-    placeOf,
-    bytesMax: () => 1e6,
-    remembered: () => undefined,
-    read: async () => [register],
-    async write([write]) {
-      const isFirst = revision === 1
-      register = stored(write!.value)
-      if (!isFirst) return ok({ kind: 'swapped', entries: [register.entry] })
-      others(200)
-      return unknown(operation.id, 'The connection broke.')
-    },
-    pause: async () => {},
-    random: () => 0,
-  })
-  expect([outcome.kind, register.state.value]).toEqual(['unknown', { n: 201 }])
-})
+    const operation = {
+      id: operationId('me', 1),
+      isRetry: false,
+      since: undefined,
+      isOpen: false,
+      isOver: false,
+      problem: '',
+    }
+    const outcome = await runUpdate(operation, increment, {
+      placeOf,
+      bytesMax: () => 1e6,
+      remembered: () => undefined,
+      read: async () => [register],
+      async write([write]) {
+        const isFirst = revision === 1
+        register = stored(write!.value)
+        if (!isFirst) return ok({ kind: 'swapped', entries: [register.entry] })
+        others(200)
+        return unknown(operation.id, 'The connection broke.')
+      },
+      pause: async () => {},
+      random: () => 0,
+    })
+    expect([outcome.kind, register.state.value]).toEqual(['unknown', { n: 201 }])
+  },
+)
 
 test('a copy that is read with a token also has what this store has seen', async () => {
   const reads: (readonly string[])[] = []

@@ -1,4 +1,5 @@
 // An exception inside the library ends the calls that wait for it, and loses no work.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { byDepth, internal, slow } from '../support/depth'

@@ -4,9 +4,11 @@ import { eventual, quorum, register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, onTestFinished, test } from 'vitest'
+import { slow } from '../support/depth'
 
 test.each([strong(register(3)), quorum(register(3))])(
   'a $guarantee field named constructor, once written, can be read while another is hidden',
+  slow,
   async field => {
     const schema = { constructor: field, secret: eventual(register(0)) }
     const hub = inProcessHub()

@@ -7,6 +7,7 @@ import { open, type Storage, type Store, type StoreOptions } from 'meldkit/store
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test, vi } from 'vitest'
 import { systemClock } from '../../src/runtime/platform'
+import { slow } from '../support/depth'
 import { fakeLocks } from '../support/locks'
 import { uncopied } from '../support/uncopied'
 import { fakePage, pause, until } from './support'
@@ -38,7 +39,7 @@ function writersOf(store: Shop): readonly unknown[] {
   return receipts.map(({ operation }) => operation?.split('/')[0])
 }
 
-test('ten restarts keep the same writers and all data', async () => {
+test('ten restarts keep the same writers and all data', slow, async () => {
   const storage = uncopied(memoryStorage())
   const names = new Set<unknown>()
   const first = await enter(storage)
@@ -137,6 +138,7 @@ test('a store gets new writer ids while the record of the old ones cannot be del
 
 test.each(['hide', 'freeze'] as const)(
   'a page that is left (%s) and restored does not reuse writer ids that another page has taken',
+  slow,
   async event => {
     const hub = inProcessHub({ reconnectMs: 2 })
     const storage = uncopied(memoryStorage())

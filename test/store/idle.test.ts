@@ -1,4 +1,5 @@
 // Idle stores cost one shared timer and an occasional heartbeat.
+// @module-tag slow
 import { eventual, lwwMap, text } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'

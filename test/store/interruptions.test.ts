@@ -6,6 +6,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { AskOptions, PageEvent } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { fakePage } from './support'
 import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
 
@@ -42,6 +43,7 @@ test.each<[string, keyof typeof increments, Setting]>([
   ['a write to an engine that falls silent', 'stock', engine('stall')],
 ])(
   '%s counts once if ok or resumed, and not if failed',
+  slow,
   withStores(async (stores, _, field, setting) => {
     const { wait, pass } = stores
     const { store, cut, heal } = await setting(stores)
@@ -105,7 +107,7 @@ describe.each<[string, Restart]>([
         emit('show')
       },
   ],
-])('a store that %s while it is offline', (_, prepare) => {
+])('a store that %s while it is offline', slow, (_, prepare) => {
   /** `start` makes calls that are in flight when the connection ends. */
   async function offline(stores: Stores, start?: (tab: FullStore) => Promise<unknown>) {
     const { hub, open, pass } = stores
@@ -183,6 +185,7 @@ describe.each<[string, Restart]>([
 
 test(
   'agreed values and the members survive when all members restart',
+  slow,
   withStores(async ({ open, openMembers, closeAll, wait }) => {
     const disks = new Map([...members, 'd'].map(name => [name, memoryStorage(name)]))
     const onDisk = (name: string) => ({ storage: disks.get(name)! })

@@ -1,4 +1,5 @@
 // The board of docs/kanban.md, with two users who work offline and then sync.
+// @module-tag slow
 
 import { setRow } from 'meldkit/rows'
 import { testRooms } from 'meldkit/testing'

@@ -1,4 +1,5 @@
 // A peer that has missed more than one message holds receives it in several.
+// @module-tag slow
 
 import { addWinsSet, causal, eventual } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

@@ -36,7 +36,7 @@ function small() {
 }
 const block = 'x1y2z3'.repeat(10_000)
 
-describe('one value of 17 MB', () => {
+describe('one value of 17 MB', slow, () => {
   const large = 'x1y2z3'.repeat(2_900_000)
 
   test('is refused at once, with the field, the size and the limit, and nothing has changed', async () => {
@@ -62,8 +62,8 @@ test('a value that fits no message is refused by the limit of the connections', 
   await until(() => server.likes.value === 1)
 })
 
-describe('data larger than one message arrives, and so do later changes', () => {
-  test.each(['at a server', 'at other clients'])('%s', slow, async who => {
+describe('data larger than one message arrives, and so do later changes', slow, () => {
+  test.each(['at a server', 'at other clients'])('%s', async who => {
     const start = small()
     const [server, phone, desk] = [await start('server'), await start('phone'), await start('desk')]
     const other = who === 'at a server' ? server : desk

@@ -5,6 +5,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StoreOptions, Transport } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { gapsOf } from '../support/virtual-time'
 import { fakePage } from './support'
 import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
@@ -74,6 +75,7 @@ test.each<[string, Situation]>([
   ],
 ])(
   'closing leaves no timer, transport, listener or lock when %s',
+  slow,
   withStores(async (stores, _, bringAbout) => {
     await stores.open('b', { members })
     const it = await counted(stores)
@@ -163,6 +165,7 @@ test(
 
 test.each(['close', 'cut', 'stall'] as const)(
   'a server forgets clients that leave by %s, and has room for more',
+  slow,
   withStores(async ({ open, hub, pass, wait, pending }, how) => {
     const limits: StoreOptions = { members: ['server'], connections: { connectionsMax: 1, handshakesMax: 1 } }
     const server = await open('server', limits)
@@ -196,6 +199,7 @@ test.each<[string, (store: FullStore) => (listener: () => void) => () => void]>(
   ['a weak field', store => store.cursor.subscribe],
 ])(
   'unsubscribing from %s, even twice, ends that subscription and no other',
+  slow,
   withStores(async ({ open, pass }, _, subscribeOf) => {
     const store = await open('a', { members: ['a'] })
     const [gone, staying] = [vi.fn(), vi.fn()]

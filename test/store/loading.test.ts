@@ -30,6 +30,7 @@ import type { Schema } from '../../src/schema/schema'
 import { features } from '../../src/store/features'
 import type { Store } from '../../src/store/store'
 import { typeCode } from '../../src/store/type-code'
+import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
 import { ownTime, pause, until } from './support'
 
@@ -104,7 +105,7 @@ test.each<[string, Schema, StoreOptions]>([
   ['observer', cart(), { observer: {} }],
   ['rules', cart(), { authorize: () => true }],
   ['rules', cart(), { canApply: () => true }],
-])('open loads %s once, and nothing else', async (name, schema, options) => {
+])('open loads %s once, and nothing else', slow, async (name, schema, options) => {
   const loads = unloaded()
   await Promise.all([opened(schema, options), opened(schema, options)])
   expect(loads).toEqual(name === 'quorum' || name === 'strong' ? [name, 'recovery'] : [name])
@@ -119,7 +120,7 @@ test('open names the code that it cannot load, leaves the storage free, and can 
   expect((await opened(stock(), { storage })).status().storage.kind).toBe('open')
 })
 
-test('a member votes on a field that its schema lacks, and keeps its vote over a restart', async () => {
+test('a member votes on a field that its schema lacks, and keeps its vote over a restart', slow, async () => {
   const [on, storage] = [hubOf({ members: ['ann', 'bob'] }), memoryStorage()]
   const ann = await opened(stock(), on('ann'))
   const loads = unloaded()
@@ -176,7 +177,7 @@ test('a backup has the data of its call, though the store closes while the code 
   expect([...(await opened(cart(), { storage })).cart.value]).toEqual(['milk'])
 })
 
-test('a large first sync loads the code for fragments', async () => {
+test('a large first sync loads the code for fragments', slow, async () => {
   const [loads, on] = [unloaded(pause), hubOf({ sync: { largeEntries: 20, outboxMax: 4 } })]
   const schema = { rows: eventual(lwwMap<number>()) }
   const ann = await opened(schema, on('ann'))

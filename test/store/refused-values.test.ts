@@ -1,4 +1,5 @@
 // The error for an invalid value names the field and the path within the value.
+// @module-tag slow
 
 import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from 'meldkit'
 import { open } from 'meldkit/store'

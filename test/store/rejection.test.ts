@@ -5,6 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { closedAfterEach, quick, until } from './support'
 
 const schema = {
@@ -49,7 +50,7 @@ const shown = (store: Shop) => {
 }
 const isSame = (...stores: readonly Shop[]) => new Set(stores.map(store => JSON.stringify(shown(store)))).size === 1
 
-test('a client that edits what it may not goes on with everything else', async () => {
+test('a client that edits what it may not goes on with everything else', slow, async () => {
   const { start, server: serve } = shop()
   const [server, client, other] = [await serve(), await start('client'), await start('other')]
   client.cart.change(cart => cart.add('milk'))
@@ -65,7 +66,7 @@ test('a client that edits what it may not goes on with everything else', async (
   expect(client.status().peers.server?.isConnected).toBe(true)
 })
 
-describe('after work offline', () => {
+describe('after work offline', slow, () => {
   test('forbidden changes are undone and the rest stays, also after a restart', async () => {
     const { hub, start, stop, server: serve } = shop()
     const server = await serve()
@@ -132,7 +133,7 @@ test('a transaction with a forbidden part is undone as a whole', async () => {
   expect(shown(client)).toMatchObject({ sets: [['honey'], []], locked: 'by the server' })
 })
 
-test('listeners see no state between the old and the new one', async () => {
+test('listeners see no state between the old and the new one', slow, async () => {
   const { start, server: serve } = shop()
   const [server, client] = [await serve(), await start('client')]
   for (let i = 0; i < 50; i++) client.cart.change(cart => cart.add(`${i}`))

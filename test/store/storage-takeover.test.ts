@@ -7,6 +7,7 @@ import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { systemClock } from '../../src/runtime/platform'
+import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
 import { fakePage, pause, quick, until } from './support'
 import { virtualGroup } from './virtual-group'
@@ -184,7 +185,7 @@ test('a store that is closed several times stops its transports and closes its s
   expect(ended.sort()).toEqual(['storage', 'transport'])
 })
 
-test('peers always see a second tab exactly once while it takes over the storage and its name', async () => {
+test('peers always see a second tab exactly once while it takes over the storage and its name', slow, async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   const here = { here: weak(presence<string>()) }
   const storage = memoryStorage()

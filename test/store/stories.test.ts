@@ -102,7 +102,7 @@ describe('two stores', () => {
 })
 
 describe('strong data', () => {
-  test('is agreed on by all members, per group', async () => {
+  test('is agreed on by all members, per group', slow, async () => {
     const { open } = shopGroup('a', 'b', 'c')
     const [a, b, d] = [await open('a'), await open('b'), await open('d')]
     expect(await a.stock.update(n => n - 1, { deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
@@ -179,7 +179,7 @@ describe('strong data', () => {
     await expect(a.update(['stock', 'queue' as 'sold'], () => ({}))).rejects.toMatchObject({ code: 'argument' })
   })
 
-  test('concurrent updates all take effect', async () => {
+  test('concurrent updates all take effect', slow, async () => {
     const { open } = shopGroup('a', 'b', 'c')
     const [a, b] = [await open('a'), await open('b'), await open('c')]
     const all = await Promise.all([a, b, a, b, a, b].map(store => store.stock.update(n => n - 1, { deadline: '30s' })))
@@ -198,7 +198,7 @@ describe('strong data', () => {
     expect(await a.members.list()).toMatchObject({ kind: 'ok', value: { members: ['a'] } })
   })
 
-  test('members are added and removed', async () => {
+  test('members are added and removed', slow, async () => {
     const { open } = shopGroup('a')
     const [a, b] = [await open('a'), await open('b', { members: [] })]
     await a.stock.update(n => n - 1)

@@ -4,6 +4,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import type { StoreOptions, Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { members, onEngine, type Stores, withStores } from './virtual-stores'
 
 /** Two members, or two stores of one engine, and the faults between them. */
@@ -25,7 +26,7 @@ const pairs = {
   },
 }
 
-describe.each(Object.entries(pairs))('over %s', (name, make) => {
+describe.each(Object.entries(pairs))('over %s', slow, (name, make) => {
   test(
     'a bounded field stays fresh, turns stale exactly at its bound, and recovers each time',
     withStores(async stores => {
@@ -122,6 +123,7 @@ describe.each(Object.entries(pairs))('over %s', (name, make) => {
 
 test.each(['saved', 'majority', 'all'] as const)(
   'a receipt reaches %s within 100 ms',
+  slow,
   withStores(async ({ open, openMembers, wait, pass }, level) => {
     for (const store of [(await openMembers())[0], await open('client')]) {
       await pass(10_000)
@@ -139,6 +141,7 @@ test.each([
   ['stall', 2000],
 ] as const)(
   'after a %s of its member, a client finishes a write within %i ms',
+  slow,
   withStores(async ({ open, openMembers, hub, wait, pass }, fault, deadline) => {
     await openMembers()
     const { stock, votes } = await open('client')
@@ -152,6 +155,7 @@ test.each([
 
 test(
   'writes in flight during a change of members each count once',
+  slow,
   withStores(async ({ open, openMembers, wait, pass }) => {
     const [a, b] = await openMembers()
     const d = await open('d')
@@ -168,6 +172,7 @@ test(
 
 test(
   'a member that was removed while it was away ends its queued calls',
+  slow,
   withStores(async ({ openMembers, hub, wait, pass }) => {
     const [a, , c] = await openMembers()
     for (const other of ['a', 'b']) hub.cut('c', other)
@@ -181,6 +186,7 @@ test(
 
 test(
   'after its work, a cluster returns to the timers and the traffic of an idle one',
+  slow,
   withStores(async ({ open, openMembers, hub, wait, pass, pending }) => {
     const transferred = vi.fn()
     const [a] = await openMembers(() => ({ observer: { transferred } }))
@@ -273,6 +279,7 @@ test(
 
 test(
   'members do not pass requests of a client on to a member that is disconnected',
+  slow,
   withStores(async ({ open, openMembers, wait, pass }) => {
     const [a] = await openMembers()
     const { stock } = await open('client')
@@ -286,6 +293,7 @@ test(
 
 test(
   'a client on a slow line gets a longer turn, and is not starved by fast ones',
+  slow,
   withStores(async ({ open, hub, wait, pass }) => {
     const slowLine = inProcessHub({ delayMs: 80 })
     await open('a', { members: ['a'], peers: [hub.transport('a'), slowLine.transport('a')] })

@@ -5,6 +5,7 @@ import type { Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { AskOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
 
 type Call = (store: FullStore, options: AskOptions, other: FullStore) => Promise<Outcome<unknown>>
@@ -79,6 +80,7 @@ describe.each([
 
   test(
     'ends at its deadline, and a failed write never happens later',
+    slow,
     withStores(async stores => {
       const { signal } = new AbortController()
       const { store, ends, heal } = await begin(stores, { deadline: 150, signal })
@@ -94,6 +96,7 @@ describe.each([
 
   test(
     'keeps the process alive, and ends when its signal is aborted',
+    slow,
     withStores(async stores => {
       const control = new AbortController()
       const { ends } = await begin(stores, { signal: control.signal })
@@ -117,6 +120,7 @@ describe.each([
 
   test(
     'ends when the store closes, and is refused afterwards',
+    slow,
     withStores(async stores => {
       const { store, ends } = await begin(stores, { deadline: '1h' })
       await stores.pass(70)
@@ -130,6 +134,7 @@ describe.each([
 
   test(
     'succeeds when the outage ends in time',
+    slow,
     withStores(async stores => {
       const { signal } = new AbortController()
       const { ends, heal } = await begin(stores, { deadline: '1h', signal })
@@ -143,6 +148,7 @@ describe.each([
 
   test(
     'of a queued field outlasts a long outage, and keeps its order',
+    slow,
     withStores(async stores => {
       const { store, heal } = await outage(stores)
       const writes = [1, 2, 3].map(digit => store.orders.update(n => 10 * n + digit))

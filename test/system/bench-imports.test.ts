@@ -1,4 +1,5 @@
 // The imports of bench/. Most of it needs packages of its own, so the project's type check does not read it.
+// @module-tag slow
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path/posix'

@@ -8,13 +8,14 @@ import { uses } from '../../examples/uses/index'
 import { pages, regionOf, sourceReader, syncPage } from '../../scripts/fences.mjs'
 import { tableMaker } from '../../scripts/tables.mjs'
 import { instruments } from '../../src/runtime/telemetry/instruments'
+import { slow } from '../support/depth'
 import { anchorsOf, linksOf } from '../support/markdown'
 import { filesIn, root } from '../support/source'
 
 const tableOf = tableMaker(root, { ...meldkit, instruments, uses })
 const read = (page: string) => readFileSync(join(root, page), 'utf8')
 
-describe.each(pages(root))('%s', page => {
+describe.each(pages(root))('%s', slow, page => {
   test('its code and tables are up to date (npm run docs:sync writes them)', () => {
     expect(syncPage(read(page), sourceReader(root), (name: string) => tableOf(name, page)).problems).toEqual([])
   })
@@ -24,7 +25,7 @@ describe.each(pages(root))('%s', page => {
   })
 })
 
-test('the pages for contributors name only source files that exist', () => {
+test('the pages for contributors name only source files that exist', slow, () => {
   const files = ['src', 'test', 'scripts', 'bench', 'examples'].flatMap(folder =>
     filesIn(folder, '.ts').map(path => `/${folder}/${path}`),
   )
@@ -41,7 +42,7 @@ test('each example of the essentials is a line of examples/essentials.ts', () =>
   expect(examples.filter(code => !read('examples/essentials.ts').includes(code))).toEqual([])
 })
 
-test('the guides have at most 75,000 words, including their code and tables', () => {
+test('the guides have at most 75,000 words, including their code and tables', slow, () => {
   const guides = pages(root).filter(page => /^docs\/(?!internals|benchmarks)/.test(page))
   expect(guides.flatMap(page => read(page).match(/\S+/g) ?? []).length).toBeLessThanOrEqual(75_000)
 })

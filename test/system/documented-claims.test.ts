@@ -54,7 +54,7 @@ describe('the reference of text: bytes per character', () => {
 describe.each([
   [200, 39],
   [300_000, 42],
-])('docs/limits.md: bytes per writer of a store with one counter, after %i ms', (uptimeMs, overhead) => {
+])('docs/limits.md: bytes per writer of a store with one counter, after %i ms', slow, (uptimeMs, overhead) => {
   async function bytesPerWriter(optionsOf: (number: number) => { replica?: string }): Promise<number> {
     const schema = { likes: eventual(pnCounter()) }
     const all = await open(schema, { clock: { ...systemClock, wallMs: () => 1_800_000_000_000 } })

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { lexicals, oldest, refused } from '../../scripts/peers.mjs'
 import { checkPeerVersion } from '../../src/core/base/peer-version'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 
 const read = (file: string) => readFileSync(`${root}${file}`, 'utf8')
@@ -28,7 +29,7 @@ test('docs/imports.md lists the tested versions, and the entry points that check
   expect(read('docs/imports.md').match(/^\|.*\| (yes|no) \|$/gm)).toEqual(rows)
 })
 
-test('each check in src/ names the oldest version, and is tested with an older one', () => {
+test('each check in src/ names the oldest version, and is tested with an older one', slow, () => {
   const checks = readdirSync(`${root}src`, { recursive: true, encoding: 'utf8' })
     .filter(file => file.endsWith('.ts'))
     .flatMap(file => [...read(`src/${file}`).matchAll(/checkPeer(?:Version)?\(\s*'(.+?)',\s*'(.+?)'/g)])

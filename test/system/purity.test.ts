@@ -3,11 +3,12 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { rowOf } from '../support/architecture'
+import { slow } from '../support/depth'
 import { purityProblems } from '../support/purity'
 import { filesIn, root, source, sources } from '../support/source'
 import { folders } from './architecture-table'
 
-test('src/ is pure outside the folders that the table marks impure', () => {
+test('src/ is pure outside the folders that the table marks impure', slow, () => {
   const pure = sources().filter(({ path }) => !folders[rowOf(path, folders)]?.impure)
   expect(pure.flatMap(purityProblems)).toEqual([])
 })
@@ -16,7 +17,7 @@ describe('no test measures time', () => {
   /** Time that has passed, or a clock that is read for nothing else. */
   const elapsed = /\bnow\(\) - |- (performance|Date)\.now\(\)|\bcpuUsage\b|\bhrtime\b|console\.time\b/
 
-  test('count steps (test/support/steps.ts), or move it to bench/', () => {
+  test('count steps (test/support/steps.ts), or move it to bench/', slow, () => {
     // Programs that print how fast they are, and faults that happen at a time.
     const mayMeasure = /^system\/(processes\/support\/|nodes\/support\/jobs|purity\.test)|^quorum\/check-protocols/
     const files = [...filesIn('test', '.ts'), ...filesIn('test', '.tsx')].filter(path => !mayMeasure.test(path))

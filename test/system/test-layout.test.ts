@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { filesIn } from '../support/source'
 
 /** The folders directly in test/ that mirror nothing. */
@@ -25,7 +26,7 @@ function layoutProblems(tests: readonly string[], sources: readonly string[]): s
   })
 }
 
-test('every folder of test/ is a folder of src/, or holds system tests, helpers or data', () => {
+test('every folder of test/ is a folder of src/, or holds system tests, helpers or data', slow, () => {
   const tests = ['.ts', '.tsx', '.json'].flatMap(ending => filesIn('test', ending))
   expect(layoutProblems(tests, filesIn('src', '.ts'))).toEqual([])
 })

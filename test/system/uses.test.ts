@@ -28,7 +28,7 @@ async function found(run: () => Promise<readonly string[]>): Promise<string> {
 }
 
 describe('a non-atomic read-modify-write', () => {
-  test('loses or makes money', async () => {
+  test('loses or makes money', slow, async () => {
     const banks = await inMemory(transfer.schema, 3)
     const careless: typeof transfer.transfer = async (bank, { id, from, to, amount }, options) => {
       const before = await bank.update(['ann', 'ben', 'cleo'], () => ({}))

@@ -22,7 +22,7 @@ import {
 import { laws, lawTests } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { type BoundedOp, boundedFixtureTo } from '../support/arbitraries/counters'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { inScope } from './support'
 
 const min = -1
@@ -30,7 +30,7 @@ const Stock = boundedCounter(min)
 const names = ['alice', 'bob', 'carol']
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
-describe('the laws, with rights that go from replica to replica', () => {
+describe('the laws, with rights that go from replica to replica', slow, () => {
   // Edits contain replica ids, so replicas cannot be renamed. Transfers are not undone.
   const fitting = laws.filter(({ name }) => name !== 'renaming' && name !== 'inverse')
   const fixture = boundedFixtureTo(['west', 'central', 'east'])
@@ -82,7 +82,7 @@ function keepsBound(value: Delta<BoundedCounter>): void {
   expect(rights.every(amount => amount > 0)).toBe(true)
 }
 
-describe('the bound', () => {
+describe('the bound', slow, () => {
   test('holds in every version, in every delta, and wherever some of them are merged in any order', () => {
     fc.assert(
       fc.property(steps, fc.array(fc.nat(29)), (history, picks) => {

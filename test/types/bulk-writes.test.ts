@@ -3,6 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { change, encode, type LwwMapEdit, lwwMap, merge, orMap, pnCounter, replica, struct } from '../../src/index'
+import { slow } from '../support/depth'
 
 const Numbers = lwwMap<number>()
 /** Its scope joins each write with the state, as for any other type. */
@@ -46,7 +47,7 @@ function history(map: typeof Numbers, [first, second, third, last]: readonly Rec
   return [...seen, encode(Doc, merge(Doc, bob, alice)).join()]
 }
 
-test('deferred writes give the states and deltas of writes that are joined one by one', () => {
+test('deferred writes give the states and deltas of writes that are joined one by one', slow, () => {
   fc.assert(
     fc.property(fc.tuple(recipes, recipes, recipes, recipes), all => {
       expect(history(Numbers, all)).toEqual(history(Joined, all))

@@ -16,6 +16,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 
 type Order = { readonly customer: string; readonly cents: number }
 type Customer = { readonly name: string }
@@ -81,7 +82,7 @@ describe('groupBy', () => {
     expect(next.get('c3')).toBe(groups.get('c3'))
   })
 
-  test('one chain of views serves all groups, with one callback for a changed row', () => {
+  test('one chain of views serves all groups, with one callback for a changed row', slow, () => {
     const [keeps, rankOf] = [vi.fn((order: Order) => order.cents > 0), vi.fn((order: Order) => order.cents)]
     const [byCustomer, paid, byCents] = [groupBy(customerOf), filter(keeps), sortBy(rankOf)]
     const firsts = (orders: typeof before.orders) =>
@@ -118,7 +119,7 @@ describe('join', () => {
     expect(combine).toHaveBeenCalledTimes(1)
   })
 
-  test('a renamed customer costs one callback for each of their orders', () => {
+  test('a renamed customer costs one callback for each of their orders', slow, () => {
     const [keyOf, combine] = [vi.fn(customerOf), vi.fn(label)]
     const named = join(keyOf, combine)
     expect([...named(before.orders, before.customers).values()]).toHaveLength(5000)
@@ -133,7 +134,7 @@ describe('join', () => {
     expect(named(before.orders, before.customers)).toBe(named(added.orders, added.customers))
   })
 
-  test('accepts a set on either side, and a map joined to itself', () => {
+  test('accepts a set on either side, and a map joined to itself', slow, () => {
     const same = (key: string) => key
     const picked = join(same, (_, order: Order | undefined) => order?.cents)(before.picked, before.orders)
     expect(Object.fromEntries(picked)).toEqual({ o1: 1, o2: 2, missing: undefined })

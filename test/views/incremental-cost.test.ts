@@ -18,7 +18,7 @@ import {
   sum,
   view,
 } from '../../src/index'
-import { isDeep } from '../support/depth'
+import { isDeep, slow } from '../support/depth'
 
 const Rows = orMap(lwwRegister(0))
 type Rows = ReadonlyMap<string, number>
@@ -57,7 +57,7 @@ function counting() {
   return { calls, called }
 }
 
-describe.each(isDeep ? [1e4, 1e5] : [1e4])('of a map with %d entries', n => {
+describe.each(isDeep ? [1e4, 1e5] : [1e4])('of a map with %d entries', slow, n => {
   const base = filled(n)
 
   test.each(Object.keys(views(x => x)))('%s calls once for each entry that differs', name => {
@@ -95,7 +95,7 @@ describe.each(isDeep ? [1e4, 1e5] : [1e4])('of a map with %d entries', n => {
   })
 })
 
-test('sortBy compares O(d log n) times', () => {
+test('sortBy compares O(d log n) times', slow, () => {
   const n = 1e4
   const base = filled(n)
   let compared = 0
@@ -112,7 +112,7 @@ test('sortBy compares O(d log n) times', () => {
   expect(compared).toBeLessThanOrEqual(20 * 2 * Math.log2(n))
 })
 
-test('a fold adds up only the nodes on the paths to what differs', () => {
+test('a fold adds up only the nodes on the paths to what differs', slow, () => {
   const base = filled(1e4)
   let added = 0
   const look = fold({

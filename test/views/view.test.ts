@@ -16,6 +16,7 @@ import {
   view,
 } from '../../src/index'
 import { Board, Tags } from '../replica/support'
+import { slow } from '../support/depth'
 
 const Votes = orMap(pnCounter())
 
@@ -234,7 +235,7 @@ describe('the view of a map', () => {
     expect(view(Votes, early).size).toBe(1)
   })
 
-  test('has the right size after each of many changes, despite its cache', () => {
+  test('has the right size after each of many changes, despite its cache', slow, () => {
     const Titles = orMap(lwwRegister<Json>(null))
     let titles = replica(Titles, 'a')
     const oracle = new Set<string>()

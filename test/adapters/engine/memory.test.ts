@@ -20,7 +20,7 @@ describe.each([
   for (const [at, { name }] of laws().entries()) test.concurrent(name, slow, () => laws()[at]?.run())
 })
 
-describe('in virtual time', () => {
+describe('in virtual time', slow, () => {
   const engine = memoryEngine({ delayMs: 2 })
   // The strong laws copy values of 16 MiB, which is too slow here.
   testLaws({ relay: engine.relay, cache: engine.cache, faults: engine }, engine.lose)

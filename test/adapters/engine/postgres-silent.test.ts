@@ -1,4 +1,5 @@
 // A PostgreSQL connection that hangs on its first statement is released to the pool.
+// @module-tag slow
 
 import { type PostgresClient, type PostgresPool, postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { expect, test } from 'vitest'

@@ -12,6 +12,7 @@ import { MemoryLevel } from 'memory-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { audited } from '../../../src/adapters/storage/classic-level-damage'
 import { lostWrites } from '../../../src/core/base/protocol'
+import { slow } from '../../support/depth'
 import { inVirtualTime } from '../../support/virtual-time'
 
 /** Returns a folder whose log has the record `a`. */
@@ -35,7 +36,7 @@ async function written() {
   }
 }
 
-test('a truncated log is reported as lost writes, also at the next open', async () => {
+test('a truncated log is reported as lost writes, also at the next open', slow, async () => {
   const { file, keys } = await written()
   truncateSync(file('.log'), readFileSync(file('.log')).length - 1)
   expect([await keys(), await keys()]).toEqual([[lostWrites], [lostWrites]])

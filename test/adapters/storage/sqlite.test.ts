@@ -18,7 +18,7 @@ describe.each(Object.entries(drivers))('as %s', (_, driver) => {
   const stored = async (run: ReturnType<typeof newSqlJs>, name?: string) =>
     Object.fromEntries([...(await sessionOf(driver(run), name)).records].map(([key, value]) => [key, [...value]]))
 
-  test('storages share one database, and sqliteNames lists each that has data', async () => {
+  test('storages share one database, and sqliteNames lists each that has data', slow, async () => {
     const run = newSqlJs()
     const db = driver(run)
     expect(await sqliteNames(db)).toEqual([])

@@ -58,7 +58,7 @@ function memoryLevel() {
 const broken = (message: string) => Object.assign(memoryLevel(), { open: () => Promise.reject(new Error(message)) })
 
 describe.each(Object.entries(kinds))('%s', (_, make) => {
-  test('records survive reopening', async () => {
+  test('records survive reopening', slow, async () => {
     const { storage, again = () => storage } = make()
     const first = await sessionOf(storage)
     expect([first.records.size, first.damaged]).toEqual([0, []])
@@ -84,7 +84,7 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
     await second.close()
   })
 
-  test('concurrent writes apply in the order of their calls', async () => {
+  test('concurrent writes apply in the order of their calls', slow, async () => {
     const keys = fc.constantFrom('a', 'b', 'c')
     const change = fc.record({ key: keys, value: fc.option(fc.uint8Array({ maxLength: 3 }), { nil: undefined }) })
     await fc.assert(
@@ -126,7 +126,7 @@ describe('one holder at a time', () => {
   const held = (storage: Storage) =>
     expect(storage.open()).rejects.toMatchObject({ name: 'StorageError', code: 'locked' })
 
-  test.each(Object.keys(kinds).filter(kind => kind !== 'abstract-level'))('%s', async kind => {
+  test.each(Object.keys(kinds).filter(kind => kind !== 'abstract-level'))('%s', slow, async kind => {
     const { storage, again = () => storage } = kinds[kind]!()
     const first = await sessionOf(storage)
     await held(again())
@@ -309,7 +309,7 @@ describe('levels', () => {
     await session.close()
   })
 
-  test('a path that is not a folder throws an error with advice', async () => {
+  test('a path that is not a folder throws an error with advice', slow, async () => {
     const opened = classicLevelStorage(join(folder, 'missing', '\0', 'x')).open()
     await expect(opened).rejects.toMatchObject({ code: 'failed' })
   })

@@ -1,4 +1,5 @@
 // Stores on a connection with datagrams.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { eventual, pnCounter, presence, weak } from 'meldkit'

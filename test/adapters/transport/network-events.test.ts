@@ -5,6 +5,7 @@ import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { afterEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { NetworkEvent } from '../../../src/runtime/adapter'
+import { slow } from '../../support/depth'
 import { recordingHost, until } from './support'
 
 const stops: (() => Promise<void>)[] = []
@@ -39,16 +40,20 @@ async function connected() {
   return { server, client }
 }
 
-test.each(['online', 'visible'] as const)('%s: a lost connection reconnects immediately, each time', async event => {
-  const { server, client } = await connected()
-  for (let times = 2; times < 5; times++) {
-    server.open()[0]!.connection.close('the server restarts')
-    await until('it is lost', () => client.open().length === 0)
-    client.emit('offline')
-    client.emit(event)
-    await until('it is there again', () => client.open().length === 1 && client.seen.length === times)
-  }
-})
+test.each(['online', 'visible'] as const)(
+  '%s: a lost connection reconnects immediately, each time',
+  slow,
+  async event => {
+    const { server, client } = await connected()
+    for (let times = 2; times < 5; times++) {
+      server.open()[0]!.connection.close('the server restarts')
+      await until('it is lost', () => client.open().length === 0)
+      client.emit('offline')
+      client.emit(event)
+      await until('it is there again', () => client.open().length === 1 && client.seen.length === times)
+    }
+  },
+)
 
 test('no event closes an open connection', async () => {
   const { server, client } = await connected()

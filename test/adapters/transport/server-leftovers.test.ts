@@ -6,6 +6,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { type WebSocketServerOptions, webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { slow } from '../../support/depth'
 import { inVirtualTime } from '../../support/virtual-time'
 import { recordingHost, type Seen } from './support'
 
@@ -45,6 +46,7 @@ test.each<[string, (client: WebSocket, seen: Seen) => void]>([
   ],
 ])(
   'a client that %s frees its slot and its socket within a second',
+  slow,
   inVirtualTime(async ({ until, pass }, _, end) => {
     const { serve, client, sockets } = await application()
     const { seen, open } = await serve({ connectionsMax: 1 })
@@ -100,7 +102,7 @@ test('stopping before the server listens leaves no listener on it', async () => 
   expect(listeners()).toEqual(before)
 })
 
-test('a port is refused while it is taken, and stopping does not wait for an unfinished request', async () => {
+test('a port is refused while it is taken, and stopping does not wait for an unfinished request', slow, async () => {
   const { host } = recordingHost('server')
   const transport = webSocketServer({ port: 0, host: '127.0.0.1', requestMs: 3_600_000 })
   const stop = await transport.start(host)

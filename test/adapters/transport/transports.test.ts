@@ -11,6 +11,7 @@ import { expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { backoffMs } from '../../../src/adapters/transport/backoff'
 import { portLink } from '../../../src/adapters/transport/port-connection'
+import { slow } from '../../support/depth'
 import { behavesAsTransport, recordingHost, until } from './support'
 
 const fast = { firstMs: 5, mostMs: 20 }
@@ -65,7 +66,7 @@ test('a WebSocket and a server on a port', async () => {
   await behavesAsTransport({ a: server, b: webSocket('ws://127.0.0.1', { WebSocket, url, ...fast }) })
 })
 
-test('a WebSocket and the HTTP server of an application', async () => {
+test('a WebSocket and the HTTP server of an application', slow, async () => {
   const http = createServer((_, response) => response.end('hello'))
   await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
   const { port } = http.address() as AddressInfo

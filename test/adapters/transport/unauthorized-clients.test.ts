@@ -9,6 +9,7 @@ import { open } from 'meldkit/store'
 import { type WebSocketServerOptions, webSocketServer } from 'meldkit/transport/websocket-server'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
+import { slow } from '../../support/depth'
 import { heldTimers } from '../../support/timers'
 import { recordingHost, until } from './support'
 
@@ -60,7 +61,7 @@ test.each([
   ['refused', { isOriginAllowed: () => false }, 1],
   ['left to others', { path: '/sync' }, 2],
   ['for nobody', { path: '/sync' }, 1],
-])('a request that is %s and whose connection is reset does no harm', async (_, options, listeners) => {
+])('a request that is %s and whose connection is reset does no harm', slow, async (_, options, listeners) => {
   const http = createServer()
   await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
   stops.push(() => http.close())
@@ -174,7 +175,7 @@ test.each([
   ['no version', (text: string) => text.replace(/Sec-WebSocket-Version.*\r\n/, '')],
   ['protocols that are none', (text: string) => text.replace('Host', 'Sec-WebSocket-Protocol: ,,;\r\nHost')],
   ['cookies and an origin that is none', (text: string) => text.replace('Host', 'Cookie: a\r\nOrigin: [\r\nHost')],
-])('a request with %s does no harm', async (_, change) => {
+])('a request with %s does no harm', slow, async (_, change) => {
   const { url, port, errors } = await serve()
   await stranger(port, change(upgrade))
   expect(await statusOf(url)).toBe(101)
@@ -194,7 +195,7 @@ describe('an unauthorized client', () => {
     ['one message', (socket: WebSocket) => socket.send(new Uint8Array(90_000))],
     ['a message that never ends', (socket: WebSocket) => socket.send(new Uint8Array(90_000), { fin: false })],
     ['pings', (socket: WebSocket) => Array.from({ length: 500 }, () => socket.ping(new Uint8Array(100)))],
-  ])('can send no more than a handshake: %s', async (_, send) => {
+  ])('can send no more than a handshake: %s', slow, async (_, send) => {
     const { url, seen, accepted } = await serve()
     const friend = await enter(url)
     accepted.add(seen[0]!.connection.label)

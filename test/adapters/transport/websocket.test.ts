@@ -14,6 +14,7 @@ import { encodeHello } from '../../../src/runtime/connections/handshake'
 import { systemClock } from '../../../src/runtime/platform'
 import { repeating } from '../../../src/runtime/timers'
 import { hello, type TestNode, testNode, testTimers } from '../../runtime/connections/wires'
+import { slow } from '../../support/depth'
 import { heldTimers } from '../../support/timers'
 import { recordingHost, until } from './support'
 
@@ -351,7 +352,7 @@ describe('nodes over WebSockets', () => {
     return node
   }
 
-  test('long messages pass, and a replayed, truncated or corrupt frame closes only its connection', async () => {
+  test('long messages pass, and a replayed, truncated or corrupt frame closes only its connection', slow, async () => {
     const server = await serverNode()
     const client = await clientNode(server.url)
     client.links.send('server', new Uint8Array(3_000_000).fill(5))

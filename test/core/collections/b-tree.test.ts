@@ -22,6 +22,7 @@ import {
   bTreeSearch,
   bTreeSum,
 } from '../../../src/core/collections/b-tree-search'
+import { slow } from '../../support/depth'
 
 const sum: Measure<number, number> = { zero: 0, of: n => n, plus: (a, b) => a + b }
 const group: Measure<number, number> = { ...sum, minus: (a, b) => a - b }
@@ -88,7 +89,7 @@ describe('a B+tree', () => {
   test.each([
     ['without minus', sum],
     ['with minus', group],
-  ])('does to its items what an array does, and stays sound: %s', (_, measure) => {
+  ])('does to its items what an array does, and stays sound: %s', slow, (_, measure) => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 300 }), edits, (size, history) => {
         let tree = deepFreeze(bTree(measure, range(size)))
@@ -123,7 +124,7 @@ describe('a B+tree', () => {
     )
   })
 
-  test('older versions still read and edit the same', () => {
+  test('older versions still read and edit the same', slow, () => {
     fc.assert(
       fc.property(edits, history => {
         const versions = [{ tree: bTree(sum, range(90)), items: range(90) }]
@@ -140,7 +141,7 @@ describe('a B+tree', () => {
     )
   })
 
-  test('joins and cuts as arrays do, at any heights', () => {
+  test('joins and cuts as arrays do, at any heights', slow, () => {
     const size = fc.oneof(fc.integer({ min: 0, max: 80 }), fc.integer({ min: 0, max: 3000 }))
     fc.assert(
       fc.property(size, size, fraction, fraction, (m, n, x, y) => {
@@ -159,7 +160,7 @@ describe('a B+tree', () => {
     )
   })
 
-  test('of 100,000 items has four levels, however it was built', () => {
+  test('of 100,000 items has four levels, however it was built', slow, () => {
     const editor = bTreeEditor(bTree(group))
     for (let i = 0; i < 100_000; i++) editor.splice(i, 0, [i])
     const appended = editor.done()
@@ -200,7 +201,7 @@ describe('a B+tree', () => {
     ])
   })
 
-  test('one replaced item costs one path of new nodes, wherever it stands', () => {
+  test('one replaced item costs one path of new nodes, wherever it stands', slow, () => {
     const tree = bTree(sum, range(2000))
     const nodes = (node: BTreeNode<number, number>): BTreeNode<number, number>[] => [node, ...node.kids.flatMap(nodes)]
     const old = new Set(nodes(tree.root))
@@ -315,7 +316,7 @@ test('walks go over any range, forwards and backwards, and stay in their version
 })
 
 describe('an editor', () => {
-  test('matches persistent edits, and leaves the original tree unchanged', () => {
+  test('matches persistent edits, and leaves the original tree unchanged', slow, () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 300 }), edits, (size, history) => {
         const start = deepFreeze(bTree(group, range(size)))

@@ -62,7 +62,7 @@ describe('a champ', () => {
     )
   })
 
-  test('holds what a Map holds after any edits', () => {
+  test('holds what a Map holds after any edits', slow, () => {
     fc.assert(
       fc.property(edits, history => {
         const map = history.reduce<Numbers>((map, edit) => apply(map, edit), emptyChamp())
@@ -169,7 +169,7 @@ describe('a champ', () => {
 })
 
 describe('a transient builder', () => {
-  test('matches persistent edits, and leaves earlier versions unchanged', () => {
+  test('matches persistent edits, and leaves earlier versions unchanged', slow, () => {
     fc.assert(
       fc.property(edits, edits, (before, after) => {
         const start = before.reduce<Numbers>((map, edit) => apply(map, edit), emptyChamp())

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { lazyArray } from '../../../src/core/collections/lazy-array'
+import { slow } from '../../support/depth'
 
 const plain = Array.from({ length: 200 }, (_, i) => [i % 7, undefined, Number.NaN, i][i % 4])
 
@@ -35,20 +36,24 @@ test('methods that take indices convert them as arrays do', () => {
     expect(call(watched().array, name, args), `${name}(${args})`).toEqual(call(plain, name, args))
 })
 
-test.each(['find', 'findIndex', 'findLast', 'findLastIndex', 'some', 'every'])('%s calls back as arrays do', name => {
-  for (const stop of [0, 3, 100, 197, -1]) {
-    const run = (array: readonly unknown[]) => {
-      const calls: unknown[] = []
-      function test(this: unknown, item: unknown, i: number, all: readonly unknown[]) {
-        calls.push([this, item, i, all.length])
-        return (i === stop) !== (name === 'every')
+test.each(['find', 'findIndex', 'findLast', 'findLastIndex', 'some', 'every'])(
+  '%s calls back as arrays do',
+  slow,
+  name => {
+    for (const stop of [0, 3, 100, 197, -1]) {
+      const run = (array: readonly unknown[]) => {
+        const calls: unknown[] = []
+        function test(this: unknown, item: unknown, i: number, all: readonly unknown[]) {
+          calls.push([this, item, i, all.length])
+          return (i === stop) !== (name === 'every')
+        }
+        return [call(array, name, [test, 'self']), calls]
       }
-      return [call(array, name, [test, 'self']), calls]
+      expect(run(watched().array)).toEqual(run(plain))
     }
-    expect(run(watched().array)).toEqual(run(plain))
-  }
-  expect(() => call(watched().array, name, [])).toThrow(TypeError)
-})
+    expect(() => call(watched().array, name, [])).toThrow(TypeError)
+  },
+)
 
 test.each(['keys', 'values', 'entries'] as const)('%s goes on after a loop has stopped', name => {
   const iterator = watched().array[name]()

@@ -11,6 +11,7 @@ import {
   logPush,
   logRelease,
 } from '../../../src/core/collections/log'
+import { slow } from '../../support/depth'
 
 const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
 
@@ -31,7 +32,7 @@ const steps = fc.array(
 )
 
 describe('a log', () => {
-  test('reads as a list, in every version ever made', () => {
+  test('reads as a list, in every version ever made', slow, () => {
     fc.assert(
       fc.property(steps, history => {
         const versions: { log: Log<number>; list: number[]; dropped: number }[] = [

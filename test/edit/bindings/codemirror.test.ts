@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The CodeMirror binding in a DOM without layout. test/system/editors/ has the tests in a browser.
 
 import { history, historyField, redo, redoDepth, undo, undoDepth } from '@codemirror/commands'
@@ -45,7 +45,7 @@ async function editorWith(content: string, extensions: Extension = []) {
   return { store, view, slot, binding, receive, holds, type }
 }
 
-test('a field without text is refused at the call', async () => {
+test('a field without text is refused at the call', slow, async () => {
   const { store } = await editorWith('')
   expect(() => codeMirror(store.likes)).toThrow('needs a text')
 })

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The DOM code that the bindings share: undo keys, the Edit menu, compositions and remote carets.
 
 import type { Editable } from 'meldkit/edit'

@@ -1,10 +1,11 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
+// @module-tag slow
 
 // Random commands in one editor, against typing in another and against undo.
 
 import { editing, undoOf } from 'meldkit/edit'
 import { expect, test } from 'vitest'
-import { byDepth, slow } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import { seededDice } from '../../system/editors/support/dice'
 import { users } from './intent-run'
 
@@ -41,7 +42,7 @@ test.each(seeds)('typing stays with the characters of its own line, seed %i', as
   expect([ann.lines(), bob.lines()]).toEqual([lines.filter(Boolean), lines.filter(Boolean)])
 })
 
-test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', slow, async seed => {
+test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', async seed => {
   const dice = seededDice(seed)
   const { ann, view, fill, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
   for (let step = 0; step < 4; step++) {
@@ -59,7 +60,7 @@ test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', slow,
   expect(ann.lines()).toEqual(lines)
 })
 
-test.each(seeds)('undo and redo walk through the documents of one user, seed %i', slow, async seed => {
+test.each(seeds)('undo and redo walk through the documents of one user, seed %i', async seed => {
   const dice = seededDice(seed)
   const start = '<h1>abc</h1><p>def</p><h2>ghi</h2><blockquote>jkl</blockquote><p>mno</p><p>pqr</p>'
   const { a, ann, exchange } = await users(start, (['tiptap', 'lexical', 'quill'] as const)[seed % 3])

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 // Merged formats and repaired lines together with undo and programs.
 
@@ -13,7 +13,7 @@ const lines = '<p>one</p><p>milk</p><p>end</p>'
 const table = '<table><tr><td>10</td><td>20</td></tr><tr><td>30</td><td>40</td></tr></table><p>end</p>'
 
 describe('undo', () => {
-  test('takes back a format after another user added a line', async () => {
+  test('takes back a format after another user added a line', slow, async () => {
     const { ann, bob, exchange } = await users(lines)
     ann.heading('milk')
     await exchange()
@@ -23,7 +23,7 @@ describe('undo', () => {
     expect(await exchange()).toBe('one / milk / bread / end')
   })
 
-  test.each(['ab', 'ba'])('takes back one attribute, and keeps a later or concurrent one (%s)', async names => {
+  test.each(['ab', 'ba'])('takes back one attribute, and keeps a later or concurrent one (%s)', slow, async names => {
     for (const isConcurrent of [true, false]) {
       const { ann, bob, exchange } = await users(lines, 'tiptap', names)
       ann.heading('milk')
@@ -51,7 +51,7 @@ describe('undo', () => {
     expect(await exchange()).toBe('red fox{B} runs')
   })
 
-  test.each([false, true])('restores a row around the text typed in it; edited since: %s', async isEdited => {
+  test.each([false, true])('restores a row around the text typed in it; edited since: %s', slow, async isEdited => {
     const { ann, bob, exchange } = await users(table)
     ann.deleteRow('10')
     bob.type('10', 1, '5')
@@ -133,7 +133,7 @@ test.each<[string, string, Step[], string]>([
   expect(await all.exchange()).toBe(result)
 })
 
-test('the undo of a replacement does not split the line that it restores', async () => {
+test('the undo of a replacement does not split the line that it restores', slow, async () => {
   const { a, ann, exchange } = await users(lines)
   a.page.change(page => page.replace(4, 2, 'X\n'))
   expect(await exchange()).toBe('one / X / lk / end')
@@ -141,7 +141,7 @@ test('the undo of a replacement does not split the line that it restores', async
   expect(await exchange()).toBe('one / milk / end')
 })
 
-test('a header row and a merge of its cells keep the width of a table', async () => {
+test('a header row and a merge of its cells keep the width of a table', slow, async () => {
   const { ann, view, exchange } = await users(table)
   ann.mergeCells('10', '20')
   view.chain().setTextSelection(4).toggleHeaderRow().run()
@@ -151,7 +151,7 @@ test('a header row and a merge of its cells keep the width of a table', async ()
 })
 
 describe('programs', () => {
-  test('restore a version, and a newer row stays for the user who types in it', async () => {
+  test('restore a version, and a newer row stays for the user who types in it', slow, async () => {
     const { a, ann, fill, exchange } = await users(table)
     const { version } = editing(a.page)
     ann.addRow('30')
@@ -164,7 +164,7 @@ describe('programs', () => {
   const blocks = ({ a }: Awaited<ReturnType<typeof users>>) =>
     a.page.value.spans.flatMap(({ marks }) => marks.block ?? [])
 
-  test('read merged blocks as ordinary marks, and overwrite them', async () => {
+  test('read merged blocks as ordinary marks, and overwrite them', slow, async () => {
     const all = await users(lines)
     const { a, ann, bob, exchange } = all
     ann.heading('milk')
@@ -188,7 +188,7 @@ describe('programs', () => {
     expect(await exchange()).toBe('one / > # milk / end')
   })
 
-  test('restore a version, and undo brings the merged formats back', async () => {
+  test('restore a version, and undo brings the merged formats back', slow, async () => {
     const { a, ann, bob, exchange } = await users(lines)
     const version = editing(a.page).version
     ann.heading('milk')
@@ -211,7 +211,7 @@ describe('programs', () => {
     expect(await exchange()).toBe('105 | 20 / 30 | 40 / end')
   })
 
-  test('join a line that an editor added where another was deleted', async () => {
+  test('join a line that an editor added where another was deleted', slow, async () => {
     const { a, ann, exchange } = await users(lines)
     ann.deleteLine('milk')
     ann.enter('one', 3, 'new')
@@ -221,7 +221,7 @@ describe('programs', () => {
   })
 })
 
-test('a user can join and delete a restored line', async () => {
+test('a user can join and delete a restored line', slow, async () => {
   for (const [command, word, result] of [
     ['join', 'end', 'one / Xend'],
     ['deleteLine', 'X', 'one / end'],

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The Lexical binding in a DOM without layout. It includes the tests of test/system/editors/ that need no browser.
 
 import '../../system/editors/lexical-headless.test'

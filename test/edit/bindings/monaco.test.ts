@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The Monaco binding with a fake editor of one line. test/system/editors/ runs the real one in a browser.
 
 import { EventEmitter } from 'node:events'

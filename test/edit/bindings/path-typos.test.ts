@@ -1,5 +1,6 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Every binding refuses a misspelled path, and suggests the nearest field.
+// @module-tag slow
 
 import { Editor, getSchema } from '@tiptap/core'
 import StarterKit from '@tiptap/starter-kit'

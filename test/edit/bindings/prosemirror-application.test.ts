@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // A bound editor among other extensions and node views, and the selections that undo restores.
 
 import { Editor, type Extensions, Node } from '@tiptap/core'
@@ -9,6 +9,7 @@ import { tiptap } from 'meldkit/editor/tiptap'
 import { AllSelection, NodeSelection, type Selection } from 'prosemirror-state'
 import { CellSelection } from 'prosemirror-tables'
 import { expect, onTestFinished, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { kit, paragraphs } from './prosemirror-editors'
 import { client, exchange, tick } from './prosemirror-support'
 
@@ -30,7 +31,7 @@ test.each(
     [html, true] as const,
     [html, false] as const,
   ]),
-)('undo in %s inside a node view belongs to that field (stopEvent: %s)', async (innerHTML, stops) => {
+)('undo in %s inside a node view belongs to that field (stopEvent: %s)', slow, async (innerHTML, stops) => {
   const Poll = Node.create({
     name: 'poll',
     group: 'block',
@@ -85,7 +86,7 @@ const blocks =
   '<p>a<br>b</p><hr><img src="/a.png"><blockquote><p>q</p></blockquote><table><tr><td>1</td><td>2</td></tr><tr>' +
   '<td>3</td><td>4</td></tr></table><p>end</p>'
 
-test.each(Object.entries(selections))('undo selects %s again', async (_, select) => {
+test.each(Object.entries(selections))('undo selects %s again', slow, async (_, select) => {
   const { a, b, ann, bob } = await pair(blocks)
   ann.view.dispatch(ann.state.tr.setSelection(select(ann)))
   ann.view.dispatch(ann.state.selection.empty ? ann.state.tr.insertText('x') : ann.state.tr.deleteSelection())
@@ -109,7 +110,7 @@ test('undo selects no other node in place of one that a peer has deleted', async
 
 const withIds = [...kit, UniqueID.configure({ types: ['paragraph', 'heading'] })]
 
-test.each(['', 'no id\n'])('with UniqueID, opening a page with %j writes nothing', async text => {
+test.each(['', 'no id\n'])('with UniqueID, opening a page with %j writes nothing', slow, async text => {
   const a = await client('a')
   a.append([text], ...(text ? ([['Title'], ['\n', { block: { type: 'heading' } }]] as const) : []))
   const before = a.value()

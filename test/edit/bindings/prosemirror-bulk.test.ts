@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // A change of many lines reaches a reader as one step, which behaves like the small steps that it stands for.
 
 import { type Node, Schema } from 'prosemirror-model'
@@ -9,7 +9,7 @@ import { Decoration, DecorationSet } from 'prosemirror-view'
 import { expect, test } from 'vitest'
 import { registerSteps } from '../../../src/edit/bindings/prosemirror-bulk'
 import { patchBlocks } from '../../../src/edit/bindings/prosemirror-steps'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { seededDice } from '../../system/editors/support/dice'
 import { listSchema } from './prosemirror-editors'
 import { client, exchange, startOf, tick } from './prosemirror-support'
@@ -69,7 +69,7 @@ test.each<[string, keyof typeof shapes, LineEdit]>([
   ['an attribute', 'headings', (tr, at) => tr.setNodeAttribute(at - 1, 'level', 3)],
   ['a replace-all', 'code', replaceWord],
   ['a replace-all', 'list', replaceWord],
-])('%s in %s, and its undo, keep decorations, the selection and node views', async (_, shape, edit) => {
+])('%s in %s, and its undo, keep decorations, the selection and node views', slow, async (_, shape, edit) => {
   const a = await client('a')
   const received: Transaction[] = []
   const spy = new Plugin({ state: { init() {}, apply: tr => void (tr.docChanged && received.push(tr)) } })
@@ -98,7 +98,7 @@ test.each<[string, keyof typeof shapes, LineEdit]>([
   }
 })
 
-test('a replace-all in many lines leaves concurrent typing in its line', async () => {
+test('a replace-all in many lines leaves concurrent typing in its line', slow, async () => {
   const [a, b] = [await client('a'), await client('b')]
   a.append(['tea, tea, tea, tea for a long afternoon\n'.repeat(200)])
   await exchange(a, b)

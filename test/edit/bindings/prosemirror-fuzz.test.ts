@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // @module-tag slow
 
 import StarterKit from '@tiptap/starter-kit'

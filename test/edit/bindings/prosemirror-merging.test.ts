@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 import type { ChainedCommands, Editor } from '@tiptap/core'
 import { describe, expect, test } from 'vitest'
@@ -40,11 +40,11 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     ['code', ['t', c => c.setCodeBlock()], '<p>one</p><pre><code>twXo</code></pre>'],
     ['a list', ['t', c => c.toggleBulletList()], '<p>one</p><ul><li><p>twXo</p></li></ul>'],
     ['edits around it', ['t', c => c.insertContentAt(9, ')').insertContentAt(6, '(')], '<p>one</p><p>(twXo)</p>'],
-  ])('typing stays in place under %s', async (_, edit, expected) => {
+  ])('typing stays in place under %s', slow, async (_, edit, expected) => {
     expect(html(await merged('<p>one</p><p>two</p>', edit, type('tw', 'X')))).toBe(expected)
   })
 
-  test('a repeated character goes where it was typed', async () => {
+  test('a repeated character goes where it was typed', slow, async () => {
     expect(html(await merged('baaa', type('b', 'a'), type('baa', 'X')))).toBe('<p>baaaXa</p>')
   })
 
@@ -55,7 +55,7 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     )
   })
 
-  test('text of a deleted paragraph shows before the image that follows', async () => {
+  test('text of a deleted paragraph shows before the image that follows', slow, async () => {
     const editor = await merged('<p>ab</p><img src="/i">', ['a', c => c.deleteNode('paragraph')], type('a', 'X'))
     expect(html(editor)).toBe('<p>X</p><img src="/i">')
   })
@@ -75,7 +75,7 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     expect(grid(await merged(table, [x, c => c[one]()], [y, c => c[two]()]))).toBe(expected)
   })
 
-  test('a new row keeps its columns, and its missing cell can be filled', async () => {
+  test('a new row keeps its columns, and its missing cell can be filled', slow, async () => {
     const row: Edit = ['c', c => c.addRowAfter().command(({ tr }) => !!tr.insertText('X', 25))]
     const editor = await merged(table, row, ['a', c => c.addColumnAfter()])
     expect(grid(editor)).toBe('a _ b c / _ _ X _ / d _ e f')

@@ -1,10 +1,11 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 import { proseMirror } from 'meldkit/editor/prosemirror'
 import { history } from 'prosemirror-history'
 import { EditorState, Plugin } from 'prosemirror-state'
 import { CellSelection } from 'prosemirror-tables'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { kit, listSchema } from './prosemirror-editors'
 import { client, exchange, startOf, tick } from './prosemirror-support'
 
@@ -16,7 +17,7 @@ async function pair(content: string) {
   return { a, one, two }
 }
 
-test('remote edits are steps that delete no text', async () => {
+test('remote edits are steps that delete no text', slow, async () => {
   const { one, two } = await pair('<p>abcd</p><ul><li>efgh</li></ul><p>end</p>')
   const lost: string[] = []
   two.on('transaction', ({ transaction: { steps, docs } }) => {
@@ -58,7 +59,7 @@ test('stored marks, a selected node and its element survive remote edits', async
   expect(two.view.dom.querySelector('img')).toBe(image)
 })
 
-test('a caret and a cell selection stay in their empty cell', async () => {
+test('a caret and a cell selection stay in their empty cell', slow, async () => {
   const { one, two } = await pair('<table><tr><td></td><td></td><td></td></tr></table>')
   two.commands.setTextSelection(8)
   one.chain().setTextSelection(4).addColumnAfter().run()
@@ -70,7 +71,7 @@ test('a caret and a cell selection stay in their empty cell', async () => {
   expect(two.state.selection.toJSON()).toEqual({ type: 'cell', anchor: 14, head: 18 })
 })
 
-test('the trailing paragraph is stored once a user types in it', async () => {
+test('the trailing paragraph is stored once a user types in it', slow, async () => {
   const { a, one, two } = await pair('<h1>a</h1>')
   expect([two.getHTML(), a.store.page.value.text]).toEqual(['<h1>a</h1><p></p>', 'a\n'])
   two.commands.setTextSelection(4)
@@ -95,7 +96,7 @@ test('only the author writes a transaction that a plugin appends, with its own a
   expect([one.binding.undo(), one.state.doc.textContent]).toEqual([true, '!'])
 })
 
-test('autolink ignores remote text', async () => {
+test('autolink ignores remote text', slow, async () => {
   const { a, one } = await pair('')
   a.append(['example.com '])
   await tick()
@@ -125,7 +126,7 @@ test('a filter blocks local edits, but not remote ones', async () => {
   expect([view.state.doc.textContent, a.store.page.value.text]).toEqual(['yes', 'yes'])
 })
 
-test('an edit from a listener of a remote update is written', async () => {
+test('an edit from a listener of a remote update is written', slow, async () => {
   const { a, one, two } = await pair('')
   two.once('update', () => two.commands.insertContentAt(1, 'b'))
   a.append(['a'])
@@ -133,7 +134,7 @@ test('an edit from a listener of a remote update is written', async () => {
   expect(one.getText()).toBe('ba')
 })
 
-test("the undo commands of Tiptap use the store's history", async () => {
+test("the undo commands of Tiptap use the store's history", slow, async () => {
   const a = await client('a')
   a.append(['tea'])
   const editor = a.tiptap()

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // How ProseMirror displays remote carets, and stored content that does not fit its schema.
 
 import { proseMirror } from 'meldkit/editor/prosemirror'

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 import { joinBackward, splitBlock } from 'prosemirror-commands'
 import { Schema } from 'prosemirror-model'

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The Quill binding in a DOM without layout. test/system/editors/ has the tests in a browser.
 
 import type { EditorOptions, TextHandle } from 'meldkit/edit'
@@ -8,6 +8,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { quillFormats } from '../../../src/edit/bindings/quill-formats'
 import { type Block, paragraph, type Values } from '../../../src/edit/blocks'
 import { lineOf } from '../../../src/edit/blocks-lines'
+import { slow } from '../../support/depth'
 import { endIn, foreign, type Spans } from '../../system/editors/support/documents'
 import { embed, end, mounted, sharedNote, storeWith, tick } from './dom-support'
 
@@ -110,7 +111,7 @@ test('an editor with few formats keeps those that it lacks', async () => {
   expect(spans()).toEqual([['axb', { comment: 7 }], ...foreign.slice(1)])
 })
 
-test('listeners receive each remote change once, as a small delta', async () => {
+test('listeners receive each remote change once, as a small delta', slow, async () => {
   const { note, receive } = await sharedNote('a\nb\nc\nd')
   const { quill } = bound(note)
   const events: unknown[] = []

@@ -1,5 +1,6 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // docs/recipes/editor-in-a-row.md, with CodeMirror and a rooms server.
+// @module-tag slow
 
 import { EditorView } from '@codemirror/view'
 import { undoOf } from 'meldkit/edit'

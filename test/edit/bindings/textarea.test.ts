@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The textarea binding, which derives edits from the new value. Browser tests are in test/system/editors.
 
 import fc from 'fast-check'
@@ -7,6 +7,7 @@ import { editing } from 'meldkit/edit'
 import { bindTextarea } from 'meldkit/editor/textarea'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { fakeEditMenu, mounted, sharedNote } from './dom-support'
 
 async function bound(tag: 'textarea' | 'input', content: string) {
@@ -30,7 +31,7 @@ test('the caret decides which of several equal characters is new', async () => {
   expect(note.changesSince(version)).toEqual([{ retain: 1 }, { insert: 'a' }])
 })
 
-test('any value with any caret reaches the store', async () => {
+test('any value with any caret reaches the store', slow, async () => {
   const { note, input } = await bound('textarea', '')
   const values = fc.string({ unit: fc.constantFrom('a', 'b', '\n', '😀', '😁', '🈀'), maxLength: 5 })
   fc.assert(

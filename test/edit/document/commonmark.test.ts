@@ -1,4 +1,5 @@
 // The examples of the CommonMark specification, by John MacFarlane (CC BY-SA 4.0), from the package commonmark-spec.
+// @module-tag slow
 
 // @ts-expect-error The package has no types.
 import spec from 'commonmark-spec'
@@ -6,7 +7,6 @@ import markdownIt from 'markdown-it'
 import { getHtml } from 'meldkit/document/html'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { meaningOf } from './meaning'
 import { pageOf } from './support'
 
@@ -19,7 +19,7 @@ const changed = [
 /** Only Markdown keeps the unusual names of their languages. */
 const changedInHtml = [34, 144]
 
-test('the examples of CommonMark keep their meaning, and a second round trip changes nothing', slow, async () => {
+test('the examples of CommonMark keep their meaning, and a second round trip changes nothing', async () => {
   const plain = markdownIt('commonmark').enable(['table', 'strikethrough'])
   expect(spec.tests).toHaveLength(652)
   for (const { number, markdown, html } of spec.tests) {

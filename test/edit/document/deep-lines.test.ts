@@ -1,4 +1,5 @@
 // The block of a line in over 21 containers is written as a whole.
+// @module-tag slow
 
 import { causal, richDocument } from 'meldkit'
 import { getHtml, setHtml } from 'meldkit/document/html'

@@ -1,8 +1,9 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 import { generateJSON } from '@tiptap/core'
 import { getProseMirror } from 'meldkit/document/prosemirror'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { imported } from './html-support'
 import { extensions, schema } from './support'
 
@@ -37,7 +38,7 @@ test.each([
   ['vertical-align: -1px', ''],
   ['mso-text-raise: -3.0pt', 'subscript'],
   ['position: relative; top: -.5em; font-size: 75%', 'superscript'],
-])('the style %j gives the marks %j, in an attribute and in a style sheet', async (style, marks) => {
+])('the style %j gives the marks %j, in an attribute and in a style sheet', slow, async (style, marks) => {
   expect(await marksOfX(`<span style="${style}">x</span>`)).toBe(marks)
   expect(await marksOfX(`<style><!-- span.c1 {${style}} --></style><span class="c0 c1">x</span>`)).toBe(marks)
 })
@@ -79,7 +80,7 @@ test.each([
   ...['normal', 'bold', 'bolder', '400', '500', '700'].map(weight => `font-weight:${weight}`),
   ...['font-style:italic', 'font-style:normal'],
   ...['underline', 'line-through', 'underline line-through', 'none'].map(line => `text-decoration:${line}`),
-])('%s is read as in Tiptap', async style => {
+])('%s is read as in Tiptap', slow, async style => {
   const span = `a<span style="${style}">b</span>`
   // Tiptap ends bold for the weight 400, but not for its name.
   const outer = style === 'font-weight:normal' ? '' : `<p><b><i><u><s>${span}</s></u></i></b></p>`

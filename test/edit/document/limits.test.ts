@@ -11,6 +11,7 @@ import { lineOf } from '../../../src/edit/blocks-lines'
 import { squared } from '../../../src/edit/blocks-tables'
 import { linesIn, type Tree } from '../../../src/edit/blocks-tree'
 import { fittedTables } from '../../../src/edit/document/table-layout'
+import { slow } from '../../support/depth'
 import { linesAt, pageOf, pageWith, schema } from './support'
 
 const html = (source: () => string) => (page: TextHandle) => setHtml(page, source())
@@ -54,7 +55,7 @@ test.each([
   ['a huge grid', 'table positions', html(() => `<table>${'<td>'.repeat(2300)}${'<tr><td>'.repeat(2300)}`)],
   ['many gaps', 'gaps', html(() => `<table>${'<td><td rowspan=999>'.repeat(100)}${'<tr><td>'.repeat(100)}`)],
   ['a table that the Markdown parser would cut', '65,000 omitted cells', markdown(() => sparse(400, 400))],
-])('%s: the error names the limit, and nothing changes', async (_, limit, set) => {
+])('%s: the error names the limit, and nothing changes', slow, async (_, limit, set) => {
   const page = await pageOf('Kept')
   const { version } = editing(page)
   expect(() => set(page)).toThrow(
@@ -63,12 +64,12 @@ test.each([
   expect(editing(page).version).toBe(version)
 })
 
-test('every use of a long reference is an image', async () => {
+test('every use of a long reference is an image', slow, async () => {
   const page = await pageOf(`${'![a]\n\n'.repeat(5)}[a]: ${url}`)
   expect(getBlocks(page).map(block => block.attrs.src === url)).toEqual(Array(5).fill(true))
 })
 
-test('pipes in fenced code do not count as cells', async () => {
+test('pipes in fenced code do not count as cells', slow, async () => {
   expect(linesAt(await pageOf(`~~~\n${'|'.repeat(600_000)}\n~~~`))).toHaveLength(1)
 })
 
@@ -78,7 +79,7 @@ test('a few unclosed tags format all later paragraphs', async () => {
   expect(getMarkdown(page)).toContain('***z***')
 })
 
-test('edited lines keep their text among hundreds of new ones', async () => {
+test('edited lines keep their text among hundreds of new ones', slow, async () => {
   const page = await pageOf(each(20, i => `line n${i} is old\n\n`))
   const { version } = editing(page)
   setMarkdown(
@@ -104,7 +105,7 @@ describe('tables', () => {
     ['<td rowspan=9999>a<td colspan=50>t<tr><td>b<td>c', 'a t2/b c'],
     ['<td colspan=2>a<tr><td colspan=2>b', 'a2/b2'],
     ['<td>a<td>b<td>c<tr><td>d', 'a b c/d _ _'],
-  ])('%s has the layout %s, and setting it again writes nothing', async (rows, layout) => {
+  ])('%s has the layout %s, and setting it again writes nothing', slow, async (rows, layout) => {
     const page = await pageWith()
     setHtml(page, `<table>${rows}`)
     const { version } = editing(page)

@@ -1,4 +1,5 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
+// @module-tag slow
 
 // Users edit Markdown's extensions in editors that do not know them.
 

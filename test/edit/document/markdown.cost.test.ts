@@ -1,4 +1,5 @@
 // The steps for Markdown's extensions grow in proportion to the input.
+// @module-tag slow
 
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { expect, test } from 'vitest'

@@ -3,6 +3,7 @@
 import { getHtml, setHtml } from 'meldkit/document/html'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { pageOf, pageWith } from './support'
 
 const kept = [
@@ -31,7 +32,7 @@ const kept = [
   '999999998. a\n999999999. b',
 ]
 
-test.each(kept)('%j is kept, also from a Windows file and through HTML', async text => {
+test.each(kept)('%j is kept, also from a Windows file and through HTML', slow, async text => {
   const source = `${text}\n`
   const page = await pageOf(`\ufeff${source.replaceAll('\n', '\r\n')}`)
   expect(getMarkdown(page)).toBe(source)

@@ -1,4 +1,5 @@
 // Laws of the conversions, on generated documents. No test of this file has a DOM.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { getHtml, setHtml } from 'meldkit/document/html'
@@ -6,13 +7,12 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { type DefaultTreeAdapterMap, parseFragment } from 'parse5'
 import { describe, expect, test } from 'vitest'
 import { isScriptUrl } from '../../../src/edit/blocks'
-import { slow } from '../../support/depth'
 import { contentOf, extendedBlocks, formats, knownBlocks, linesAt, pageWith, storedBlocks } from './support'
 
 const documents = storedBlocks.map(contentOf)
 const extended = extendedBlocks.map(contentOf)
 
-test.each(formats.slice(0, 2))("$name keeps Markdown's extensions, however they were edited", slow, ({ get, set }) =>
+test.each(formats.slice(0, 2))("$name keeps Markdown's extensions, however they were edited", ({ get, set }) =>
   fc.assert(
     fc.asyncProperty(extended, async content => {
       const [page, copy] = [await pageWith(content), await pageWith()]
@@ -25,26 +25,24 @@ test.each(formats.slice(0, 2))("$name keeps Markdown's extensions, however they 
 )
 
 describe.each(formats)('$name', ({ name, get, set }) => {
-  test('setting what was read writes nothing', slow, () =>
+  test('setting what was read writes nothing', () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const page = await pageWith(content)
         expect(set(page, get(page)).operation, get(page)).toBeUndefined()
       }),
-    ),
-  )
+    ))
 
-  test('a new document reads as it was set', slow, () =>
+  test('a new document reads as it was set', () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const [source, page] = [get(await pageWith(content)), await pageWith()]
         set(page, source)
         expect(get(page)).toBe(source)
       }),
-    ),
-  )
+    ))
 
-  test('an edited document reads as it was set', slow, () =>
+  test('an edited document reads as it was set', () =>
     fc.assert(
       fc.asyncProperty(knownBlocks, knownBlocks, knownBlocks, async (shared, older, newer) => {
         // In Tiptap's schema, code hides other marks. They are kept, so they show again without it.
@@ -58,10 +56,9 @@ describe.each(formats)('$name', ({ name, get, set }) => {
         set(page, source)
         expect(get(page)).toBe(source)
       }),
-    ),
-  )
+    ))
 
-  test('a new paragraph leaves all stored text and marks alone', slow, () =>
+  test('a new paragraph leaves all stored text and marks alone', () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const page = await pageWith([['First\n'], ...content])
@@ -70,8 +67,7 @@ describe.each(formats)('$name', ({ name, get, set }) => {
         set(page, get(await pageWith([['New\nFirst\n'], ...content])))
         expect(spans(), name).toEqual([{ text: 'New', marks: {} }, ...before])
       }),
-    ),
-  )
+    ))
 })
 
 const oneOf = (...names: string[]) => new RegExp(`^(${names.join('|')})$`)
@@ -103,7 +99,7 @@ test('hostile text adds no element, attribute or script URL to the HTML', () =>
     fc.asyncProperty(fc.oneof(documents, extended), async content => expectSafe(getHtml(await pageWith(content)))),
   ))
 
-test('malformed stored values are read safely, and kept', slow, () => {
+test('malformed stored values are read safely, and kept', () => {
   const names = ['level', 'language', 'start', 'checked', 'colspan', 'rowspan', 'align', 'src', 'alt', 'href', 'title']
   const value = fc.oneof(fc.jsonValue({ maxDepth: 1 }), fc.constantFrom('" onload="a', ['javascript:a'], 3, '/a'))
   const attrs = fc.dictionary(fc.constantFrom(...names), value, { noNullPrototype: true })
@@ -135,7 +131,7 @@ test('malformed stored values are read safely, and kept', slow, () => {
   )
 })
 
-test('any text is valid Markdown and HTML', slow, () => {
+test('any text is valid Markdown and HTML', () => {
   const parts = [
     '<table>',
     '<tr>',

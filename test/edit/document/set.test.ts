@@ -10,6 +10,7 @@ import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { Schema } from 'prosemirror-model'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { type Content, formats, linesAt, pageOf, pageWith, schema } from './support'
 
 const sample = `# Trip
@@ -64,7 +65,7 @@ test.each([
   ['```js{1,3}\na\n```', '```js{1,3}\na\n```\n'],
   ['<https://a.b/c%20d>', '[https://a.b/c%20d](https://a.b/c%20d)\n'],
   ['![a\nb](/c "d\ne")', '![a b](/c "d e")\n'],
-])('the Markdown %j reads as %j', async (source, expected) => {
+])('the Markdown %j reads as %j', slow, async (source, expected) => {
   expect(getMarkdown(await pageOf(source))).toBe(expected)
 })
 
@@ -105,7 +106,7 @@ test.each([
   ['merged columns', '<th colspan=2>a<tr><td>b<td>c'],
   ['merged rows', '<th rowspan=2>a<th>b<tr><td>c'],
   ['a space at the end of a cell', '<th><p>a </p>'],
-])('a table with %s stays HTML in Markdown', async (_, cells) => {
+])('a table with %s stays HTML in Markdown', slow, async (_, cells) => {
   const page = await pageWith()
   setHtml(page, `<table><tr>${cells}</table>`)
   expect(getMarkdown(page)).toBe(`${getHtml(page)}\n`)
@@ -184,7 +185,7 @@ describe.each(formats)('$name', ({ get, set }) => {
     ['- Item 1\n- Item 2\n- Item 3', '- Item 1\n- Item 3', '', 7],
     ['```\na\nb\nc\n```', '```\na\nx\nb\nc\n```', 'x\n', 0],
     [grid(['', 'x', '40', '50']), grid(['x', '', '41', '51']), 'x11', 3],
-  ])('%j becomes %j by inserting %j and deleting %i', async (older, newer, inserted, deleted) => {
+  ])('%j becomes %j by inserting %j and deleting %i', slow, async (older, newer, inserted, deleted) => {
     const page = await pageOf(`${older}\n\nEnd`)
     const { version } = editing(page)
     set(page, await sourceOf(`${newer}\n\nEnd`))
@@ -194,7 +195,7 @@ describe.each(formats)('$name', ({ get, set }) => {
     expect(changes.reduce((sum, step) => sum + ('delete' in step ? step.delete : 0), 0)).toBe(deleted)
   })
 
-  test('cells keep their ids', async () => {
+  test('cells keep their ids', slow, async () => {
     const page = await pageOf(grid(['', '', '', '']))
     const blocks = () => linesAt(page).map(line => line.block)
     const before = blocks()

@@ -1,10 +1,10 @@
 // A write with a version follows the laws for concurrent edits, whichever side is the script.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { editing } from 'meldkit/edit'
 import { expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { linesAt, pageOf } from './support'
 
 async function merged(base: string, user: string, script: string) {
@@ -36,7 +36,7 @@ test.each([
   expect(getMarkdown(await merged(base, other, one))).toBe(`${expected}\n`)
 })
 
-test('new text stays, and never enters another block', slow, () => {
+test('new text stays, and never enters another block', () => {
   const edits = fc.array(fc.constantFrom('keep', 'delete', 'type', 'add', 'restyle'), { minLength: 4, maxLength: 4 })
   const sourceOf = (prefix: string, kinds: readonly string[], side: string) =>
     `${kinds

@@ -1,5 +1,6 @@
+// @vitest-environment dom
 // An imported document shows what the editor showed with its Yjs binding.
-// @vitest-environment happy-dom
+// @module-tag slow
 
 import { prosemirrorJSONToYDoc, yXmlFragmentToProseMirrorRootNode } from '@tiptap/y-tiptap'
 import fc from 'fast-check'

@@ -6,6 +6,7 @@ import { importYjs } from 'meldkit/import/yjs'
 import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import * as Y from 'yjs'
+import { slow } from '../../support/depth'
 import {
   docWith,
   element,
@@ -33,7 +34,7 @@ test.each<[string, unknown, unknown, string[]]>([
   ['bytes', [Uint8Array.of(1)], [Uint8Array.of(1)], []],
   ['an object that looks like bytes', { $bytes: 'AQ' }, { $bytes: 'AQ' }, []],
   ['a lone surrogate', { '\ud800': 'a\udc00😀' }, { '\ufffd': 'a\ufffd😀' }, []],
-])('%s is imported, with or without a listener', async (_, value, expected, reports) => {
+])('%s is imported, with or without a listener', slow, async (_, value, expected, reports) => {
   for (const source of formsOf(valueDoc(value))) {
     const { store, dropped } = await imported(source)
     expect([store.values.value.get('a'), dropped]).toStrictEqual([expected, reports])
@@ -56,7 +57,7 @@ test('a Y.Doc keeps the values that its update would lose', async () => {
   expect(dropped).toEqual(['class values.a.2', 'bigint page.0.note.id'])
 })
 
-test('any value becomes its JSON, with one report for each difference', async () => {
+test('any value becomes its JSON, with one report for each difference', slow, async () => {
   const odd = [undefined, NaN, Infinity, -Infinity]
   const key = fc.constantFrom('a', '', '__proto__', 'constructor', 'toJSON', 'length', '$bytes')
   const value = fc.anything({ key, maxDepth: 3, values: [fc.constantFrom(...odd, null, -0, 1.5, '', 'AQ', false)] })
@@ -149,7 +150,7 @@ test('renamed fields and initial content pass the trial of both changes', async 
   await store.close()
 })
 
-test('a photo of 5 MB and 100 levels are imported', async () => {
+test('a photo of 5 MB and 100 levels are imported', slow, async () => {
   const src = `data:image/png;base64,${'A'.repeat(5e6)}`
   const { store } = await imported(fragmentDoc([quoted(100), element('image', [], { src })]))
   expect(getBlocks(store.page)[1]?.attrs.src === src).toBe(true)
@@ -166,7 +167,7 @@ test.each<[string, () => Y.Doc, Parameters<typeof emptyStore>[0]?]>([
   ['500,000 lines', () => textDoc([{ insert: '\n'.repeat(5e6) }])],
   ['fieldBytesMax', () => itemDoc('a'.repeat(2e5)), { limits: { fieldBytesMax: 1e5 } }],
   ['"items"', () => itemDoc('a'.repeat(2e6)), { connections: { messageBytesMax: 2 ** 20 } }],
-])('input beyond a limit changes no field: %s', async (message, make, options) => {
+])('input beyond a limit changes no field: %s', slow, async (message, make, options) => {
   const doc = make()
   doc.getMap('values').set('a', 1)
   const store = await emptyStore(options)
@@ -179,7 +180,7 @@ test('an update beyond 64 MiB is not decoded', async () => {
   await expect(imported(new Uint8Array(2 ** 26 + 1))).rejects.toThrow('64 MiB')
 })
 
-test('a damaged update is imported, or refused without a change', async () => {
+test('a damaged update is imported, or refused without a change', slow, async () => {
   const doc = new Y.Doc()
   doc.clientID = 1
   doc.getXmlFragment('page').push([table(1, 2), words([{ insert: 'a', attributes: { link: { href: null } } }])])

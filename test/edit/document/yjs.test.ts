@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 
 import { Editor, Extension, Mark, Node } from '@tiptap/core'
 import { prosemirrorJSONToYDoc, ySyncPlugin } from '@tiptap/y-tiptap'

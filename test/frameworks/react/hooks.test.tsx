@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The values that hooks return, and how often they render.
 
 import { StrictMode, useState } from 'react'
@@ -8,6 +8,7 @@ import { inProcessHub } from '../../../src/adapters/transport/in-process'
 import type { Live } from '../../../src/frameworks/react/index'
 import { useDatum, useField, useStatus, useView } from '../../../src/frameworks/react/index'
 import { systemClock } from '../../../src/runtime/platform'
+import { slow } from '../../support/depth'
 import { doing, openShop, type ShopStore, show, type } from './support'
 
 /** A component that shows a hook's result, and remembers each one. */
@@ -48,7 +49,7 @@ const change = (shop: ShopStore, ...items: string[]) => {
 }
 
 describe('useField', () => {
-  test('shows local and remote changes', async () => {
+  test('shows local and remote changes', slow, async () => {
     const [shop, other] = [await openShop(), await openShop('page-2')]
     const { text } = await show(watching(() => useField(shop.likes)).node)
     expect(text()).toBe('0')
@@ -197,7 +198,7 @@ describe('useField', () => {
     expect(likes.seen).toEqual([0])
   })
 
-  test('a bounded read renders when it becomes stale, and not while it only ages', async () => {
+  test('a bounded read renders when it becomes stale, and not while it only ages', slow, async () => {
     const hub = inProcessHub({ reconnectMs: 2 })
     const members = ['a', 'b']
     let sleptMs = 0

@@ -1,5 +1,6 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Strong data and permissions in components.
+// @module-tag slow
 
 import { StrictMode } from 'react'
 import { test } from 'vitest'

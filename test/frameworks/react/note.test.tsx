@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The textarea of examples/vite/note.tsx.
 
 import { StrictMode } from 'react'

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Server rendering of examples/next/, where only the browser has a store. test/system/browser/react.test.ts covers the
 // browser.
 

@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // `useOutcome`: pending, finished, repeated and aborted reads.
 
 import { Component, type ReactNode, StrictMode } from 'react'

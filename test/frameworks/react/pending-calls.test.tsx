@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The pending calls of actions in a component.
 
 import { renderToString } from 'react-dom/server'
@@ -7,11 +7,12 @@ import { z } from 'zod'
 import { memoryStorage } from '../../../src/adapters/storage/memory'
 import { usePendingCalls } from '../../../src/frameworks/react/index'
 import { action, actionsOf, callsOf } from '../../../src/store/index'
+import { slow } from '../../support/depth'
 import { doing, openShop, Shop, show, shows } from './support'
 
 const actions = actionsOf(Shop)({ add: action(z.string(), ({ edit }, item) => edit.cart.add(item)) })
 
-test('a call is shown until it has its result, and other changes cause no render', async () => {
+test('a call is shown until it has its result, and other changes cause no render', slow, async () => {
   const storage = memoryStorage()
   const shop = await openShop('page-1', { actions, storage })
   const calls = callsOf<typeof actions>(shop)

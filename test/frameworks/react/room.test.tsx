@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // `useRoom` under StrictMode, a router, Suspense and an error boundary.
 
 import { useField, useRoom, useStatus } from 'meldkit/react'
@@ -7,6 +7,7 @@ import type { StoreStatus } from 'meldkit/store'
 import { Component, type ReactNode, StrictMode, Suspense, startTransition, useState } from 'react'
 import { afterEach, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { type AloneClient, aloneClient } from '../../rooms/client/alone'
+import { slow } from '../../support/depth'
 import { doing, html, show, shows } from './support'
 
 // The hooks of `./support` run only in the first file of a process that imports it.
@@ -53,7 +54,7 @@ const page = (children: ReactNode) => (
 
 const click = ({ element }: { element: HTMLElement }) => doing(() => element.querySelector('button')?.click())
 
-test('it suspends, opens each room once, and closes a room after the router has left it', async () => {
+test('it suspends, opens each room once, and closes a room after the router has left it', slow, async () => {
   const { client, pass, started, connected, list } = aloneClient()
   let navigate: (name: string) => void = () => {}
   function Router() {

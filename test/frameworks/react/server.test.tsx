@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Hydration matches the server's HTML, even if the browser's store has newer data.
 
 import { eventual, lwwMap } from 'meldkit'

@@ -1,5 +1,6 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // A component on a client of `testRooms`.
+// @module-tag slow
 
 import { useField } from 'meldkit/react'
 import { callsOf } from 'meldkit/store'

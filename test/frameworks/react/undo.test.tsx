@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // Undo and redo buttons.
 
 import { expect, test } from 'vitest'

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { callsCode } from '../../../src/guarantees/runtimes'
 import { contextBehind } from '../../../src/runtime/context'
+import { slow } from '../../support/depth'
 import { A1, callsTo, queue, type Shop, schema, type World, withShop } from './shop'
 import { openTab } from './tabs'
 
@@ -26,6 +27,7 @@ describe('a call sees the changes before it, and none after it', () => {
     ['made offline with a deadline', false, { deadline: '30s' }],
   ] as const)(
     'if it is %s',
+    slow,
     withShop(async (shop, _, isOnline, options) => {
       const server = await shop.server()
       if (!isOnline) shop.hub.cut('ann', 'server')
@@ -117,6 +119,7 @@ describe('later changes pass a queued call', () => {
 
   test(
     'until the server accepts its loss',
+    slow,
     withShop(async shop => {
       const before = await shop.server()
       const ann = await shop.client('ann')
@@ -135,6 +138,7 @@ describe('later changes pass a queued call', () => {
 
   test(
     'while the server runs without its actions',
+    slow,
     withShop(async shop => {
       const before = await shop.server()
       const ann = await shop.client('ann')

@@ -2,6 +2,7 @@
 
 import type { Rejection } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { A1, callsTo, queue, type World, withShop } from './shop'
 import { openTab } from './tabs'
 
@@ -27,6 +28,7 @@ async function listen(shop: World): Promise<Rejection[]> {
 
 test(
   'a failure after a reload is reported once',
+  slow,
   withShop(async shop => {
     await queueOffline(shop)
     expect([await listen(shop), await listen(shop)]).toMatchObject([[taken], []])

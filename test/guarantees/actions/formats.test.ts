@@ -18,6 +18,7 @@ import {
 import { type Schedule, withItem, withoutFirst } from '../../../src/guarantees/actions/schedule'
 import type { MessageCodec } from '../../../src/protocol/wire/node-message'
 import { type Codecs, decodeMessage, encodeMessage } from '../../../src/protocol/wire/wire'
+import { slow } from '../../support/depth'
 import { A1, callsTo, contentOf, queue, withShop } from './shop'
 
 const codecs: Codecs = name => ({ actions: actionsCodec, calls: callsCodec })[name] as MessageCodec | undefined
@@ -73,7 +74,7 @@ test('arguments of any shape stay encoded, and weigh what they did for their cal
   )
 })
 
-test('a damaged message is refused, or is one that can be written again', () => {
+test('a damaged message is refused, or is one that can be written again', slow, () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 })
   fc.assert(
     fc.property(fc.constantFrom(...messages), damage, fc.nat(), (message, flips, cut) => {
@@ -124,6 +125,7 @@ const pinned: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 test(
   'the first records of results, follow-ups and queued calls still open',
+  slow,
   withShop(async shop => {
     for (const [name, records] of Object.entries(pinned)) {
       const session = await shop.storageOf(name).open()

@@ -1,4 +1,5 @@
 // After any restore or copy, a customer has a seat or a refund. No follow-up runs twice in another room.
+// @module-tag slow
 
 import { eventual, pnCounter } from 'meldkit'
 import { action, actionsOf, callsOf } from 'meldkit/store'
@@ -11,7 +12,6 @@ import { callerOf, encodeRecord } from '../../../src/guarantees/actions/messages
 import { number } from '../../../src/protocol/wire/formats'
 import { decodeBackup, encodeBackup } from '../../../src/rooms/records'
 
-const slow = { tags: ['slow'] }
 const schema = { sold: eventual(pnCounter()), refunded: eventual(pnCounter()) }
 /** `via` lists the rooms that pass an order on, with null for the same room. `stamp` is replaced by the time. */
 const Order = z.object({
@@ -86,7 +86,7 @@ describe.each([
       { via: [null], stamp: 1, isTaken: true },
       { sold: 0, refunded: 1, errors: [] },
     ],
-  ])('ends the order %j as the first time', slow, async (args, expected) => {
+  ])('ends the order %j as the first time', async (args, expected) => {
     const { app, order, settle, books, stopFor } = await shop()
     const backup = await order('ann', args)
     await settle()
@@ -96,7 +96,7 @@ describe.each([
   })
 })
 
-test.each([false, true])('a room and its copy share the result of a chain (taken: %s)', slow, async isTaken => {
+test.each([false, true])('a room and its copy share the result of a chain (taken: %s)', async isTaken => {
   const { app, order, books } = await shop()
   await order('ann', { via: [null], isTaken })
   await app.server.copy('ann', 'copy')
@@ -104,7 +104,7 @@ test.each([false, true])('a room and its copy share the result of a chain (taken
     expect(await books(room)).toEqual({ sold: Number(!isTaken), refunded: Number(isTaken), errors: [] })
 })
 
-test.each(['agent', 'jazz'])('a restored target %s runs an old follow-up again, for one sale', slow, async target => {
+test.each(['agent', 'jazz'])('a restored target %s runs an old follow-up again, for one sale', async target => {
   const { app, order, settle, books, stopFor } = await shop()
   const before = await order(target, { count: 0 })
   const backup = await order('ann', { via: [target] })
@@ -115,7 +115,7 @@ test.each(['agent', 'jazz'])('a restored target %s runs an old follow-up again, 
   expect(await books('ann')).toEqual({ sold: 1, refunded: 0, errors: [] })
 })
 
-test('a call that a restored room runs again sells once, and its id in another room sells again', slow, async () => {
+test('a call that a restored room runs again sells once, and its id in another room sells again', async () => {
   const { app, order, settle, books } = await shop()
   const options = { operation: operationId(callerOf('ann', 4e12), 1) }
   const backup = await order('ann', { count: 0 })
@@ -126,7 +126,7 @@ test('a call that a restored room runs again sells once, and its id in another r
   expect(await books('ann')).toEqual({ sold: 2, refunded: 0, errors: [] })
 })
 
-test.each([{}, { via: [null, null] }])('a busy target refuses the forgotten order %j', slow, async args => {
+test.each([{}, { via: [null, null] }])('a busy target refuses the forgotten order %j', async args => {
   const { app, order, settle, books, stopFor } = await shop()
   const backup = await order('ann', args)
   await settle()
@@ -144,7 +144,7 @@ test.each([
   ['acknowledged', {}, 0],
   ['forgotten', {}, 35],
   ['scheduled under another id', { via: [null] }, 0],
-])('a follow-up that release b8cbf21 has %s does not run again', slow, async (_, args, days) => {
+])('a follow-up that release b8cbf21 has %s does not run again', async (_, args, days) => {
   const { app, order, settle, books, stopFor } = await shop()
   const spy = vi.spyOn(ids, 'childIds').mockReturnValue(({ atMs }) => operationId(callerOf('~q89lng-0', atMs), 1))
   onTestFinished(() => spy.mockRestore())

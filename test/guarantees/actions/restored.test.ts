@@ -3,6 +3,7 @@
 import { memoryStorage } from 'meldkit/storage/memory'
 import { callsOf, open } from 'meldkit/store'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 import { type actions, callsTo, queue, type Shop, schema, type World, withShop } from './shop'
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockImplementation(() => {}))
@@ -58,6 +59,7 @@ test.each([
 
 test.each(['changed', 'subscribed to'])(
   'a client that has %s a strong map stops it, and shows the restored rows after acceptLoss',
+  slow,
   withShop(async (shop, how) => {
     const { server, restore } = await withBackup(shop)
     const ann = await shop.client('ann')
@@ -81,6 +83,7 @@ test.each(['changed', 'subscribed to'])(
 
 test(
   'a viewer with an empty list of actions does not stop it, and follows it back',
+  slow,
   withShop(async shop => {
     shop.authorize = id => ({ user: { id }, write: true, actions: [] })
     const { server, restore } = await withBackup(shop)

@@ -176,7 +176,7 @@ describe('the list of rooms with scheduled follow-ups', () => {
     expect(await planned).toMatchObject({ kind: 'ok' })
   })
 
-  test('opens a room on time, also after a restart and a server without actions', async () => {
+  test('opens a room on time, also after a restart and a server without actions', slow, async () => {
     const { storage, keys } = disks()
     const first = await testRooms(schema, { ...asAnn, storage })
     await callsTo(await first.client('jazz')).plan([noteIn(60_000)])

@@ -1,6 +1,7 @@
 // A tab without the storage has the same guarantees for its calls as the first one.
 
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { A1, callsTo, queue, withShop } from './shop'
 import { openTab } from './tabs'
 
@@ -10,6 +11,7 @@ test.each([
   ['cut', 0],
 ])(
   'a queued call is ok only with its edits, if the socket of its tab is %s',
+  slow,
   withShop(async (shop, how, ms) => {
     let lagMs = 0
     await shop.server()

@@ -10,7 +10,7 @@ import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest
 import { z } from 'zod'
 import { callsCode } from '../../../src/guarantees/runtimes'
 import { storeContexts } from '../../../src/runtime/context'
-import { internal } from '../../support/depth'
+import { internal, slow } from '../../support/depth'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 
 const day = 24 * 60 * 60 * 1000
@@ -29,6 +29,7 @@ async function connected(shop: World) {
 describe('a call', () => {
   test(
     'changes strong, eventual and causal fields, which the caller has when it gets the result',
+    slow,
     withShop(async shop => {
       const { server, ann, calls } = await connected(shop)
       const sales = ['A1', 'A2', 'A3'].map(seat =>
@@ -45,6 +46,7 @@ describe('a call', () => {
 
   test(
     'that throws changes nothing, even in a batch with other calls',
+    slow,
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       const outcomes = await shop.wait(Promise.all([calls.buy(A1), calls.buy(A1), calls.hold(A1)]))
@@ -81,6 +83,7 @@ describe('a call', () => {
 
   test(
     'runs after the earlier changes of its caller, even a rejected one',
+    slow,
     withShop(async shop => {
       await shop.server({ rules: rulesOf(schema, { cart: ({ after }) => !after.has('gin') }) })
       const ann = await shop.client('ann')
@@ -167,6 +170,7 @@ describe('permissions', () => {
     [{ actions: ['buy'], read: ['cart'] }, true],
   ])(
     '%j allow buy: %s',
+    slow,
     withShop(async (shop, permissions, isAllowed) => {
       shop.authorize = id => ({ user: { id }, ...permissions })
       const { server, calls } = await connected(shop)
@@ -398,6 +402,7 @@ describe('without a connection', () => {
 
   test.each(['outcome', 'retry'])(
     'an unknown call that has run is found after a reload, by its %s',
+    slow,
     withShop(async (shop, how) => {
       const { server, calls } = await connected(shop)
       const { outcome } = await withLostResult(shop, () => calls.buy(A1))
@@ -496,6 +501,7 @@ describe('tabs', () => {
 
   test.each(['closes', 'stays'])(
     'a call that a tab without the storage has queued runs once, behind its changes, if that tab %s',
+    slow,
     withShop(async (shop, what) => {
       const { first, second } = await twoTabs(shop)
       second.cart.change(cart => cart.set('tea', 1))
@@ -577,6 +583,7 @@ describe('the storage of the server', () => {
 
   test(
     'fails and recovers without splitting or doubling a call',
+    slow,
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       shop.storageOf('server').failWith(new Error('The disk is full.'))
@@ -642,6 +649,7 @@ describe('the storage of the server', () => {
 
   test(
     'takes no more calls than its memory allows, and still runs its follow-ups',
+    slow,
     withShop(async shop => {
       const server = await shop.server({ limits: { storeBytesMax: 50_000 } })
       const calls = callsTo(await shop.client('ann'))
@@ -679,6 +687,7 @@ test(
 describe('a follow-up', () => {
   test.each([0, holdMs / 2, 2 * holdMs])(
     'runs once, at its time and with its user, if the server is down for %d ms',
+    slow,
     withShop(async (shop, downMs) => {
       const { calls } = await connected(shop)
       await shop.wait(calls.hold(A1))

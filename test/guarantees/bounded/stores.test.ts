@@ -4,6 +4,7 @@ import { bounded, eventual, lwwRegister, pnCounter } from 'meldkit'
 import { type Clock, open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { ownTime, storeGroup, until } from '../../store/support'
+import { slow } from '../../support/depth'
 
 const schema = {
   price: bounded(lwwRegister(0), { staleness: 200 }),
@@ -61,7 +62,7 @@ describe('a bounded field', () => {
     expect(await b.price.fresh({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 5 })
   })
 
-  test('keeps its identity until its kind or value changes, while its age keeps growing', async () => {
+  test('keeps its identity until its kind or value changes, while its age keeps growing', slow, async () => {
     const { clock, pass } = ownTime()
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a', { clock }), await open('b', { clock })]
@@ -82,7 +83,7 @@ describe('a bounded field', () => {
     expect(first.stalenessMs).toBeGreaterThan(1000)
   })
 
-  test('notifies listeners when it becomes stale, and when it is fresh again', async () => {
+  test('notifies listeners when it becomes stale, and when it is fresh again', slow, async () => {
     const { clock, pass } = ownTime()
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a', { clock }), await open('b', { clock })]

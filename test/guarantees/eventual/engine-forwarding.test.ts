@@ -1,4 +1,5 @@
 // Several servers that share a stream: which of them writes a change to it, and when.
+// @module-tag slow
 
 import { eventual, pnCounter } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
@@ -7,7 +8,6 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { decodePart } from '../../../src/guarantees/eventual/engine-chunks'
 import { ownTime } from '../../store/support'
-import { slow } from '../../support/depth'
 
 const schema = { likes: eventual(pnCounter()) }
 
@@ -56,7 +56,7 @@ test('a server writes a change of its client to the stream at once', async () =>
   await Promise.all([server.close(), client.close()])
 })
 
-test("a server's change is written once, and by another server if the first cannot write", slow, async () => {
+test("a server's change is written once, and by another server if the first cannot write", async () => {
   const { engine, written, openOne, pass } = await world()
   const way = cuttable(engine)
   const [a, b] = [await openOne('a', engine.relay()), await openOne('b', way.relay)]

@@ -1,4 +1,5 @@
 // A gap is reported while a store's publish is in flight, so its response arrives when the stream's content is unknown.
+// @module-tag slow
 
 import { eventual, pnCounter } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'

@@ -13,6 +13,7 @@ import {
   withTurn,
 } from '../../../src/guarantees/eventual/engine-turns'
 import { story, variants } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 
 const dotsOf = (writer: string) => ({ eventual: rangeContext(writer as never, 1, 1), causal: emptyContext() })
 
@@ -55,7 +56,7 @@ describe('turns', () => {
     expect(dueAt(9000, withOldHold(first, ann, 100))).toBe(11_000)
   })
 
-  test('two servers never decide about the same change within 2 s', () => {
+  test('two servers never decide about the same change within 2 s', slow, () => {
     const hold = fc.tuple(fc.nat(2), fc.constantFrom('ann', 'bob'), fc.nat(3000))
     const property = fc.property(fc.array(hold, { maxLength: 20, size: 'max' }), holds => {
       let [views, nowMs] = [[noTurns, noTurns, noTurns], 0]
@@ -98,6 +99,7 @@ test.each([
   [3, 1500],
 ])(
   'a client of %i servers gets a rejection although its connections last %i ms',
+  slow,
   story(true, async (w, servers: number, breakMs: number) => {
     const [, , schema] = variants[0]!
     const stream = w.relay()

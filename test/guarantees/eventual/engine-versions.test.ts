@@ -10,6 +10,7 @@ import { isLayoutPart, streamLayouts } from '../../../src/guarantees/eventual/en
 import { withBlobs } from '../../../src/protocol/wire/blobs'
 import { features } from '../../../src/store/features'
 import { planOf } from '../../../src/store/make-plan'
+import { slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const [title, likes] = [lwwRegister(''), eventual(pnCounter())]
@@ -72,6 +73,7 @@ test.each([100_000, 600])('snapshots of an old store keep unknown fields, with m
 
 test(
   'the description of a schema (its layout) survives trimming the stream',
+  slow,
   inVirtualTime(async time => {
     const { start, trim } = await world(time)
     const now = await start(second)
@@ -158,7 +160,7 @@ test(
   }),
 )
 
-test('a writer renews its layout in time, and an unused one is forgotten', () => {
+test('a writer renews its layout in time, and an unused one is forgotten', slow, () => {
   const begun = assembly()
   const layoutsOf = (schema: Schema) => streamLayouts(planOf(schema), begun, { messageBytesMax: 100_000 })
   const [gone, writer] = [layoutsOf(first), layoutsOf(second)]

@@ -127,7 +127,7 @@ test('changes made while the engine was away arrive when it is back', async () =
   await closeAll(stores)
 })
 
-test('a change above the message limit is split', async () => {
+test('a change above the message limit is split', slow, async () => {
   const engine = memoryEngine()
   const small = () => ({ ...engine.relay(), messageBytesMax: 2000 })
   const stores = await Promise.all(

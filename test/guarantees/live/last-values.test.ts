@@ -4,6 +4,7 @@ import { eventual, lwwMap, pnCounter, quorum, register, strong } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { browserIn } from '../../protocol/outbox/tabs/browser'
+import { slow } from '../../support/depth'
 import { inWorld, type World } from '../../support/world/world'
 
 const schema = {
@@ -143,14 +144,17 @@ test.each([
   }),
 )
 
-test.each([{ user: 'ann' }, { replica: 'ann:pc' }])('a signed-out tab gets no values from a tab with %o', naming =>
-  inWorld({}, async world => {
-    const { tab, line } = await shopIn(world)
-    const ann = await tab(naming)
-    ann.seats.subscribe(nothing)
-    await world.pass(500)
-    line.cut()
-    expect((await tab({ credentials: '' })).seats.value.kind).toBe('pending')
-    expect((await tab(naming)).seats.value.value?.size).toBe(2)
-  }),
+test.each([{ user: 'ann' }, { replica: 'ann:pc' }])(
+  'a signed-out tab gets no values from a tab with %o',
+  slow,
+  naming =>
+    inWorld({}, async world => {
+      const { tab, line } = await shopIn(world)
+      const ann = await tab(naming)
+      ann.seats.subscribe(nothing)
+      await world.pass(500)
+      line.cut()
+      expect((await tab({ credentials: '' })).seats.value.kind).toBe('pending')
+      expect((await tab(naming)).seats.value.value?.size).toBe(2)
+    }),
 )

@@ -28,6 +28,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
 
   test(
     'reaches members and clients, and is silent while nothing changes',
+    slow,
     withStores(async stores => {
       const [a, b] = await stores.openMembers()
       // Bounded fields cause messages too, so a client without a subscriber is the measure.
@@ -64,7 +65,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
   test.each([
     ['cut', 10],
     ['stall', 10_100],
-  ] as const)('is stale after a %s, and is read again on reconnecting', (fault, ms) =>
+  ] as const)('is stale after a %s, and is read again on reconnecting', slow, (fault, ms) =>
     withStores(async stores => {
       const server = await stores.open('a', { members: ['a'] })
       const page = await stores.open('page')
@@ -158,6 +159,7 @@ test.each(['disconnected', 'afterEvent'] as const)('the law notices a part witho
 
 test(
   'fields that are no registers are followed too',
+  slow,
   withStores(async stores => {
     const [a, b] = await stores.openMembers()
     follow(a.seats)

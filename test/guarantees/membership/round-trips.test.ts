@@ -44,7 +44,7 @@ const slownesses: readonly (readonly [string, Slowness])[] = [
   ['2 s to the server, 400 ms between members and a save of 700 ms', { clientMs: 2000, membersMs: 400, saveMs: 700 }],
 ]
 
-describe.each(slownesses)('with %s', (_, slowness) => {
+describe.each(slownesses)('with %s', slow, (_, slowness) => {
   test(
     'a new client changes and reads strong and quorum data without a deadline',
     withStores(async stores => {
@@ -89,6 +89,7 @@ test(
 
 test.each(['stock', 'motd'] as const)(
   'a disk that stalls beyond the default timeout does not end an operation on %s before its deadline',
+  slow,
   withStores(async (stores, field) => {
     const { client, disk } = await slowCluster(stores, { members: ['a'] })
     const kim = await client('kim')
@@ -103,6 +104,7 @@ test.each(['stock', 'motd'] as const)(
 
 test(
   'a link that becomes slow is measured by its late answers',
+  slow,
   withStores(async stores => {
     const { client, servers, far, between } = await slowCluster(stores, {})
     const kim = await client('kim')
@@ -125,6 +127,7 @@ test(
 
 test(
   'a member that slept does not take its pause for a round trip',
+  slow,
   withStores(async stores => {
     let sleptMs = 0
     const clock = { ...stores.clock, monotonicMs: () => stores.clock.monotonicMs() + sleptMs }
@@ -142,7 +145,7 @@ test(
   }),
 )
 
-describe('contention', () => {
+describe('contention', slow, () => {
   test(
     'members in three regions take turns',
     withStores(async stores => {

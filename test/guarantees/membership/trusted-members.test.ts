@@ -9,6 +9,7 @@ import { votersOf } from '../../../src/protocol/base/members'
 import type { AskName } from '../../../src/protocol/wire/node-message'
 import type { NodeMessage, NodeRequest } from '../../protocol/support/full-node'
 import { type Network, network } from '../../protocol/support/pair'
+import { slow } from '../../support/depth'
 
 const Board = struct({ tags: addWinsSet<string>() })
 const nobody: ChangeFilter = () => 'No.'
@@ -72,7 +73,7 @@ describe('a newer member list', () => {
     ['to nobody', [2, three, [], []]],
     ['to more than can decide', [2, three, Array.from({ length: 99 }, (_, i) => `n${i}`), []]],
     ['to what is no list of members', 'eve'],
-  ])('a client that may change the members does not change them %s', (_, members) => {
+  ])('a client that may change the members does not change them %s', slow, (_, members) => {
     const net = started(() => undefined)
     const row = { writer: 'eve', number: 1, result: null, version: 1, place: 1 }
     const value = { value: { members }, version: 1, places: 1, dropped: 0, rows: [row] }
@@ -85,7 +86,7 @@ describe('a newer member list', () => {
     expect(membersAt(net, 'ann')).toEqual(three)
   })
 
-  test('a member that was removed while it was away learns of it', () => {
+  test('a member that was removed while it was away learns of it', slow, () => {
     const net = started(nobody, [...three, 'dan'])
     net.cut.add('cy')
     changed(net, 'ann', ['dan'], ['cy'])
@@ -110,14 +111,14 @@ describe('a newer member list', () => {
     return net
   }
 
-  test('is trusted from a peer that may change members, after two missed changes', () => {
+  test('is trusted from a peer that may change members, after two missed changes', slow, () => {
     const net = missedTwo(({ from }) => (from === 'dan' ? undefined : 'No.'))
     net.dispatch('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
     expect(membersAt(net, 'cy')).toEqual(['cy', 'dan', 'eli'])
   })
 
-  test('is trusted from the members that the store was reopened with', () => {
+  test('is trusted from the members that the store was reopened with', slow, () => {
     const net = missedTwo(nobody)
     net.dispatch('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)

@@ -4,6 +4,7 @@ import { bounded, eventual, lwwRegister, quorum, register, session, strong } fro
 import { explain, type Topology } from 'meldkit/planner'
 import { expect, test } from 'vitest'
 import { msText, percentText } from '../../../src/guarantees/planner/number-text'
+import { slow } from '../../support/depth'
 
 const type = lwwRegister(0)
 const of = (field: Parameters<typeof explain>[0], part: Partial<Topology> = {}, afterMs = [0]) =>
@@ -35,7 +36,7 @@ test('a second user of a strong field adds a backoff of up to 10 ms and a prepar
   })
 })
 
-test('with R = W = 1, a read is fresh once the write arrives, and a lost disk loses writes', () => {
+test('with R = W = 1, a read is fresh once the write arrives, and a lost disk loses writes', slow, () => {
   const { staleness, crash, givesUp } = of(quorum(type, { read: 1, write: 1 }), oneLink, [0, 18, 20])
   expect(staleness.fresh.map(({ probability }) => probability)).toEqual([0, 0, 1])
   expect(staleness.freshAfterMs.p50).toBe(19)
@@ -60,7 +61,7 @@ test('a link applies in both directions', () => {
   expect([p50, p99]).toEqual([3, 3])
 })
 
-test('a topology has at most 64 members, with non-empty names and no link to themselves', () => {
+test('a topology has at most 64 members, with non-empty names and no link to themselves', slow, () => {
   const members = Array.from({ length: 65 }, (_, at) => `m${at}`)
   expect(of(quorum(type), { members: members.slice(1), ...oneLink }).split.larger.members).toBe(32)
   expect(() => of(eventual(type), { members })).toThrow('1 to 64 names')

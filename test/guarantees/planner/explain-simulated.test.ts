@@ -1,5 +1,5 @@
 // Compares the predictions of `explain` with simulated quorums and nodes.
-// @module-tag deep
+// @module-tag slow
 
 import {
   bounded,
@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { freshReads, networkMs } from '../../quorum/support/pbs'
-import { byDepth, isDeep, slow } from '../../support/depth'
+import { byDepth, isDeep } from '../../support/depth'
 import { calmRun, type TimedRequest } from './support'
 
 describe('quorum data: reads see a write as often as predicted, within three standard errors', () => {
@@ -40,13 +40,13 @@ describe('quorum data: reads see a write as often as predicted, within three sta
     // A probability near 1 needs many trials.
     ...(isDeep ? [[2, 1] as const] : []),
     [2, 2],
-  ])('R = %i and W = %i of 3', slow, (read, write) => {
+  ])('R = %i and W = %i of 3', (read, write) => {
     const field = quorum(register(0), { read, write })
     const { staleness } = explain(field, topology, { trials, afterMs: [0, 4, 10] })
     for (const at of staleness.fresh) expect(errors(read, write, at), JSON.stringify(at)).toBeLessThanOrEqual(3)
   })
 
-  test('a prediction for a different network fails the comparison', slow, () => {
+  test('a prediction for a different network fails the comparison', () => {
     const slower = { ...topology, latency: { kind: 'uniform', fromMs, toMs: 2 * toMs } } as const
     const field = quorum(register(0), { read: 1, write: 1 })
     const { staleness } = explain(field, slower, { trials, afterMs: [10] })
@@ -117,7 +117,7 @@ describe('eventual fields: changes arrive as soon as predicted', () => {
     ['seldom', 1, 200],
     ['while earlier changes are in flight', 50, byDepth(300, 800, 800)],
     ...(isDeep ? ([['all the time', 500, 1500]] as const) : []),
-  ])('%s', slow, (_, writesPerSecond, count) => {
+  ])('%s', (_, writesPerSecond, count) => {
     let atMs = 3000
     const requests = gaps(1000 / writesPerSecond, count).map((gap, number): TimedRequest => {
       atMs += gap
@@ -145,7 +145,7 @@ describe('eventual fields: changes arrive as soon as predicted', () => {
   })
 })
 
-test('bounded fields: the proven age is as predicted', slow, () => {
+test('bounded fields: the proven age is as predicted', () => {
   const [boundMs, count] = [1500, 300]
   const requests = Array.from({ length: count }, (_, at): TimedRequest => {
     // Spread the reads over the polling interval.

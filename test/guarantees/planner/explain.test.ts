@@ -22,6 +22,7 @@ import {
   weak,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 const data = {
   weak: weak(presence<number>()),
@@ -111,7 +112,7 @@ describe('a partition', () => {
     expect([larger.read, larger.write, smaller.read, smaller.write]).toEqual(['works', 'fails', 'works', 'fails'])
   })
 
-  test('does not affect a single member', () => {
+  test('does not affect a single member', slow, () => {
     for (const field of Object.values(data)) {
       const { larger, smaller } = of(field, { members: ['a'] }).split
       expect([larger.read, larger.write, smaller.members]).toEqual(['works', 'works', 0])

@@ -30,7 +30,7 @@ function byTree({ kind, lost, offline, both, moves, order, age, exact }: FieldAn
   return order === 'no' ? 'causal' : 'eventual'
 }
 
-test('every combination of answers gets the advice of the decision tree', () => {
+test('every combination of answers gets the advice of the decision tree', slow, () => {
   expect(all).toHaveLength(11 * 2 * 2 * 2 * 2 * 2 * 3 * 2)
   for (const answers of all) {
     const advice = recommend(answers)
@@ -81,7 +81,7 @@ describe('every declaration that is recommended', () => {
     }
   }
 
-  test.each([...declarations])('%s', (declaration, guarantee) => {
+  test.each([...declarations])('%s', slow, (declaration, guarantee) => {
     const entry: Readonly<Record<string, unknown>> = { ...meldkit }
     const code = declaration.replace(/<\w+>/g, '')
     const field = new Function(...Object.keys(entry), `return ${code}`)(...Object.values(entry))
@@ -99,7 +99,7 @@ describe('every declaration that is recommended', () => {
   })
 })
 
-test('lists a weaker and a stronger alternative with their drawbacks', () => {
+test('lists a weaker and a stronger alternative with their drawbacks', slow, () => {
   const order = Object.keys(guarantees)
   for (const answers of all) {
     const advice = recommend(answers)
@@ -140,7 +140,7 @@ test('the diagram in the guide matches the recommendation for each need', () => 
   }
 })
 
-test('rejects a missing or invalid answer', () => {
+test('rejects a missing or invalid answer', slow, () => {
   const some = all[0] as FieldAnswers
   expect(() => recommend({ ...some, lost: 'perhaps' as 'yes' })).toThrow(
     'expected lost to be one of yes, no, got "perhaps"',
@@ -148,7 +148,7 @@ test('rejects a missing or invalid answer', () => {
   expect(() => recommend({} as FieldAnswers)).toThrow('expected kind')
 })
 
-test('the weaker alternative is the next weaker guarantee that the field can have', () => {
+test('the weaker alternative is the next weaker guarantee that the field can have', slow, () => {
   const order = Object.keys(guarantees) as Guarantee[]
   let several = 0
   for (const answers of all) {

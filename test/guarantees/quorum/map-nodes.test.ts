@@ -16,7 +16,7 @@ import {
   node,
 } from '../../protocol/support/full-node'
 import { type Network, network, pairOf } from '../../protocol/support/pair'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 const options = { eventual: struct({}), causal: struct({}), strong: [], quorum: { seats: quorum(lwwMap<number>()) } }
 const all = ['ann', 'bob', 'cy']
@@ -43,7 +43,7 @@ function sizeAt(net: Network, name: string): number | undefined {
 
 const heldAt = (net: Network, name: string) => champGet(net.state(name).quorum.kept, 'seats')?.history.hash
 
-test('a member that always answers last sends each change once', () => {
+test('a member that always answers last sends each change once', slow, () => {
   const net = filled()
   net.latencyMs.set(pairOf('reader', 'cy'), 20)
   for (let i = 0; i < 20; i++) {
@@ -131,7 +131,7 @@ test('damaged changes never throw, and never reach a copy or a cache', () => {
   }
 })
 
-test('a damaged log never fails the start, but the member stops voting on it', () => {
+test('a damaged log never fails the start, but the member stops voting on it', slow, () => {
   const net = filled()
   net.ask('ann', sell('new'))
   const name = 'quorum/\u00010 seats'

@@ -5,7 +5,7 @@ import * as m from 'meldkit'
 import type { StoreOptions } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { diceFrom, seed } from '../../lab/check/support/dice'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { Hall, inHall, members, type World } from './maps'
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockImplementation(() => {}))
@@ -31,7 +31,7 @@ async function keysOnDisk(world: World, name: string, field: Name): Promise<stri
   return keys
 }
 
-describe('a reader', () => {
+describe('a reader', slow, () => {
   test(
     'gets the whole value from a change, and keeps the identity of other rows',
     { tags: ['slow'] },
@@ -135,6 +135,7 @@ test.each([true, false])(
 
 test(
   'the whole map is sent once, although the reader retries while it waits',
+  slow,
   inHall(async world => {
     const a = await world.open('a', sole)
     await world.fill(a.seats, size)
@@ -146,7 +147,7 @@ test(
   }),
 )
 
-describe.each(fields)('read repair of %s', field => {
+describe.each(fields)('read repair of %s', slow, field => {
   /** The reader has read the map. Then c misses two changes, and a is out of the reader's reach. */
   async function behind(world: World, options?: StoreOptions) {
     const [a] = await world.openMembers(options)
@@ -205,6 +206,7 @@ test(
 describe('the log', () => {
   test(
     'is replaced by snapshots, at a bounded cost for each change',
+    slow,
     inHall(async world => {
       const a = await world.open('a', sole)
       await world.fill(a.seats, size)
@@ -283,6 +285,7 @@ test(
 
 test(
   'rows keep the fields of a newer schema through the log of an older member',
+  slow,
   inHall(async world => {
     const title = m.lwwRegister('')
     const Old = { cards: m.quorum(m.orMap(m.struct({ title }))) }
@@ -318,6 +321,7 @@ const types: Record<string, readonly [m.AnyCrdt, Toggle]> = {
 
 test.each(Object.keys(types))(
   'every read of %s has all earlier changes, while stores reach changing majorities',
+  slow,
   inHall(async (world, name: string) => {
     const [type, toggle] = types[name]!
     const dice = diceFrom(seed)

@@ -12,6 +12,7 @@ import {
   withWrite,
 } from '../../../src/guarantees/recovery/report'
 import { type Stores, withStores } from '../../store/virtual-stores'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 import { storageWith, witnessOf } from '../actions/marks'
 
@@ -160,6 +161,7 @@ test(
 
 test.each(['missing', 'damaged', 'older than the report'])(
   'all fields stop if the list of stopped fields is %s',
+  slow,
   withShop(async ({ start, joinMistaken, stoppedFor }, how) => {
     const disk = memoryStorage()
     await start(disk)
@@ -175,6 +177,7 @@ test.each(['missing', 'damaged', 'older than the report'])(
 
 test(
   'a server with a stopped field takes no new member',
+  slow,
   withShop(async ({ start, join, joinMistaken, stoppedFor, wait }) => {
     const server = await start(memoryStorage())
     await joinMistaken('poll')

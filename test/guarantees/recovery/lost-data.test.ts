@@ -5,6 +5,7 @@ import type { Storage, StoreOptions } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { lostWrites } from '../../../src/core/base/protocol'
 import { type FullStore, members, type Stores, withStores } from '../../store/virtual-stores'
+import { slow } from '../../support/depth'
 
 let warnings: string[] = []
 beforeEach(() => {
@@ -78,6 +79,7 @@ const evident = {
 
 test.each(Object.entries({ ...silent, ...evident }))(
   'a member with %s does not vote until it has caught up',
+  slow,
   withStores(async (stores, _, storageOf) => {
     const scene = await afterFour(stores)
     const { b, c, reopen } = scene
@@ -106,6 +108,7 @@ test.each(Object.entries({ ...silent, ...evident }))(
 
 test.each(Object.entries(evident))(
   'a member with %s knows it without any other member, also after another restart',
+  slow,
   withStores(async (stores, _, storageOf) => {
     const scene = await afterFour(stores)
     const storage = await storageOf(scene)
@@ -148,6 +151,7 @@ describe('a restored member', () => {
 
   test(
     'is detected although its write counter has passed the one that its peers remember',
+    slow,
     withStores(async stores => {
       const { older, reopen } = await afterFour(stores)
       const storage = await storageWith(older)
@@ -164,6 +168,7 @@ describe('a restored member', () => {
 
   test(
     'that no peer can detect is stopped by catchUp',
+    slow,
     withStores(async stores => {
       const { older, reopen } = await afterFour(stores)
       stores.hub.cut('a', 'b')
@@ -180,6 +185,7 @@ describe('a restored member', () => {
 
 test(
   'a member that was killed in the middle of a write has lost nothing, and votes while another is away',
+  slow,
   withStores(async stores => {
     const { disks, reopen } = await afterFour(stores)
     const a = await reopen(disks.a)
@@ -198,6 +204,7 @@ test(
 
 test(
   'a clone and its original stop voting until one of them disconnects',
+  slow,
   withStores(async stores => {
     const disk = memoryStorage()
     const [a] = await stores.openMembers(name => ({ storage: name === 'a' ? disk : memoryStorage() }))
@@ -218,6 +225,7 @@ test(
 
 test(
   'two of three members that lost data wait for acceptLoss, and then keep what the third one has',
+  slow,
   withStores(async stores => {
     const [a, b, c] = await stores.openMembers()
     await set(stores, c, 4)

@@ -13,6 +13,7 @@ import {
   withWrite,
 } from '../../../src/guarantees/recovery/report'
 import { decodeMessage, encodeMessage } from '../../protocol/support/full-node'
+import { slow } from '../../support/depth'
 
 /** How many writes each start makes. */
 const starts = (maxLength: number) => fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength })
@@ -26,7 +27,7 @@ function historiesOf(writes: readonly number[], from = noWrites, firstInstance =
 }
 const lastOf = ({ lives }: typeof noWrites) => lives.at(-1) as Mark
 
-test('a history includes exactly the writes up to its own, after any number of starts', () => {
+test('a history includes exactly the writes up to its own, after any number of starts', slow, () => {
   fc.assert(
     fc.property(starts(20), writes => {
       const all = historiesOf(writes)
@@ -61,7 +62,7 @@ const report = fc.record(
   { noNullPrototype: true },
 )
 
-test('a report is read as it was written, and damaged bytes throw nothing but DecodeError', () => {
+test('a report is read as it was written, and damaged bytes throw nothing but DecodeError', slow, () => {
   fc.assert(
     fc.property(report, fc.nat(), fc.integer({ min: 1, max: 255 }), (written, at, bits) => {
       const message = { to: 'recovery', kind: 'ask', ...written } as const

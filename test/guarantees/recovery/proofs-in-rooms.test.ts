@@ -1,5 +1,6 @@
 // In rooms, a client that may only call actions can prove that its server was restored from a backup (see
 // `test/guarantees/actions/marks.ts`).
+// @module-tag slow
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, rooms } from 'meldkit/rooms'

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { secretRecord, sipHash } from '../../../src/guarantees/recovery/proofs'
 import { decodeReport, encodeReport, type Mark, noWrites, recoveryCodec } from '../../../src/guarantees/recovery/report'
 import { encodeMessage } from '../../../src/protocol/wire/wire'
+import { slow } from '../../support/depth'
 import { alterations, markIn, storageWith, witnessOf } from '../actions/marks'
 import { callsTo, type Shop, type World, withShop } from '../actions/shop'
 
@@ -32,6 +33,7 @@ async function returnMark(shop: World, mark: Mark, name = 'ann'): Promise<void> 
 
 test.each(['store.backup', 'a copy of the records'])(
   'a server restored from %s of its first start stops for a real mark, and for no altered one',
+  slow,
   withShop(async (shop, how) => {
     const first = await shop.server()
     await shop.pass(10)
@@ -65,6 +67,7 @@ test(
 
 test(
   'a real mark of the running instance stops a process that was restored from a memory snapshot',
+  slow,
   withShop(async shop => {
     // Equal clocks and random numbers give both servers the same start, as a snapshot of the memory does.
     function start() {
@@ -84,6 +87,7 @@ test(
 
 test.each(['missing', 'damaged'])(
   'a server whose secret is %s draws another one, and keeps that',
+  slow,
   withShop(async (shop, how) => {
     const first = await shop.server()
     await buy(shop, 'A1')
@@ -106,6 +110,7 @@ test.each(['missing', 'damaged'])(
 
 test(
   'the secret is in no frame and no export',
+  slow,
   withShop(async shop => {
     const transport = shop.hub.server('server')
     const frames: Uint8Array[] = []

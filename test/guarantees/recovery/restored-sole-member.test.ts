@@ -13,6 +13,7 @@ import {
 import { witnessedRecord } from '../../../src/guarantees/recovery/witnesses'
 import { encodeMessage } from '../../../src/protocol/wire/wire'
 import { type FullStore, type Stores, withStores } from '../../store/virtual-stores'
+import { slow } from '../../support/depth'
 
 let warnings: string[] = []
 beforeEach(() => {
@@ -74,7 +75,7 @@ async function shop(stores: Stores, permissions: Record<string, Permissions> = {
   }
 }
 
-describe('a restored sole member stops', () => {
+describe('a restored sole member stops', slow, () => {
   test.each(Object.entries(changes))(
     'when a client has changed %s since, and goes on after acceptLoss',
     withStores(async (stores, _, change) => {
@@ -240,6 +241,7 @@ describe('a sole member does not stop', () => {
 
   test.each(['after the first client', 'before any client'])(
     'for clients of any lost history that return after acceptLoss, called %s',
+    slow,
     withStores(async (stores, when) => {
       const { join, start, backup, restore, sell, away, back } = await shop(stores)
       const names = ['ann', 'bob', 'eve']
@@ -272,6 +274,7 @@ describe('a sole member does not stop', () => {
 
   test(
     'if it has no storage',
+    slow,
     withStores(async stores => {
       const { join, start, sell } = await shop(stores)
       const ann = await join('ann')

@@ -28,7 +28,7 @@ const throughCookie = (token: SessionToken): SessionToken => {
 }
 
 describe('a session', () => {
-  test('keeps at most 10,000 reads waiting for changes that do not exist', async () => {
+  test('keeps at most 10,000 reads waiting for changes that do not exist', slow, async () => {
     const { open } = world('a', 'b')
     const [a, b] = [await open('a'), await open('b', { members: ['b'], peers: [] })]
     const { token } = a.profile.change(profile => profile.set('name', 'Ann'))
@@ -42,7 +42,7 @@ describe('a session', () => {
     })
   })
 
-  test('reads its own write on another server, once it is there', async () => {
+  test('reads its own write on another server, once it is there', slow, async () => {
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     hub.cut('a', 'b')
@@ -112,7 +112,7 @@ describe('a session', () => {
     expect(there.kind === 'ok' && there.value.value.size).toBe(40)
   })
 
-  test('that got answers from two servers has seen what both had', async () => {
+  test('that got answers from two servers has seen what both had', slow, async () => {
     const { hub, open } = world('a', 'b', 'c')
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     for (const [one, other] of [

@@ -9,6 +9,7 @@ import type { ChangeFilter } from '../../../src/protocol/base/change-filter'
 import { ballotOf, noBallot } from '../../../src/quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../../src/quorum/protocols/cas-state'
 import { endedWith, requestName, type ScriptedNode, scriptedNode } from '../../quorum/support/scripted-node'
+import { slow } from '../../support/depth'
 
 type State = CasState<{ n: number }>
 
@@ -412,7 +413,7 @@ describe('the queue of clients', () => {
     expect(withoutHeartbeats(a.wait(5))).toEqual(at(5, prepares))
   })
 
-  test('stops its heartbeats without a majority, and drops its clients when the round fails', () => {
+  test('stops its heartbeats without a majority, and drops its clients when the round fails', slow, () => {
     const a = scriptedNode('a', 'abc', { peers: '' })
     wantsTurn(a, 'ann')
     expect(a.wait(2500).filter(line => line.endsWith('ann'))).toEqual(['50 queued > ann'])

@@ -4,6 +4,7 @@ import { eventual, pnCounter, presence, register, weak } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { test } from 'vitest'
+import { slow } from '../../support/depth'
 
 const schema = {
   where: weak(presence<number>(), { expire: 600 }),
@@ -15,7 +16,7 @@ const openOne = (engine: MemoryEngine, replica: string, options: Partial<StoreOp
 
 const shown = (store: Awaited<ReturnType<typeof openOne>>) => Object.fromEntries(store.where.value)
 
-test.concurrent('stores without peers see each other’s presence, and that one has left', async ({ expect }) => {
+test.concurrent('stores without peers see each other’s presence, and that one has left', slow, async ({ expect }) => {
   const engine = memoryEngine()
   const [a, b] = await Promise.all([openOne(engine, 'a'), openOne(engine, 'b')])
   a.where.change(edit => edit.set(1))

@@ -92,7 +92,7 @@ describe('a weak value', () => {
     for (const name of ['hub', 'ann', 'bob', 'cy']) expect(shown(net, name)).toEqual({})
   })
 
-  test('is forwarded only the first time in a full mesh', () => {
+  test('is forwarded only the first time in a full mesh', slow, () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
     const net = mesh(names)
     for (const name of names) publish(net, name, 0)
@@ -131,7 +131,7 @@ describe('a weak value', () => {
     expect([shown(net, 'bob'), shown(net, 'bob', 'spot')]).toEqual([{ ann: 'x' }, { ann: 9 }])
   })
 
-  test('is forwarded with those of many writers in one shared message', () => {
+  test('is forwarded with those of many writers in one shared message', slow, () => {
     const names = Array.from({ length: 30 }, (_, i) => `user ${i}`)
     const net = star(names)
     for (const name of names) publish(net, name, 0)
@@ -147,7 +147,7 @@ describe('a weak value', () => {
     expect(shown(net, 'user 7')).toEqual(Object.fromEntries(names.map(name => [name, { at: name }])))
   })
 
-  test('lasts while its writer refreshes it, with three or four messages per peer and expiry period', () => {
+  test('lasts while its writer refreshes it, with three or four messages per peer and expiry period', slow, () => {
     const net = mesh(['ann', 'bob'])
     publish(net, 'ann', 'hi')
     net.run(50)
@@ -238,7 +238,7 @@ describe('a writer that disconnects without notice', () => {
     expect(shown(net, 'bob', 'spot')).toEqual({ ann: 'there' })
   })
 
-  test('does not flicker when it reconnects in time', () => {
+  test('does not flicker when it reconnects in time', slow, () => {
     const net = star(['ann', 'bob'])
     publish(net, 'ann', 'hi')
     net.run(50)
@@ -262,7 +262,7 @@ describe('a writer that disconnects without notice', () => {
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name)).toEqual({ ann: 'hi' })
   })
 
-  test('stays while another peer is connected to it, and then disappears everywhere', () => {
+  test('stays while another peer is connected to it, and then disappears everywhere', slow, () => {
     const net = mesh(['ann', 'bob', 'cy'])
     for (const name of ['ann', 'bob', 'cy']) publish(net, name, 0)
     net.run(50)
@@ -283,7 +283,7 @@ describe('a writer that disconnects without notice', () => {
     expect(watch(net, 'bob', 'ann', 20_000)).not.toContain(false)
   })
 
-  test('does not flicker when it goes to another server', () => {
+  test('does not flicker when it goes to another server', slow, () => {
     const net = mesh(['one', 'two'], lasting)
     for (const name of ['ann', 'bob']) {
       net.skewMs.set(name, todayMs)

@@ -6,6 +6,7 @@ import { open, type Permissions, type Store, type StoreOptions } from 'meldkit/s
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
 import { preload } from '../../store/virtual-group'
+import { slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const bare = { likes: eventual(pnCounter()) }
@@ -33,7 +34,7 @@ async function network(time: VirtualTime, edges = ['a-server', 'b-server', 'c-se
 describe.each<[string, Schema]>([
   ['no weak field', bare],
   ['another weak field', older],
-])('a server with %s', (_, schema) => {
+])('a server with %s', slow, (_, schema) => {
   test(
     'forwards values and removals, also through a second server and to late clients',
     inVirtualTime(async time => {
@@ -122,6 +123,7 @@ describe.each<[string, Schema]>([
 
 test(
   'a field of another type disconnects nobody',
+  slow,
   inVirtualTime(async time => {
     const { start } = await network(time)
     const server = await start('server', { ...bare, here: weak(lwwRegister(0)) })

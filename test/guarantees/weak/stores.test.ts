@@ -6,6 +6,7 @@ import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test, vi } from 'vitest'
 import { closedAfterEach, ownTime, pause, settled, until } from '../../store/support'
+import { slow } from '../../support/depth'
 
 type Point = {
   readonly x: number
@@ -139,7 +140,7 @@ describe('one store', () => {
 })
 
 describe('several stores', () => {
-  test('see each other, and so does a store that joins later', async () => {
+  test('see each other, and so does a store that joins later', slow, async () => {
     const hub = inProcessHub()
     const { clock, pass } = ownTime()
     const ann = await enter('ann', { clock, peers: [hub.transport('ann')] })
@@ -171,7 +172,7 @@ describe('several stores', () => {
     }
   })
 
-  test('remove their presence on closing, and let it expire on disconnecting', async () => {
+  test('remove their presence on closing, and let it expire on disconnecting', slow, async () => {
     const hub = inProcessHub()
     const { clock, pass } = ownTime()
     const enterAs = (name: string) => enter(name, { clock, peers: [hub.transport(name)] })

@@ -1,4 +1,5 @@
 // Compares the searching checkers with brute force, on small random histories of every model.
+// @module-tag slow
 
 import { checkLinearizable, checkSequential, type History, type Verdict, versionStaleness } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'

@@ -72,7 +72,7 @@ describe('against the definition', () => {
   }
 })
 
-describe('against the reference implementation', () => {
+describe('against the reference implementation', slow, () => {
   test('longer random histories give the same verdicts at all levels', () => {
     const roll = dice(seed + 1)
     const violated = { CC: 0, CM: 0, CCv: 0 }
@@ -94,7 +94,6 @@ describe('against the reference implementation', () => {
 
   test.each(causalMutants.map(mutant => [mutant.name, mutant] as const))(
     'detects a faulty reference: %s',
-    slow,
     (_, mutant) => {
       const rules = { ...rightRules, ...mutant.broken }
       const roll = dice(seed + 2)

@@ -5,6 +5,7 @@ import { type History, historyHtml, type Operation, type Verdict } from 'meldkit
 import { describe, expect, test } from 'vitest'
 import { historyLayout } from '../../../src/lab/check/history-html'
 import { durationText, numberText } from '../../../src/lab/check/report-text'
+import { slow } from '../../support/depth'
 import { hostileTexts, outsideReferences, tagProblems } from '../../support/html'
 
 const base = { key: 'x', outcome: 'ok' } as const
@@ -77,7 +78,7 @@ describe('the page', () => {
     expect(document.querySelector('.op.failed title')!.textContent).toContain('dave')
   })
 
-  test('hostile names and values stay text', () => {
+  test('hostile names and values stay text', slow, () => {
     const hostile = hostileTexts.map(
       (text, at): Operation => ({
         ...base,

@@ -4,6 +4,7 @@ import { DecodeError, InvariantError } from 'meldkit'
 import { checkRegister, type History, historyRecorder, historyText, parseHistory } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { wellFormed } from '../../../src/lab/check/validation'
+import { slow } from '../../support/depth'
 import { diceFrom, seed } from './support/dice'
 import { randomHistory, runs } from './support/register-histories'
 
@@ -237,7 +238,7 @@ describe('events', () => {
   })
 })
 
-test('truncated or corrupted text is parsed or rejected cleanly', () => {
+test('truncated or corrupted text is parsed or rejected cleanly', slow, () => {
   const whole = historyText(randomHistory(diceFrom(5), { operations: 12, keys: 2 }))
   const dice = diceFrom(seed)
   for (let run = 0; run < runs; run++) {

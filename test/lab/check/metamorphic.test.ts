@@ -12,7 +12,7 @@ import {
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { removableGroups } from '../../../src/lab/check/shrink-history'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { type Dice, diceFrom, seed } from './support/dice'
 import { kindOf } from './support/kind'
 import { casRegister, type NaiveObject, naiveObjects, register } from './support/naive-objects'
@@ -52,11 +52,11 @@ function same(checks: readonly Check[], objects: readonly NaiveObject[], change:
 
 const all = [linearizable, sequential, staleness]
 
-test('the names of processes do not matter', () => {
+test('the names of processes do not matter', slow, () => {
   same(all, naiveObjects, history => history.map(one => ({ ...one, process: `z${one.process.length}${one.process}` })))
 })
 
-test('the origin and scale of time and the order of the list do not matter', () => {
+test('the origin and scale of time and the order of the list do not matter', slow, () => {
   same(all, naiveObjects, history =>
     history
       .map(({ call, return: end, ...rest }) =>
@@ -66,7 +66,7 @@ test('the origin and scale of time and the order of the list do not matter', () 
   )
 })
 
-test('renaming values other than the initial one does not matter', () => {
+test('renaming values other than the initial one does not matter', slow, () => {
   const renamed = (value: unknown): unknown =>
     Array.isArray(value) ? value.map(renamed) : typeof value === 'number' && value > 0 ? { is: [value] } : value
   same(all, [register, casRegister], history =>
@@ -78,11 +78,11 @@ test('renaming values other than the initial one does not matter', () => {
   )
 })
 
-test('failed operations do not matter', () => {
+test('failed operations do not matter', slow, () => {
   same(all, naiveObjects, history => history.filter(({ outcome }) => outcome !== 'failed'))
 })
 
-test('a history is linearizable when each key is; its staleness is that of the stalest key', () => {
+test('a history is linearizable when each key is; its staleness is that of the stalest key', slow, () => {
   each(naiveObjects, (object, history) => {
     const keys = ['k0', 'k1'].map(wanted => history.filter(({ key }) => key === wanted))
     const verdicts = keys.map(part => linearizable(object, part))
@@ -93,7 +93,7 @@ test('a history is linearizable when each key is; its staleness is that of the s
   })
 })
 
-test('widening an operation keeps a valid history valid', () => {
+test('widening an operation keeps a valid history valid', slow, () => {
   each(naiveObjects, (object, history, dice) => {
     const before = versionStaleness(object.model, history)
     if (before.kind !== 'ok') return
@@ -122,7 +122,7 @@ test('linearizable implies sequentially consistent, and is staleness of one vers
   })
 })
 
-test('registers of unique values: search and zones agree', () => {
+test('registers of unique values: search and zones agree', slow, () => {
   let value = 0
   const unique: NaiveObject = {
     ...register,
@@ -151,7 +151,7 @@ describe('removing a group of operations', () => {
       expect(kindOf(check(object, left))).toBe('ok')
     })
 
-  test('leaves a linearizable history linearizable', () => {
+  test('leaves a linearizable history linearizable', slow, () => {
     stays(({ model }, history) => checkLinearizable(model, history))
   })
 

@@ -60,13 +60,13 @@ describe('a register on a majority', () => {
   const weak = (bug?: AbdBug) => checked(abdScenario(bug), history => checkRegular(history, 'weak'))
   const disagreement = 'reads disagree on the order of writes'
 
-  test('is linearizable', () => expectRight(linearizable()))
+  test('is linearizable', slow, () => expectRight(linearizable()))
 
   test.each(isLong ? [...abdBugs, ...rareBugs] : abdBugs)('is not linearizable with the bug: %s', slow, bug => {
     expectFound(linearizable(bug), ['stale read', 'new-old inversion', 'two values alternate', disagreement])
   })
 
-  test('is regular, with one order of writes, when reads do not write back', () => {
+  test('is regular, with one order of writes, when reads do not write back', slow, () => {
     expectRight(writeOrder('a read does not write back'))
   })
 
@@ -82,7 +82,7 @@ describe('a register on a majority', () => {
   })
 })
 
-describe('a cache in front of a register', () => {
+describe('a cache in front of a register', slow, () => {
   const lagMaxUs = fetchedMs * 1000
   const stale = (bug?: CacheBug) => checked(cacheScenario(false, bug), history => checkTimeStaleness(history, lagMaxUs))
   const expiring = (bug?: CacheBug) =>
@@ -121,7 +121,7 @@ describe('notes that nodes send each other', () => {
     },
   })
 
-  test('converge', () => expectRight(converging(), rightSeeds / 8))
+  test('converge', slow, () => expectRight(converging(), rightSeeds / 8))
 
   test.each(['keeps notes in the order of arrival', 'keeps its own notes first'] as const)(
     'diverge when a node %s',
@@ -150,7 +150,7 @@ describe('notes that nodes send each other', () => {
     return undefined
   }
 
-  test('are durable once acknowledged', () => expect(firstLoss()).toBeUndefined())
+  test('are durable once acknowledged', slow, () => expect(firstLoss()).toBeUndefined())
 
   test.each(['acknowledges before it is persisted', 'takes over what it hears'] as const)(
     'are lost when a node %s',

@@ -9,10 +9,11 @@ import {
   setModel,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { hasHistories, type Recorded, registerRecords, storeRecords } from './support/histories'
 
 describe.skipIf(!hasHistories)('recorded histories', () => {
-  test('all 34 verdicts are right', () => {
+  test('all 34 verdicts are right', slow, () => {
     const wrong: string[] = []
     const check = (verdict: string, { name, isLinearizable }: Recorded) => {
       if (verdict !== (isLinearizable ? 'ok' : 'violation')) wrong.push(`${name}: ${verdict}`)
@@ -25,7 +26,7 @@ describe.skipIf(!hasHistories)('recorded histories', () => {
     expect(registers.length + stores.length).toBe(34)
   })
 
-  test('fifty clients: the illegal part is a fraction of the history, and illegal by itself', () => {
+  test('fifty clients: the illegal part is a fraction of the history, and illegal by itself', slow, () => {
     const { history } = storeRecords().find(({ name }) => name === 'c50-bad.txt') as Recorded
     const verdict = checkLinearizable(keyValueModel(), history)
     if (verdict.kind !== 'violation') throw new Error(verdict.kind)

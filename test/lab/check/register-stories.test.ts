@@ -16,6 +16,7 @@ import {
   verdictText,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { diceFrom, seed } from './support/dice'
 import { kindOf } from './support/kind'
 import { mustEqual, randomHistory, runs } from './support/register-histories'
@@ -188,7 +189,7 @@ describe('relations between verdicts', () => {
     })
   })
 
-  test('a history is as good as its worst key', () => {
+  test('a history is as good as its worst key', slow, () => {
     each(history => {
       const parts = ['x', 'y'].map(key => history.filter(operation => operation.key === key))
       for (const check of checks) mustEqual(check(history), parts.every(check), history)

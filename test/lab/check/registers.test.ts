@@ -1,4 +1,5 @@
 // Compares the register checkers with their definitions, by brute force on small histories.
+// @module-tag slow
 
 import {
   checkRegister,

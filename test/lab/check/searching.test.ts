@@ -16,6 +16,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { visited } from '../../../src/lab/check/search-tables'
 import { removableGroups } from '../../../src/lab/check/shrink-history'
+import { slow } from '../../support/depth'
 
 /** Builds an operation. An undefined output is omitted. */
 function did(who: string, name: string, given: unknown, call: number, end?: number, output?: unknown): Operation {
@@ -299,7 +300,7 @@ describe('models', () => {
   })
 })
 
-test('a full visited set may forget records, but has no false positives', () => {
+test('a full visited set may forget records, but has no false positives', slow, () => {
   const small = visited(2, 256)
   const known = new Set<string>()
   for (let i = 0; i < 5000; i++) {

@@ -58,7 +58,7 @@ function drawVersions(roll: Roll): Operation[] {
 const isKept = (history: Operation[], guarantee: SessionGuarantee) => checkSessions(history, [guarantee]).kind === 'ok'
 
 describe('from vectors', () => {
-  test('agrees with the definitions on random histories', () => {
+  test('agrees with the definitions on random histories', { ...slow, timeout: 300_000 }, () => {
     const roll = dice(seed)
     const counts = new Map<string, number>()
     for (let i = 0; i < times(3000, 60_000); i++) {
@@ -74,7 +74,7 @@ describe('from vectors', () => {
       }
     }
     expect(Math.min(...sessionGuarantees.map(guarantee => counts.get(guarantee) ?? 0))).toBeGreaterThan(times(100, 100))
-  }, 300_000)
+  })
 
   test.each(sessionMutants.map(mutant => [mutant.name, mutant] as const))(
     'detects a faulty reference: %s',

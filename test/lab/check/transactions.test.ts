@@ -10,7 +10,7 @@ import {
   type TransactionStep,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { diceFrom, seed } from './support/dice'
 import { kindOf } from './support/kind'
 import { mustEqual } from './support/register-histories'
@@ -31,7 +31,7 @@ function commonAt(level: IsolationLevel, order: string | undefined): readonly st
   return [...everywhere, ...values, ...(kept === undefined ? [] : cycles.map(name => `${name}-${kept}`))]
 }
 
-describe.each(isolationLevels)('%s', level => {
+describe.each(isolationLevels)('%s', slow, level => {
   test.each([
     ['any', undefined, inAnyOrder],
     ['process', 'process', inProcess],
@@ -83,7 +83,7 @@ test('an ok verdict includes a valid order', () => {
   expect(found / runs).toBeGreaterThan(0.3)
 })
 
-describe('a database of each kind, with ten clients', () => {
+describe('a database of each kind, with ten clients', slow, () => {
   const names = (mode: Mode): { readonly holds: readonly string[]; readonly anomalies: readonly string[] } => {
     const held = new Map<string, number>()
     const anomalies = new Set<string>()

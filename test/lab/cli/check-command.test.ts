@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { decide } from '../../../src/lab/cli/check-command'
 import { modelOf } from '../../../src/lab/cli/checkers'
 import { command } from '../../../src/lab/cli/command'
+import { slow } from '../../support/depth'
 import { fakeShell } from './fake-shell'
 
 const operation = (process: string, name: string, call: number, rest: object) =>
@@ -315,7 +316,7 @@ describe('a usage error exits with 2 and one line of advice', () => {
   })
 })
 
-test('a long search reports its progress', async () => {
+test('a long search reports its progress', slow, async () => {
   // Every order of the enqueues must be tried, and none explains a value that is dequeued twice.
   const values = Array.from({ length: 12 }, (_, i) => i)
   const added = values.map(i => operation(`p${i}`, 'enqueue', 0, { input: i, return: 9 }))

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { eventual, guarantees, pnCounter, register, strong } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { command } from '../../../src/lab/cli/command'
+import { slow } from '../../support/depth'
 import { root } from '../../support/source'
 import { type FakeMachine, fakeShell } from './fake-shell'
 
@@ -23,7 +24,7 @@ const modules = {
 }
 
 describe('explain', () => {
-  test('without a module it shows all guarantees side by side', async () => {
+  test('without a module it shows all guarantees side by side', slow, async () => {
     const { code, out } = await meldkit('explain --members 5 --latency 10')
     expect(code).toBe(0)
     expect(

@@ -13,6 +13,7 @@ import {
   table,
   wrapped,
 } from '../../../src/lab/cli/terminal'
+import { slow } from '../../support/depth'
 import { lostUpdate, schedule } from '../simulate/support/runs'
 import { fakeShell } from './fake-shell'
 
@@ -43,7 +44,7 @@ test.each(['{:a}', '[1)', '"open', '#{1'])('rejects the EDN value %s with its li
   expect(() => inputOf(edn)).toThrow('h:1:')
 })
 
-test.each(['[', '#_', '[#_', '{:a #tag '])('rejects %s nested 100,000 times', open => {
+test.each(['[', '#_', '[#_', '{:a #tag '])('rejects %s nested 100,000 times', slow, open => {
   expect(() => inputOf(open.repeat(100_000))).toThrow('h:1:')
 })
 

@@ -3,6 +3,7 @@
 import { casRegisterModel, checkLinearizable, parseHistory, splitKeys } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { command } from '../../../src/lab/cli/command'
+import { slow } from '../../support/depth'
 import { diceFrom, seed } from '../check/support/dice'
 import { fakeShell } from './fake-shell'
 
@@ -177,7 +178,7 @@ test('the library reads a cas strictly and splits keys only on request', () => {
   expect(parseHistory(text.replace('"fail"', '"fail","error":"down"'), { strictCas: true })).toEqual(plain)
 })
 
-test('random runs on independent keys pass, and fail with one wrong read', async () => {
+test('random runs on independent keys pass, and fail with one wrong read', slow, async () => {
   const dice = diceFrom(seed)
   const keys = [0, '0', ':a', 'a', [1, 2]]
   const values = [null, 0, 1, 'a', [0, null], [0, 1]]

@@ -1,4 +1,5 @@
 // Runs the bundled command as a process, with real module loading, signals and files.
+// @module-tag slow
 
 import { spawn } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'

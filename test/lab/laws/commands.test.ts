@@ -5,17 +5,21 @@ import { type AnySubject, assertReplicas } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../../support/arbitraries'
 import { setFixture } from '../../support/arbitraries/add-wins-set'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { mutants } from '../../support/mutants'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const runs = byDepth(1, 5, 100)
 
-test.each(fixtures.map(fixture => [fixture.name, fixture as unknown as AnySubject] as const))('%s', (_, subject) => {
-  assertReplicas(subject, { runs, seed })
-})
+test.each(fixtures.map(fixture => [fixture.name, fixture as unknown as AnySubject] as const))(
+  '%s',
+  slow,
+  (_, subject) => {
+    assertReplicas(subject, { runs, seed })
+  },
+)
 
-describe('finds broken types', () => {
+describe('finds broken types', slow, () => {
   const find = (name: string) => {
     const { subject } = mutants.find(mutant => mutant.name === name)!
     expect(() => assertReplicas(subject, { runs: 200 })).toThrow(InvariantError)

@@ -21,7 +21,7 @@ import { removeWinsSetFixture } from '../../support/arbitraries/remove-wins-set'
 import { richFixture } from '../../support/arbitraries/rich-text'
 import { textFixture } from '../../support/arbitraries/text'
 import { treeFixture } from '../../support/arbitraries/tree'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { mutants } from '../../support/mutants'
 
 /** A fixture with its few edits; the table erases their types. */
@@ -118,15 +118,11 @@ const rows = [
   row(latticeFixtures.union, [['a'], ['b']]),
 ]
 
-test.each(rows)(
-  '%s',
-  (_, subject, ops) => {
-    const { executions, issue } = exhaustive(subject, ops, { edits: byDepth(2, 3, 3) })
-    expect(issue?.detail).toBeUndefined()
-    expect(executions).toBeGreaterThan(byDepth(5, 50, 50))
-  },
-  60_000,
-)
+test.each(rows)('%s', { ...slow, timeout: 60_000 }, (_, subject, ops) => {
+  const { executions, issue } = exhaustive(subject, ops, { edits: byDepth(2, 3, 3) })
+  expect(issue?.detail).toBeUndefined()
+  expect(executions).toBeGreaterThan(byDepth(5, 50, 50))
+})
 
 test.each([
   ['join that sees too much', [{ kind: 'add', element: 'a' }]],

@@ -14,7 +14,7 @@ import {
 import { type AnySubject, brokenLaws, checkLaws, interpret, laws, lawTests, twoVersions } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../../support/arbitraries'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { mutants } from '../../support/mutants'
 
 const histories = byDepth(10, 100, 500)
@@ -45,7 +45,7 @@ describe.each([
   ['sets', subjectOf<string[]>([], union, [], ['a'], ['b'], ['a', 'c'])],
   ['objects', subjectOf<Scores>({}, best, {}, { b: 1 }, { a: 2 }, { a: 1, b: 3 })],
 ])('a lattice of %s', (_, subject) => {
-  test('breaks no law, and skips those that do not apply', () => {
+  test('breaks no law, and skips those that do not apply', slow, () => {
     const { issues, skipped } = checkLaws(subject, { histories, shrink: false })
     expect(issues.map(({ law, detail }) => [law, detail])).toEqual([])
     expect(skipped.map(({ law }) => law)).toEqual(['oracle', 'observed remove', 'inverse'])
@@ -66,6 +66,7 @@ test('lawTests pass for a type without facets, and report the skipped laws', () 
 
 test.each(fixtures.filter(({ name }) => byDepth(!name.includes(' '), true, true)).map(one => [one.name, one] as const))(
   '%s needs neither reconciles nor undoes',
+  slow,
   (_, fixture) => {
     const { issues } = checkLaws(withoutHints(fixture), {
       histories: byDepth(6, 100, 500),

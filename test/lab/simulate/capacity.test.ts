@@ -13,6 +13,7 @@ import {
   timelineHtml,
 } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { errorNaming, naming } from '../../support/naming'
 import { abdScenario } from './fixtures/abd'
 import { quiet } from './fixtures/chatter'
@@ -119,7 +120,7 @@ test('a disk writes one record at a time, and a crash ends its backlog', () => {
 describe('a schedule with capacity', () => {
   const capacity = { bytesPerSecond: 50_000, bufferBytes: 200, messageMs: 2, requestMs: 1, inboxMax: 8, writeMs: 3 }
 
-  test('replays from JSON, with or without tracing', () => {
+  test('replays from JSON, with or without tracing', slow, () => {
     const scenario = { ...abdScenario(), capacity }
     for (let seed = 1; seed <= 10; seed++) {
       const run = runSchedule(scenario, scheduleOf(scenario, seed))

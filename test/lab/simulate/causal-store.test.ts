@@ -1,5 +1,6 @@
 // A causal store passes the causal and session checkers under network faults. Each bug is caught by the checker for its
 // guarantee, and not by weaker ones.
+// @module-tag slow
 
 import {
   checkCausal,
@@ -12,7 +13,6 @@ import {
 } from 'meldkit/check'
 import { simulate } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { times } from '../check/registers'
 import { type CausalBug, causalScenario } from './fixtures/causal-store'
 
@@ -67,7 +67,7 @@ describe('mistakes are found', () => {
     ['lets the last arrival win', 'CCv'],
     ['counts writes by itself', 'CC'],
     ['counts writes by itself', 'versions'],
-  ])('a store that %s, by %s', slow, (bug, check) => {
+  ])('a store that %s, by %s', (bug, check) => {
     expect(firstProblem(check, 1000, bug)).toMatchObject({ kind: 'violation' })
   })
 })

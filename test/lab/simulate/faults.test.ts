@@ -13,6 +13,7 @@ import {
   scheduleOf,
 } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { type Chatter, chatter, chatterScenario, quiet, type Received } from './fixtures/chatter'
 
 interface Seen {
@@ -47,7 +48,7 @@ const silence = (received: readonly Received[] = [], of: string) =>
 const most = 100
 
 describe('messages', () => {
-  test('without faults, everything arrives once and in order', () => {
+  test('without faults, everything arrives once and in order', slow, () => {
     const { received, run } = seen([])
     expect(gaps(from(received.n2, 'n1'))).toEqual([])
     expect(run.faults).toEqual({})
@@ -209,7 +210,7 @@ describe('paths', () => {
         ['n2', 'n1'],
       ],
     ],
-  ] as const)('%s: cuts just the paths that it names', (kind, rest, cut, open) => {
+  ] as const)('%s: cuts just the paths that it names', slow, (kind, rest, cut, open) => {
     const { received, run } = seen([{ ...long, kind, ...rest } as unknown as Action])
     for (const [sender, receiver] of cut)
       expect([sender, receiver, silence(received[receiver], sender) >= 45]).toEqual([sender, receiver, true])
@@ -218,7 +219,7 @@ describe('paths', () => {
     expect(run.faults).toEqual({ [kind]: 1 })
   })
 
-  test('a ring of five: each reaches a majority, no two the same', () => {
+  test('a ring of five: each reaches a majority, no two the same', slow, () => {
     const order = ['n1', 'n2', 'n3', 'n4', 'n5']
     const run = runSchedule(
       { ...chatterScenario, nodes: 5 },
@@ -377,7 +378,7 @@ describe('members and clients', () => {
 
   const asked = { kind: 'request', client: 0, request: 'well?', to: 'n1', patienceUs: 50_000 } as const
 
-  test('retry: a client retries with the same operation id until it gets a reply', () => {
+  test('retry: a client retries with the same operation id until it gets a reply', slow, () => {
     const { run } = seen([
       { atUs: 100_000, kind: 'crash', node: 'n1', forUs: 5_000 },
       { atUs: 100_001, ...asked, retries: 3 },

@@ -1,5 +1,6 @@
 // Checks every tenth golden seed. `node scripts/check/golden-seeds.mjs` checks all of them, on several JavaScript
 // engines.
+// @module-tag slow
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

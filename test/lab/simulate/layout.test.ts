@@ -6,13 +6,14 @@ import { durationText } from '../../../src/lab/check/report-text'
 import { messagesOf, stretchesOf } from '../../../src/lab/simulate/timeline-items'
 import { layoutOf } from '../../../src/lab/simulate/timeline-layout'
 import { momentText, traceText } from '../../../src/lab/simulate/trace-text'
+import { slow } from '../../support/depth'
 import { runOf, traceOf } from './support/runs'
 
 const note = { kind: 'note', node: 'n1', note: 'x' } as const
 const notes = (length: number) => Array.from({ length }, (_, step): TraceEntry => ({ step, atUs: step, ...note }))
 const layout = (trace: readonly TraceEntry[]) => layoutOf(runOf('test', trace, []))
 
-test('a long trace is cropped to 12,000 entries, of which 1,200 follow the problem', () => {
+test('a long trace is cropped to 12,000 entries, of which 1,200 follow the problem', slow, () => {
   const trace = notes(14_000)
   const kept = [trace, trace.with(11_000, { kind: 'problem', step: 11_000, atUs: 11_000, text: '' })].map(layout)
   expect(kept.map(({ rows }) => [rows[0]?.atUs, rows.length])).toEqual([

@@ -40,7 +40,7 @@ describe('the load', () => {
     expect(new Set(history.map(({ input }) => input)).size).toBe(history.length)
   })
 
-  test('gives each process one open call at a time', () => {
+  test('gives each process one open call at a time', slow, () => {
     const ends = new Map<string, number>()
     for (const { process, call, return: end = Infinity } of runOf(ungated).history) {
       expect(call).toBeGreaterThan(ends.get(process) ?? -1)
@@ -50,7 +50,7 @@ describe('the load', () => {
 })
 
 describe('the check of progress', () => {
-  test('fails in a rush without a gate, and passes with one', () => {
+  test('fails in a rush without a gate, and passes with one', slow, () => {
     expect(runOf(ungated).problem).toMatchObject({
       kind: 'check',
       verdict: { guarantee: 'progress', anomaly: 'stall' },
@@ -58,7 +58,7 @@ describe('the check of progress', () => {
     expect(assertScenario(gated, { seeds: 1 }).notes['progress checked']).toBe(6)
   })
 
-  test('passes without a gate if capacity is infinite', () => {
+  test('passes without a gate if capacity is infinite', slow, () => {
     expect(runOf({ ...ungated, capacity: {} }).problem).toBeUndefined()
   })
 
@@ -86,7 +86,7 @@ describe('the check of progress', () => {
     expect(runOf(unchecked).history).toEqual(runOf(relayScenario(10, steady)).history)
   })
 
-  test('yields to a violation of safety, but not to an undecided check', () => {
+  test('yields to a violation of safety, but not to an undecided check', slow, () => {
     const about = { guarantee: 'safety', steps: 0, anomaly: '', operations: [], explanation: '', reason: '' }
     const reported = (kind: Verdict['kind']) =>
       runOf({ ...ungated, check: () => ({ kind, ...about }) }).problem?.verdict

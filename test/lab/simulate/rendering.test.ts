@@ -29,6 +29,7 @@ const historyPage = ({ history }: Run): string => historyHtml(history, checkLine
 
 test.each([timelineHtml, runText, historyPage])(
   'a seed always gives the same output, and another does not: %$',
+  slow,
   show => {
     expect(show(runWith('loss', 1))).toBe(show(runWith('loss', 1)))
     expect(show(runWith('loss', 2))).not.toBe(show(runWith('loss', 1)))
@@ -47,7 +48,7 @@ function checkRendering(make: () => Run): void {
 }
 
 function checkTimelines(make: () => Run): void {
-  test('the page has its sheets in a stack, and arrows, bars and labels in their lanes', () => {
+  test('the page has its sheets in a stack, and arrows, bars and labels in their lanes', slow, () => {
     const run = make()
     const html = timelineHtml(run)
     expect(html.match(/<svg class="sheet".*<\/svg>/s)?.[0]).not.toMatch(/NaN|undefined|Infinity|\[object/)
@@ -58,7 +59,9 @@ function checkTimelines(make: () => Run): void {
     checkLabels(run, page)
   })
 
-  test('the text has requests in the columns of their clients, and a line for each fault', () => checkText(make()))
+  test('the text has requests in the columns of their clients, and a line for each fault', slow, () =>
+    checkText(make()),
+  )
 }
 
 type TimelinePage = ReturnType<typeof timelinePage>

@@ -23,7 +23,7 @@ const checkers: Readonly<Record<string, (history: History) => Verdict>> = {
   staleness: history => versionStaleness(registerModel(), history, { kMax: 1 }),
 }
 
-describe.each(Object.keys(checkers))('a register on a majority of nodes: %s', name => {
+describe.each(Object.keys(checkers))('a register on a majority of nodes: %s', slow, name => {
   const check = checkers[name]!
 
   test('holds', () => {
@@ -43,7 +43,7 @@ describe.each(Object.keys(checkers))('a register on a majority of nodes: %s', na
   })
 })
 
-describe.each(naiveObjects)('a $name on a single leader', object => {
+describe.each(naiveObjects)('a $name on a single leader', slow, object => {
   const check = (history: History) => checkLinearizable(object.model, history)
 
   test('passes', () => {
@@ -54,7 +54,7 @@ describe.each(naiveObjects)('a $name on a single leader', object => {
 
   // A queue has no reads that followers could serve.
   const bugs = leaderBugs.filter(bug => object.name !== 'queue' || bug !== 'lets others answer reads from memory')
-  test.each(bugs)('fails when it %s', slow, bug => {
+  test.each(bugs)('fails when it %s', bug => {
     const { failure } = simulate({ ...leaderScenario(object, bug), check }, { seeds: 3000, triesMax: 100 })
     expect(failure?.problem.kind).toBe('check')
   })
@@ -71,7 +71,7 @@ describe('followers that serve reads from memory', () => {
     expect(Math.max(...lags.map(lag => (lag.kind === 'ok' ? lag.k : 0)))).toBeGreaterThan(2)
   })
 
-  test('violate sequential consistency for a client that switches nodes', () => {
+  test('violate sequential consistency for a client that switches nodes', slow, () => {
     const kinds = seeds.map(history => checkSequential(model, history).kind)
     expect(kinds.filter(kind => kind === 'violation').length).toBeGreaterThan(0)
     expect(kinds.filter(kind => kind === 'ok').length).toBeGreaterThan(0)

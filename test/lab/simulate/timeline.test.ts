@@ -43,21 +43,25 @@ describe('the page', () => {
     expect(timelineHtml(JSON.parse(JSON.stringify(run)) as Run)).toBe(html)
   })
 
-  test.each(runs)('every message of the trace is drawn once, with an arrow for each of its copies: %s', (_, run) => {
-    const document = parse(timelineHtml(run))
-    const copies = new Map<string, number>()
-    for (const entry of run.trace) {
-      if (entry.kind === 'send') copies.set(`m${entry.message}`, copies.get(`m${entry.message}`) ?? 0)
-      if (entry.kind === 'deliver' || entry.kind === 'drop')
-        copies.set(`m${entry.message}`, (copies.get(`m${entry.message}`) ?? 0) + 1)
-    }
-    const drawn = [...document.querySelectorAll('.sheet .m')].map(group => [
-      group.id,
-      group.querySelectorAll('path').length,
-    ])
-    const byId = (a: readonly unknown[], b: readonly unknown[]) => (String(a[0]) < String(b[0]) ? -1 : 1)
-    expect(drawn.sort(byId)).toEqual([...copies].map(([id, count]) => [id, Math.max(1, count)]).sort(byId))
-  })
+  test.each(runs)(
+    'every message of the trace is drawn once, with an arrow for each of its copies: %s',
+    slow,
+    (_, run) => {
+      const document = parse(timelineHtml(run))
+      const copies = new Map<string, number>()
+      for (const entry of run.trace) {
+        if (entry.kind === 'send') copies.set(`m${entry.message}`, copies.get(`m${entry.message}`) ?? 0)
+        if (entry.kind === 'deliver' || entry.kind === 'drop')
+          copies.set(`m${entry.message}`, (copies.get(`m${entry.message}`) ?? 0) + 1)
+      }
+      const drawn = [...document.querySelectorAll('.sheet .m')].map(group => [
+        group.id,
+        group.querySelectorAll('path').length,
+      ])
+      const byId = (a: readonly unknown[], b: readonly unknown[]) => (String(a[0]) < String(b[0]) ? -1 : 1)
+      expect(drawn.sort(byId)).toEqual([...copies].map(([id, count]) => [id, Math.max(1, count)]).sort(byId))
+    },
+  )
 
   test.each(runs.slice(0, 2))('the marked operations are those of the verdict: %s', (_, run) => {
     const document = parse(timelineHtml(run))
@@ -84,7 +88,7 @@ describe('the page', () => {
     expect(textOf(document.querySelector('.noted'))).toContain('fast path')
   })
 
-  test('a partition is drawn as a wall between the separated lanes, for its duration', () => {
+  test('a partition is drawn as a wall between the separated lanes, for its duration', slow, () => {
     const parted = (side: readonly string[], over?: string) => {
       const nodes = ['n1', 'n2', 'n3'].map(node => ({ kind: 'start', node, text: '' }) as const)
       const text = JSON.stringify({ side, over })
@@ -264,7 +268,7 @@ describe('the text', () => {
     `)
   })
 
-  test('of a long run omits the middle, with a note', () => {
+  test('of a long run omits the middle, with a note', slow, () => {
     const lines = runText(longRun(3000)).split('\n')
     expect(lines.length).toBeLessThan(220)
     expect(lines.filter(line => /… [\d,]+ lines omitted …/.test(line)).length).toBe(1)

@@ -14,7 +14,7 @@ import {
 } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
 import { setFixture } from '../../support/arbitraries/add-wins-set'
-import { byDepth, isDeep, isLong } from '../../support/depth'
+import { byDepth, isDeep, isLong, slow } from '../../support/depth'
 import { mutants } from '../../support/mutants'
 import { broken } from '../../support/mutants/mutant'
 import { add, editsOf, fateOf, keepingFaults, patience, runsOf, scenarioOf, tableOf, types } from './types'
@@ -29,7 +29,7 @@ const problemOf = ({ scenario, schedule, problem }: Run) =>
   problem && `${scenario}, seed ${schedule.seed}: ${problem.kind}: ${problem.text}`
 
 describe('a new incarnation for each start: everything converges', () => {
-  test.each(types.map((type, at) => [type.name, type, at] as const))('%s', (name, type, at) => {
+  test.each(types.map((type, at) => [type.name, type, at] as const))('%s', slow, (name, type, at) => {
     const from = seed + 1000 * at
     for (const [turn, kind] of allFaults.entries()) {
       // In `npm test` each type meets some kinds of fault, and each kind some types.
@@ -46,7 +46,7 @@ describe('a new incarnation for each start: everything converges', () => {
     }
   })
 
-  test('every kind of fault took effect', () => {
+  test('every kind of fault took effect', slow, () => {
     const total: Record<string, number> = {}
     for (const row of counts.values()) for (const kind in row) total[kind] = (total[kind] ?? 0) + (row[kind] as number)
     expect(allFaults.filter(kind => (total[kind] ?? 0) < byDepth(1, 5, 100))).toEqual([])
@@ -98,7 +98,7 @@ function twoEdits(subject: AnySubject): readonly [unknown, unknown] {
 describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps its id', kind => {
   const faults: readonly FaultKind[] = [kind, 'isolation', ...patience]
 
-  test.each(some.map(type => [type.name, type] as const))('is detected as a fork: %s', (_, type) => {
+  test.each(some.map(type => [type.name, type] as const))('is detected as a fork: %s', slow, (_, type) => {
     const schedule = forgetting(kind, twoEdits(type))
     const kept = runSchedule(scenarioOf(type, seed, { faults, incarnation: 'kept' }), schedule)
     expect(kept.faults[kind]).toBe(1)

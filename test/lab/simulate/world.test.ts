@@ -25,7 +25,7 @@ const text = (run: Run) =>
   JSON.stringify([run.history, run.steps, run.messages, run.endUs, run.faults, run.notes, run.problem])
 
 describe('a run repeats', () => {
-  test('from its seed, and from its schedule as JSON', () => {
+  test('from its seed, and from its schedule as JSON', slow, () => {
     for (let seed = 1; seed <= 50; seed++) {
       const schedule = scheduleOf(register, seed)
       const run = runSchedule(register, schedule, { trace: true })
@@ -35,14 +35,14 @@ describe('a run repeats', () => {
     }
   })
 
-  test('with or without tracing', () => {
+  test('with or without tracing', slow, () => {
     for (let seed = 1; seed <= 100; seed++) {
       const schedule = scheduleOf(register, seed)
       expect(text(runSchedule(register, schedule, { trace: true }))).toBe(text(runSchedule(register, schedule)))
     }
   })
 
-  test('and differs for other seeds', () => {
+  test('and differs for other seeds', slow, () => {
     const hashes = Array.from(
       { length: 200 },
       (_, seed) => runSchedule(register, scheduleOf(register, seed), { trace: true }).hash,
@@ -158,7 +158,7 @@ describe('when faults stop', () => {
     expect(run.problem).toBeUndefined()
   })
 
-  test('settled is polled until it passes or the steps run out', () => {
+  test('settled is polled until it passes or the steps run out', slow, () => {
     let looks = 0
     const patient = { ...chatterScenario, settled: () => (looks++ < 5 ? 'not yet' : undefined) }
     expect(runSchedule(patient, quiet).problem).toBeUndefined()
@@ -201,7 +201,7 @@ describe('problems', () => {
     })
   })
 
-  test('an endless message loop fails instead of hanging', () => {
+  test('an endless message loop fails instead of hanging', slow, () => {
     const storm: Scenario<null, string> = {
       name: 'storm',
       protocol: ({ id }) => ({

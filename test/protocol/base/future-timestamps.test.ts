@@ -4,6 +4,7 @@ import { encode, hlcParts, register, type Stamp, stampMax, struct, view } from '
 import { describe, expect, test } from 'vitest'
 import { clockAt, rightClock, stampTime, steadyMs } from '../../../src/protocol/base/steady-clock'
 import { shownOf } from '../../../src/protocol/kernel/outbox-context'
+import { slow } from '../../support/depth'
 import { asClient } from '../support/full-node'
 import { type Network, network } from '../support/pair'
 
@@ -48,6 +49,7 @@ function clocks(skews: Readonly<Record<string, number>>): Network {
 describe('a client', () => {
   test.each([hourMs, yearMs, endMs - nowMs - hourMs, endMs - nowMs + yearMs])(
     'whose clock is %d ms ahead keeps its edits',
+    slow,
     aheadMs => {
       const net = clocks({ server: nowMs, ann: nowMs + aheadMs, bob: nowMs })
       net.connect('ann', 'server')
@@ -99,7 +101,7 @@ describe('a client', () => {
     expect(shown(net, 'server').title).toBe('ann')
   })
 
-  test('that has seen a stamp from the future is not locked out', () => {
+  test('that has seen a stamp from the future is not locked out', slow, () => {
     const net = clocks({ server: nowMs + yearMs, ann: nowMs, bob: nowMs })
     set(net, 'server', 'from the future')
     for (const name of ['ann', 'bob']) net.connect(name, 'server')
@@ -126,7 +128,7 @@ test('a new equal peer with its clock in 1970 receives the existing data and can
   expect(shown(net, 'ann').title).toBe('bob')
 })
 
-test('an equal peer with its clock in 2074 does not stop its peers from writing', () => {
+test('an equal peer with its clock in 2074 does not stop its peers from writing', slow, () => {
   const net = clocks({ ann: nowMs, bob: endMs - 1 })
   set(net, 'bob', 'bob')
   net.meet('ann', 'bob')

@@ -3,6 +3,7 @@
 import { DecodeError } from 'meldkit'
 import { pendingChanges, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { type Story, story, variants } from './stories'
 
 describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, schema) => {
@@ -56,6 +57,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   describe('an export with pending changes', () => {
     test(
       'has version 3, and gives an offline store the same values, pending changes and bytes, also twice',
+      slow,
       story(true, async w => {
         const { ann, line, bytes } = await offline(w)
         expect([...bytes.subarray(0, 3)]).toEqual([0x4d, 0x58, 3])
@@ -74,6 +76,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'changes nothing in the store that made it',
+      slow,
       story(true, async w => {
         const { ann, bytes } = await offline(w)
         ann.import(bytes)
@@ -83,6 +86,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test.each(['before', 'after'])(
       'gets a verdict for each change if a client imports it %s it connects, and the author returns later',
+      slow,
       story(true, async (w, when: string) => {
         const { server, ann, line, bytes, operations } = await offline(w)
         const ben = await w.open(schema, { name: 'ben', peers: [w.at.line()] })
@@ -116,6 +120,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'counts once if the server imports it, whose own changes pass no rules',
+      slow,
       story(true, async w => {
         const { server, ann, line, bytes, operations, reported } = await offline(w)
         const ben = await w.open(schema, { name: 'ben', peers: [w.at.line()] })
@@ -131,6 +136,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test.each(['author', 'server', 'synced client', 'new client'] as const)(
       'has no effect on the %s once its changes are decided',
+      slow,
       story(true, async (w, importer: string) => {
         const { server, ann, line, bytes } = await offline(w)
         line.heal()
@@ -152,6 +158,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       ['after', 'c'],
     ])(
       'is settled by a later export of the server that is imported %s it, and adds the text "%s"',
+      slow,
       story(true, async (w, when: string, added: string) => {
         const { server, ann, line, bytes } = await offline(w)
         line.heal()
@@ -197,6 +204,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'throws a DecodeError and changes nothing if a byte is changed, missing or added',
+      slow,
       story(true, async w => {
         const { line, bytes } = await offline(w)
         const copy = await w.open(schema, { peers: [line] })
@@ -215,6 +223,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a new server that imports the export of the old one keeps its verdicts',
+    slow,
     story(true, async w => {
       const { server, ann, line, operations } = await offline(w)
       const early = w.disk()
@@ -242,6 +251,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test.each(['before', 'after'])(
       'of a client keeps its outbox, which counts once if it connects %s the original',
+      slow,
       story(true, async (w, when: string) => {
         const { server, ann, line, operations } = await offline(w)
         const own = w.at.line()
@@ -260,6 +270,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'of a client keeps an outbox of several pages',
+      slow,
       story(true, async w => {
         const ann = await w.open(schema, { peers: [w.at.line()] })
         for (let i = 0; i < 1050; i++) ann.note.change(note => note.insert(i, i === 500 ? '#' : 'x'))
@@ -272,6 +283,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'of a server keeps its verdicts',
+      slow,
       story(true, async w => {
         const { server, ann, line } = await offline(w)
         const early = await backupOf(w, ann)

@@ -25,6 +25,7 @@ function offlineLine(w: Story) {
 
 test(
   'offline changes that come in bursts are written only once',
+  slow,
   story(true, async w => {
     const written = async (burst: number) => {
       const disk = w.disk()
@@ -78,6 +79,7 @@ test(
 
 test(
   'tabs that have never met a server keep 900 changes separate, although these fill pages',
+  slow,
   story(true, async w => {
     const channel = w.channel()
     const [disk, rules] = [w.disk(), rulesOf(schema, { cells: () => 'No' })]
@@ -97,6 +99,7 @@ test(
 
 test.each([1000, 2000, 2500])(
   '%i changes that one write has stored while connected stay pending once, across reloads',
+  slow,
   story(true, async (w, times: number) => {
     const server = await w.serve(schema)
     const [disk, line] = [w.disk(), w.at.line()]
@@ -145,6 +148,7 @@ test.each([
 
 test(
   'a client that reconnects names each past writer once, in few bytes',
+  slow,
   story(true, async w => {
     await w.serve(schema)
     const writers = 40

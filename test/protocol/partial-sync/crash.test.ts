@@ -4,6 +4,7 @@
 import { causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { type Rules, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { type Story, story } from '../outbox/stories'
 
 const card = struct({ title: lwwRegister(''), votes: pnCounter(), body: text() })
@@ -53,6 +54,7 @@ describe.each([
 
   test(
     'the client returns the row, so its edit does not need the author',
+    slow,
     story(true, async w => {
       const { server, annsLine, edit } = await afterCrash(w)
       expect(await w.reached(edit, 'majority')).toBe('ok')
@@ -64,6 +66,7 @@ describe.each([
 
   test(
     'if it may not return the row, the edit waits for the author',
+    slow,
     story(true, async w => {
       const { server, ann, bob, annsLine, edit } = await afterCrash(w, onlyAnnCreates)
       await w.pass(10_000)

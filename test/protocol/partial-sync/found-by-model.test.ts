@@ -9,6 +9,7 @@ import { fieldSet } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
 import { rowsMarker } from '../../../src/protocol/base/row-markers'
 import { withoutHidden } from '../../../src/protocol/outbox/common/agreement'
+import { slow } from '../../support/depth'
 import { type Story, story } from '../outbox/stories'
 import { rowStory, rules, type Shop, schema } from './stories'
 
@@ -65,6 +66,7 @@ test(
 
 test(
   'rows that stay readable for a changed user are still there after an offline reload',
+  slow,
   rowStory(async w => {
     const [ann, admin] = [await w.client('ann'), await w.client('admin')]
     const give = ({ orders }: Shop, prefix: string) =>
@@ -145,25 +147,29 @@ function splitsIn(store: Shop): unknown[] {
   return splits
 }
 
-test.each(['online', 'offline'])('a new tab sees no transaction in part while it catches up with an %s tab', state =>
-  story(true, async w => {
-    await w.serve(schema, asAnn)
-    const [tabs, line] = [w.channel(), w.at.line()]
-    await w.open(schema, { peers: [tabs, line] })
-    await w.open(schema, { peers: [tabs] })
-    await w.pass(1000)
-    await buy(w, 'a', 'b', 'c')
-    if (state === 'offline') line.cut()
-    await w.pass(1000)
-    const late = await w.open(schema, { peers: [tabs] })
-    const splits = splitsIn(late)
-    await w.pass(1000)
-    expect([splits, late.orders.value.size]).toEqual([[], 3])
-  })(),
+test.each(['online', 'offline'])(
+  'a new tab sees no transaction in part while it catches up with an %s tab',
+  slow,
+  state =>
+    story(true, async w => {
+      await w.serve(schema, asAnn)
+      const [tabs, line] = [w.channel(), w.at.line()]
+      await w.open(schema, { peers: [tabs, line] })
+      await w.open(schema, { peers: [tabs] })
+      await w.pass(1000)
+      await buy(w, 'a', 'b', 'c')
+      if (state === 'offline') line.cut()
+      await w.pass(1000)
+      const late = await w.open(schema, { peers: [tabs] })
+      const splits = splitsIn(late)
+      await w.pass(1000)
+      expect([splits, late.orders.value.size]).toEqual([[], 3])
+    })(),
 )
 
 test(
   'a new client sees no transaction in part if the server has an earlier snapshot',
+  slow,
   story(true, async w => {
     await w.serve(schema, asAnn)
     await w.open(schema, { peers: [w.at.line()] })

@@ -4,6 +4,7 @@ import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { open, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
 import { inWorld, type OpenOptions, type World } from '../../support/world/world'
 import { browserIn } from '../outbox/tabs/browser'
@@ -50,7 +51,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     [{}, 30_000],
     [{ keepRows: '2s' }, 2000],
     [{ keepRows: '61m' }, 3_660_000],
-  ] as const)('with %j keeps rows for %i ms', (options, ms) =>
+  ] as const)('with %j keeps rows for %i ms', slow, (options, ms) =>
     inWorld({}, async world => {
       const { tab, show, count, records } = await appIn(world, options)
       const store = await tab()
@@ -101,7 +102,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     [0, [0]],
     [1, [1]],
     [1, [0, 1]],
-  ])('keeps the rows of tab %i after the tabs %j have crashed', (reader, crashed) =>
+  ])('keeps the rows of tab %i after the tabs %j have crashed', slow, (reader, crashed) =>
     inWorld({}, async world => {
       const { tab, show, count, reload } = await appIn(world)
       const tabs = [await tab(), await tab()]
@@ -114,7 +115,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }),
   )
 
-  test('keeps only the latest 100 filters, and forgets them with the option', () =>
+  test('keeps only the latest 100 filters, and forgets them with the option', slow, () =>
     inWorld({}, async world => {
       const { tab, show, count, records, reload } = await appIn(world)
       const store = await tab()
@@ -125,7 +126,8 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect([count(store), records().length]).toEqual([0, 100])
       await reload(store, { keepRows: '30s' })
       expect(records()).toEqual([])
-    }))
+    }),
+  )
 
   test('keeps windows of at most 20,000 rows in all', () =>
     inWorld({}, async world => {
@@ -136,7 +138,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect(records()).toHaveLength(4)
     }))
 
-  test('opens with a damaged record of a filter', () =>
+  test('opens with a damaged record of a filter', slow, () =>
     inWorld({}, async world => {
       const { tab, show, count, records, disk } = await appIn(world)
       const first = await tab()
@@ -146,10 +148,11 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       const store = await tab()
       await show(store)
       expect([count(store), records().length]).toEqual([2, 1])
-    }))
+    }),
+  )
 })
 
-test.each([0, 50])('loading more of one window every %i ms displaces no other rows', pauseMs =>
+test.each([0, 50])('loading more of one window every %i ms displaces no other rows', slow, pauseMs =>
   inWorld({}, async world => {
     const { tab, room } = await browserIn(world, schema)
     room.causal.change(rows => rows.set('A', 'ann'))

@@ -4,6 +4,7 @@ import { groupBy } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
 import { bytesOf, contains, keysOf, rowStory, type Shop, schema } from './stories'
 
@@ -29,7 +30,7 @@ describe.each([
     [{ where: { column: 'todo' } }, ['a1', 'b1']],
     [{ prefix: 'b', where: { column: 'done', votes: 0 } }, ['b2']],
     [{}, ['a1', 'a2', 'b1', 'b2']],
-  ])('a subscription to %j loads those rows', (filter, keys) =>
+  ])('a subscription to %j loads those rows', slow, (filter, keys) =>
     rowStory(async w => {
       addCards(w.server)
       const { store } = await w.client('ann', { onDemand })
@@ -72,6 +73,7 @@ describe.each([
 
   test(
     'rows are dropped 30 s after their last subscriber, but not offline',
+    slow,
     rowStory(async w => {
       addCards(w.server)
       const { store, line, disk } = await w.client('ann', { onDemand })
@@ -94,6 +96,7 @@ describe.each([
 
   test(
     'rows are readable and writable after an offline reload, and a reconnect sends only what differs',
+    slow,
     rowStory(async w => {
       w.server.cards.change(cards => Array.from({ length: 1000 }, (_, i) => cards.at(`c${i}`).votes.increment()))
       const first = await w.client('ann', { onDemand })
@@ -116,6 +119,7 @@ describe.each([
 
   test(
     'counts in a row that is not loaded, or was dropped, count once',
+    slow,
     rowStory(async w => {
       let ann = await w.client('ann', { onDemand, tab: 'tab' })
       for (let i = 0; i < 6; i++) {
@@ -132,6 +136,7 @@ describe.each([
 
   test(
     'a move out of the filter can be undone',
+    slow,
     rowStory(async w => {
       addCards(w.server)
       const { store } = await w.client('ann', { onDemand })
@@ -149,6 +154,7 @@ describe.each([
 
   test(
     'tabs share their rows: online, offline, and when one takes over the storage',
+    slow,
     rowStory(async w => {
       addCards(w.server)
       const options = { onDemand, disk: w.disk(), peers: [w.channel()] }
@@ -201,6 +207,7 @@ describe.each([
 
   test(
     'a storage can start and stop loading on demand, with pending changes',
+    slow,
     rowStory(async w => {
       addCards(w.server)
       const disk = w.disk()

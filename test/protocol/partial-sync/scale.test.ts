@@ -108,6 +108,7 @@ test(
 
 test(
   'a strong change sends its subscribed author a notice, one mark and two answers, and other clients nothing',
+  slow,
   story(true, async w => {
     const schema = { orders: strong(lwwMap<ReturnType<typeof order>>()) }
     await w.serve(schema, {

@@ -2,6 +2,7 @@
 
 import { undoOf } from 'meldkit/edit'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { bytesOf, type Client, contains, rowStory } from './stories'
 
 const onDemand = ['cards', 'orders']
@@ -11,6 +12,7 @@ const historyOf = ({ store }: Client) => undoOf(store, ['cards', 'orders'], { gr
 
 test(
   'an undo after a reload restores a row that was loaded after the first step',
+  slow,
   rowStory(async w => {
     for (const key of ['b', 'a']) {
       w.server.orders.change(orders => orders.set(key, order('ann', 'tea')))
@@ -53,7 +55,7 @@ test(
   }),
 )
 
-test.each([{}, { onDemand }])('a deletion can be undone after a reload, with %j', options =>
+test.each([{}, { onDemand }])('a deletion can be undone after a reload, with %j', slow, options =>
   rowStory(async w => {
     w.server.orders.change(orders => orders.set('1', order('ann', 'tea')))
     const first = await w.client('ann', options)
@@ -84,6 +86,7 @@ test(
 
 test(
   'typing in a row saves its text once',
+  slow,
   rowStory(async w => {
     const body = Array.from({ length: 4000 }, (_, i) => (i * i).toString(36)).join(' ')
     w.server.cards.change(cards => cards.at('1').body.insert(0, body))

@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { open, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 type Put = (rows: Edit<AnyCrdt>, key: string, owner: string) => void
 
@@ -45,7 +46,7 @@ describe.each<[string, AnyCrdt, Put, boolean]>([
     return { app, server, ann }
   }
 
-  test('follows pending, accepted and rejected changes, also across reloads', async () => {
+  test('follows pending, accepted and rejected changes, also across reloads', slow, async () => {
     let { app, server, ann } = await room(false)
     await app.offline(ann)
     for (const key of ['a', 'locked']) ann.cards.change(rows => rows.delete(key))
@@ -63,7 +64,7 @@ describe.each<[string, AnyCrdt, Put, boolean]>([
     }
   })
 
-  test.each(['whole', 'filter', 'window'])('gives one answer for hidden and unknown rows: %s', async mode => {
+  test.each(['whole', 'filter', 'window'])('gives one answer for hidden and unknown rows: %s', slow, async mode => {
     let { app, server, ann } = await room(true, mode === 'whole' ? [] : ['cards'])
     undoOf(ann, ['cards'])
     ann.cards.rows(mode === 'window' ? { limit: 3 } : {}).subscribe(nothing)
@@ -85,7 +86,7 @@ describe.each<[string, AnyCrdt, Put, boolean]>([
     }
   })
 
-  test('keeps no trace of rejected changes to hidden rows', async () => {
+  test('keeps no trace of rejected changes to hidden rows', slow, async () => {
     const { app, server, ann } = await room(true)
     undoOf(ann, ['cards'])
     await app.offline(ann)
@@ -97,7 +98,7 @@ describe.each<[string, AnyCrdt, Put, boolean]>([
     for (const key of ['a', 'hidden']) expect(ann.cards.why([key]), key).toEqual(unknown)
   })
 
-  test('reports not-loaded only while no loaded filter covers the key', async () => {
+  test('reports not-loaded only while no loaded filter covers the key', slow, async () => {
     const { app, server, ann } = await room(false, ['cards'])
     const unsubscribe = ann.cards.rows({ keys: ['a', 'b', 'never'] }).subscribe(nothing)
     const answers = () => ['a', 'c', 'never'].map(key => ann.cards.why([key]).absent)
@@ -113,7 +114,7 @@ describe.each<[string, AnyCrdt, Put, boolean]>([
   })
 
   if (put === setField)
-    test('knows the inner keys of the rows in a window', async () => {
+    test('knows the inner keys of the rows in a window', slow, async () => {
       const { app, ann } = await room(false, ['cards'])
       ann.cards.rows({ limit: 1 }).subscribe(nothing)
       await app.settle()

@@ -2,6 +2,7 @@
 
 import { struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { network } from '../support/pair'
 
 const Page = struct({ note: text() })
@@ -24,7 +25,7 @@ function compactors(compactDots: number, isReliable: boolean, isAnnAway = false)
   return members.filter(name => net.state(name).eventual.compactedDots > 0)
 }
 
-test.each([true, false])('the first reachable member compacts (reliable connections: %s)', isReliable => {
+test.each([true, false])('the first reachable member compacts (reliable connections: %s)', slow, isReliable => {
   expect(compactors(3, isReliable)).toEqual(['ann'])
   expect(compactors(3, isReliable, true)).toEqual(['bob'])
 })

@@ -7,6 +7,7 @@ import { historyOf } from '../../../src/protocol/base/field-set'
 import { shownOf } from '../../../src/protocol/kernel/outbox-context'
 import { emptyPartial, peersOf } from '../../../src/protocol/state/partial-state'
 import { status } from '../../../src/protocol/status'
+import { slow } from '../../support/depth'
 import type { NodeRequest } from '../support/full-node'
 import { asClient } from '../support/full-node'
 import { type Network, network, textOf } from '../support/pair'
@@ -217,7 +218,7 @@ describe('two tabs', () => {
   describe.each([
     ['ann', 'bob'],
     ['bob', 'ann'],
-  ])('that share pending changes and lose a field, %s first', (...order) => {
+  ])('that share pending changes and lose a field, %s first', slow, (...order) => {
     const type = (name: string, character: string) =>
       net.ask(name, { kind: 'change', of: 'eventual', recipe: edit => Object(edit).notes.insert(0, character) })
     const characters = (name: string) =>

@@ -7,7 +7,7 @@ import { standardVerbs, viewText } from '../../../src/lab/laws/subject'
 import { keepingTombstones } from '../../../src/protocol/replicated/compaction'
 import { deltaOf, type Replica } from '../../../src/replica/replica'
 import { fixtures } from '../../support/arbitraries'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 type Fixture = (typeof fixtures)[number]
 type Compacting = (type: AnyCrdt, nowMs: number) => AnyCrdt
@@ -65,20 +65,24 @@ function law(fixture: Fixture, compacting: Compacting) {
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
-test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
+test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
   fc.assert(law(fixture, keepingTombstones), { numRuns: byDepth(10, 40, 5000), seed })
 })
 
-test.each(['lwwMap', 'removeWinsSet', 'tree'])('the law finds a compaction of %s that ignores offline clients', tag => {
-  const fixture = fixtures.find(({ type }) => type.tag === tag) as Fixture
-  const options = { numRuns: 2000, seed, endOnFailure: true }
-  expect(
-    fc.check(
-      law(fixture, type => type),
-      options,
-    ).failed,
-  ).toBe(true)
-})
+test.each(['lwwMap', 'removeWinsSet', 'tree'])(
+  'the law finds a compaction of %s that ignores offline clients',
+  slow,
+  tag => {
+    const fixture = fixtures.find(({ type }) => type.tag === tag) as Fixture
+    const options = { numRuns: 2000, seed, endOnFailure: true }
+    expect(
+      fc.check(
+        law(fixture, type => type),
+        options,
+      ).failed,
+    ).toBe(true)
+  },
+)
 
 test('a store drops a deleted key after 30 days, and never a removal from a set', () => {
   const isCompacted = <T extends AnyCrdt>(type: T, version: Replica<T>, days: number) =>

@@ -3,6 +3,7 @@
 import { change, compact, diff, type Edit, encode, merge, operationId, replica, text, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { shownOf } from '../../../src/protocol/kernel/outbox-context'
+import { slow } from '../../support/depth'
 import { connections } from '../../system/nodes/support/connections'
 import { pages } from '../../system/nodes/support/mixed-edits'
 import { dice } from '../../system/nodes/support/reliable-run'
@@ -50,7 +51,7 @@ function story(options: Partial<NodeOptions> = {}, hidden: string[] = []) {
   }
 }
 
-test('text typed offline into a range that the server has deleted and compacted stays', () => {
+test('text typed offline into a range that the server has deleted and compacted stays', slow, () => {
   const { net, connect, edit, part, shown } = story({ compactDots: 1 })
   connect('ann')
   edit('one', page => page.note.insert(0, 'old words'))
@@ -71,7 +72,7 @@ test('a character deleted by two replicas is compacted identically, also through
   expect(encode(Note, merge(Note, ann, diff(Note, one, ann)))).toEqual(encode(Note, merge(Note, one, ann)))
 })
 
-test('a client that may read one more field removes nothing from it', () => {
+test('a client that may read one more field removes nothing from it', slow, () => {
   const hidden = ['tags']
   const { connect, edit, part, restart, shown } = story({}, hidden)
   edit('one', page => page.tags.add('kept'))

@@ -18,6 +18,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { isHidden, ruleOf } from '../../../src/protocol/base/field-set'
+import { slow } from '../../support/depth'
 import { address } from './servers'
 import { withVersions } from './support'
 
@@ -159,6 +160,7 @@ test.each([
   [2001, {}, 'at most 2000 fields'],
 ])(
   '%i small unknown fields exceed the limits %j',
+  slow,
   withVersions(async ({ start }, count, limits, reason) => {
     const names = Array.from({ length: count }, (_, i) => `f${i}`)
     const wide = struct(Object.fromEntries(names.map(name => [name, pnCounter()])))
@@ -222,6 +224,7 @@ test.each([
   ['field of a group that it forwards', inDesk, ['admin', 'server']],
 ])(
   'an old member hides an unknown %s from a client with a read list, and refuses its writes',
+  slow,
   withVersions(async ({ start, pass, wait }, _, safe, members) => {
     const net = address()
     const old = { ...first, motto: inDesk, fee: quorum(register(0)) }

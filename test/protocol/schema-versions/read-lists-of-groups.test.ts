@@ -1,4 +1,5 @@
 // A `read` list that names only some fields of a strong group.
+// @module-tag slow
 
 import { lwwMap, lwwRegister, register, strong } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

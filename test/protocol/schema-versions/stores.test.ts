@@ -70,7 +70,7 @@ const containers: [
   ],
 ]
 
-describe.each(containers)('records in %s', (_, around, create, find, read) => {
+describe.each(containers)('records in %s', slow, (_, around, create, find, read) => {
   const [before, after]: Any[] = [Old, New].map(row => ({ data: causal(around(row)) }))
   const write = (store: Any) =>
     store.data.change((edit: Any) => {
@@ -137,6 +137,7 @@ describe.each(containers)('records in %s', (_, around, create, find, read) => {
 
 test(
   'single changes of both versions arrive without a retry, and removals take unknown fields along',
+  slow,
   withVersions(async ({ start, pass }) => {
     const [old, now] = [await start(first, 'old'), await start(second, 'new')]
     for (let i = 0; i < 20; i++) {
@@ -311,6 +312,7 @@ describe.each([
 
   test(
     'opens with fields added to records and a counter removed',
+    slow,
     withDisk(async reopen => {
       const now = await reopen({ items: second.items })
       expect(now.items.value.get('a')).toEqual({ title: 'milk', amount: 1, owner: { name: '', bio: '' } })

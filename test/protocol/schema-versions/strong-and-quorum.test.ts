@@ -28,6 +28,7 @@ import { readBlobs, withBlobs } from '../../../src/protocol/wire/blobs'
 import { allTypes } from '../../../src/types/versions/all-types'
 import { translatorOf } from '../../../src/types/versions/translator'
 import { diceFrom, seed } from '../../lab/check/support/dice'
+import { slow } from '../../support/depth'
 import { withVersions } from './support'
 
 const members = ['a', 'b', 'c']
@@ -60,7 +61,7 @@ describe.each([
   ['strong', strong],
   ['quorum', quorum as unknown as typeof strong],
 ] as const)('%s data', (_, agreed) => {
-  describe.each(retyped)('opening %s', (_, before, after) => {
+  describe.each(retyped)('opening %s', slow, (_, before, after) => {
     const y = agreed(register(0))
     const [right, wrong] = [
       { x: agreed(before), y },
@@ -265,7 +266,7 @@ describe('formats', () => {
       expect(check([...text].toSpliced(dice(text.length), 1).join(''))).toMatchObject(rejection)
   })
 
-  test('terms round-trip, are not sent to 4cafbd4, and fail only with DecodeError', () => {
+  test('terms round-trip, are not sent to 4cafbd4, and fail only with DecodeError', slow, () => {
     const terms = { outline: 'pnCounter1', read: 1, write: 'all' } as const
     expect(decodeRecord(encodeRecord(bytes, terms))).toEqual({ copy: bytes, terms })
     const ask = {

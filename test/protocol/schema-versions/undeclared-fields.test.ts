@@ -1,4 +1,5 @@
 // Members with different schemas keep and transfer the fields that they do not declare.
+// @module-tag slow
 
 import { addWinsSet, quorum, register, struct } from 'meldkit'
 import { expect, test } from 'vitest'

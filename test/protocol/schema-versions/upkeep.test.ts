@@ -24,6 +24,7 @@ import { versionsOf } from '../../../src/store/versions'
 import { namedForm } from '../../../src/types/named-fields'
 import { schemasWith } from '../../../src/types/versions/version-reader'
 import { recordsOf, retire } from '../../released/old-records'
+import { slow } from '../../support/depth'
 import { address } from './servers'
 import { withVersions } from './support'
 
@@ -72,6 +73,7 @@ test.each([
   ['new', 'new'],
 ] as const)(
   'writers that the %s server has retired count once, when clients return to the %s one through an edge server',
+  slow,
   withVersions(async ({ start, stop, pass }, retiring, later) => {
     const [net, edgeNet] = [address(), address()]
     const [storage, annDisk, bobDisk] = [memoryStorage(), memoryStorage(), memoryStorage()]

@@ -8,6 +8,7 @@ import { emptyRows, filtersOf, type RowsContext } from '../../../src/protocol/pa
 import { endIdle, inheritFilters, keepMsDefault, subscribe } from '../../../src/protocol/partial-sync/subscriptions'
 import { filterOf, isCovered, matches } from '../../../src/protocol/selection/filter'
 import type { RowFilter } from '../../../src/protocol/selection/query-types'
+import { slow } from '../../support/depth'
 
 const cards = (filter: RowFilter) => filterOf('cards', filter)
 const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)
@@ -62,7 +63,7 @@ test('the last 1,000 written rows stay for an undo', () => {
   expect([...context.rows.written.values()].flatMap(({ keys = [] }) => [...keys])).toEqual(names(1000))
 })
 
-test('filter 1,001 of an earlier release waits until it fits, and only 4 MiB of filters disconnect it', () => {
+test('filter 1,001 of an earlier release waits until it fits, and only 4 MiB of filters disconnect it', slow, () => {
   const context = newContext()
   const change = (added: RowFilter[], removed: RowFilter[] = []) => {
     receiveFilters(context, 'ann', { kind: 'filters', added: added.map(cards), removed: removed.map(cards) })

@@ -20,7 +20,7 @@ import { follow, hasWork, newSelector, work } from '../../../src/protocol/select
 import { shownRowsOf } from '../../../src/protocol/selection/shown-rows'
 import { changeBetween, liveRow, type MapInfo, type Version } from '../../../src/protocol/selection/version'
 import { behindView } from '../../../src/types/champ-view'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 type Row = { team: string; owner?: string; up?: string; n?: never; at?: { n?: never } }
 type Rows = ReadonlyMap<string, Row>
@@ -239,7 +239,7 @@ const law = fc.property(
 
 afterEach(() => void vi.restoreAllMocks())
 
-test('selections equal recomputation', { timeout: 600_000 }, () => {
+test('selections equal recomputation', { ...slow, timeout: 600_000 }, () => {
   fc.assert(law, { numRuns: byDepth(30, 200, 4000), endOnFailure: true })
 })
 

@@ -1,4 +1,5 @@
 // Two tabs have loaded other filters at other versions, and then meet without a server.
+// @module-tag slow
 
 import { eventual, lwwMap } from 'meldkit'
 import type { WindowQuery } from 'meldkit/store'

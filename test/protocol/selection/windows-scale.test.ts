@@ -77,6 +77,7 @@ async function checkCosts(w: Story, count: number) {
 
 test(
   'an index is built in slices, counts as memory, and spares later clients the scan',
+  slow,
   story(true, w => checkCosts(w, 6000)),
 )
 
@@ -113,6 +114,7 @@ test(
 
 test(
   'a new membership builds no index at once for a client that holds few rows',
+  slow,
   story(true, async w => {
     const server = await w.serve(schema, serving)
     server.issues.change(issues => {

@@ -5,6 +5,7 @@ import { open, type RowWindow, rulesOf, type Store, type WindowQuery } from 'mel
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import * as earlierReleases from '../../../src/protocol/partial-sync/earlier-releases'
+import { slow } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
 import type { OpenOptions } from '../../support/world/world'
 import { type Story, story } from '../outbox/stories'
@@ -47,6 +48,7 @@ async function tracker(w: Story, count = 20, options: OpenOptions = {}) {
 
 test(
   'a window follows all changes, and a hidden one sends nothing',
+  slow,
   story(true, async w => {
     const { server, client, watch, set } = await tracker(w)
     const { store, frames } = await client()
@@ -94,6 +96,7 @@ test(
 
 test(
   'raising the limit sends only the added rows, and leaves no shorter windows behind',
+  slow,
   story(true, async w => {
     const { server, client, set } = await tracker(w, 600)
     const { store, frames } = await client()
@@ -149,6 +152,7 @@ test.each([
   ['with rules loads all matches, and counts itself', { rules }, 'new i18 i16 of 11', 21],
 ])(
   'an edge that loads on demand %s',
+  slow,
   story(true, async (w, _: string, options: object, expected: string, held: number) => {
     const { server, client, watch, set } = await tracker(w, 20, { authorize: () => ({ write: true, forward: true }) })
     const near = w.address()
@@ -166,6 +170,7 @@ test.each<[string, WindowQuery<Issue>[], WindowQuery<Issue>]>([
   ['can take 4 MiB', [{ keys: ['x'.repeat(3 << 20)] }], { keys: ['i2', 'y'.repeat(1 << 20)] }],
 ])(
   'a filter fails alone with "%s", and loads once it fits',
+  slow,
   story(true, async (w, cause: string, earlier: WindowQuery<Issue>[], last: WindowQuery<Issue>) => {
     const { server, client, watch, set } = await tracker(w)
     const errors: unknown[] = []

@@ -13,7 +13,7 @@ import {
   withEntry,
   withoutFirst,
 } from '../../../src/protocol/state/pages'
-import { isDeep } from '../../support/depth'
+import { isDeep, slow } from '../../support/depth'
 
 const Doc = struct({ count: pnCounter(), notes: text(), rows: lwwMap<number>(), tags: addWinsSet<number>() })
 
@@ -44,7 +44,7 @@ function history(random: (below: number) => number, writers: number): readonly D
   })
 }
 
-test('entries in a row, with gaps, or of two writers join as their merges do', () => {
+test('entries in a row, with gaps, or of two writers join as their merges do', slow, () => {
   for (let seed = 1; seed <= (isDeep ? 12 : 2); seed++) {
     const random = randomOf(seed)
     const deltas = history(random, 1 + (seed % 2))

@@ -121,7 +121,7 @@ describe('records of a newer schema', () => {
     expect([...newer.disk('ann').keys()].filter(key => key.startsWith('causal/kept/'))).toEqual([])
   })
 
-  test('are needed later, so deleting them loses data', () => {
+  test('are needed later, so deleting them loses data', slow, () => {
     const disk = new Map(newerDisk('eventual'))
     const net = alone(Old, disk)
     const { seen } = net.state('ann').eventual.sync.replica
@@ -156,7 +156,7 @@ test('a record of another type stops the start, and nothing is written', slow, (
   expect(net.disk('ann')).toEqual(disk)
 })
 
-test('a damaged type fingerprint counts as damage, not as another type', () => {
+test('a damaged type fingerprint counts as damage, not as another type', slow, () => {
   const disk = new Map(newerDisk('eventual'))
   disk.set(
     'eventual/1',

@@ -1,4 +1,5 @@
 // A damaged record of the outbox or the ledger is reported. The rest opens, and the store keeps syncing.
+// @module-tag slow
 
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'

@@ -1,11 +1,12 @@
 import { change, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyDisk, gather, nextRecord, recordOf } from '../../../src/protocol/storage/record-log'
+import { slow } from '../../support/depth'
 
 test.each([
   [3, 1],
   [100_000, 0],
-])('a sentence after %i equal characters rewrites %i records', (length, rewritten) => {
+])('a sentence after %i equal characters rewrites %i records', slow, (length, rewritten) => {
   const [long, first] = change(text(), replica(text(), 'a'), note => note.insert(0, 'x'.repeat(length)))
   const [, second] = change(text(), long, note =>
     note.insert(1, 'The quick brown fox jumps over the lazy dog, and packs my box.'),

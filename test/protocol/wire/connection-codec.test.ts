@@ -3,7 +3,7 @@
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
 import { lastShort } from '../../../src/protocol/wire/connection-codec'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import type { NodeMessage } from '../support/full-node'
 import { connectionCodec } from '../support/full-node'
 
@@ -59,7 +59,7 @@ function expectedOf({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, c
   return { to, sync: { ...plain, isPatient, ...(brief && { brief, bytes: new Uint8Array(0) }) } }
 }
 
-test.each([true, false])('messages round-trip in connection order (compressed: %s)', isShort => {
+test.each([true, false])('messages round-trip in connection order (compressed: %s)', slow, isShort => {
   for (let seed = 1; seed <= byDepth(6, 200, 5000); seed++) {
     const draw = dice(seed)
     const last = lastShort()

@@ -4,6 +4,7 @@ import { type Edit, type Json, lwwMap, openStruct, operationId, pnCounter, view 
 import { expect, test } from 'vitest'
 import type { Reader } from '../../../src/codec/format'
 import { lastShort } from '../../../src/protocol/wire/connection-codec'
+import { slow } from '../../support/depth'
 import type { NodeMessage, NodeRequest } from '../support/full-node'
 import { connectionCodec, decodeMessage } from '../support/full-node'
 import { network } from '../support/pair'
@@ -53,6 +54,7 @@ const fields = () => openStruct({ notes: lwwMap<Json>(), votes: pnCounter() })
 
 test.each(['eventual', 'causal'] as const)(
   'an earlier release applies all %s changes except those with bytes and their dependents',
+  slow,
   of => {
     const type = fields()
     const options = { eventual: type, causal: type, strong: [] }

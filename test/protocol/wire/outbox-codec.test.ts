@@ -22,7 +22,7 @@ import { outboxBody } from '../../../src/protocol/wire/outbox-codec'
 import type { Body } from '../../../src/protocol/wire/outbox-messages'
 import { blankDelta } from '../../../src/replica/settle'
 import { fixtures } from '../../support/arbitraries'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { damaged, splices, unlessRefused, withChecksum } from '../outbox/damage'
 import { type Story, story, variants } from '../outbox/stories'
 
@@ -88,12 +88,12 @@ describe('messages', () => {
   const write = (body: Body) => withBlobs(to => outboxBody.write(to, body))
   const read = (bytes: Uint8Array) => readBlobs(bytes, {}, outboxBody.read)
 
-  test('are read as they were written', () => {
+  test('are read as they were written', slow, () => {
     const law = fc.property(bodies, body => void expect(read(write(body))).toEqual(body))
     fc.assert(law, { numRuns: byDepth(150, 500, 10_000) })
   })
 
-  test('with damage are refused, or can be written and read again', () => {
+  test('with damage are refused, or can be written and read again', slow, () => {
     const law = fc.property(bodies, few(splices), (body, damages) => {
       for (const damage of damages) {
         const accepted = unlessRefused(() => read(damaged(write(body), damage)))
@@ -115,7 +115,7 @@ describe('messages', () => {
   })
 })
 
-describe('entries', () => {
+describe('entries', slow, () => {
   const histories = fc.constantFrom(...fixtures).chain(({ type: field, edits, apply }) => {
     const type = struct({ field })
     const step = fc.tuple(
@@ -162,7 +162,7 @@ describe('entries', () => {
   })
 })
 
-describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, { note, total }) => {
+describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', slow, (_, of, { note, total }) => {
   const schema = { note, total }
   const rules = rulesOf(schema, { total: ({ after }) => after < 100 || 'Too much' })
 

@@ -1,4 +1,5 @@
 // The messages and records about rows read back what was written. Damaged bytes cause only the documented errors.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { rangeContext, replicaId } from 'meldkit'

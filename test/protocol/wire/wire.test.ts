@@ -6,7 +6,7 @@ import { decodeAcceptor, encodeAcceptor } from '../../../src/guarantees/strong/r
 import { contentBytesMax, decodeNews, encodeNews } from '../../../src/guarantees/weak/codec'
 import { membersOf } from '../../../src/protocol/base/members'
 import { diceFrom, seed } from '../../lab/check/support/dice'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import type { NodeMessage } from '../support/full-node'
 import { decodeMessage, encodeMessage } from '../support/full-node'
 import { network } from '../support/pair'
@@ -164,7 +164,7 @@ const messages: readonly NodeMessage[] = [
   },
 ]
 
-describe('every message', () => {
+describe('every message', slow, () => {
   test.each(messages.map(message => [JSON.stringify(message).slice(0, 60), message] as const))('%s', (_, message) => {
     const encoded = encodeMessage(message)
     const read = decodeMessage(encoded)
@@ -233,7 +233,7 @@ test('a record of an acceptor with a flipped bit is refused', () => {
   }
 })
 
-test('messages between nodes have a canonical encoding', () => {
+test('messages between nodes have a canonical encoding', slow, () => {
   const net = network({ eventual: Tags, causal: Tags, strong: ['stock'] })
   for (const each of ['ann', 'bob', 'cy']) net.start(each, ['ann', 'bob', 'cy'])
   net.ask('ann', {

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { change, DecodeError, encode, merge, pnCounter, type Replica, replica, versionOf } from 'meldkit'
 import { expect, test } from 'vitest'
 import { lastShort, type Tables } from '../../../src/protocol/wire/connection-codec'
+import { slow } from '../../support/depth'
 import { connectionCodec, encodeMessage, type NodeMessage } from '../support/full-node'
 
 const Visits = pnCounter()
@@ -27,7 +28,7 @@ function transfer(ids: readonly string[]) {
 }
 const visitors = Array.from({ length: 20 }, (_, i) => `visitor-${i}#${2 ** 50 + i}`)
 
-test('any ids and any bytes arrive unchanged', () => {
+test('any ids and any bytes arrive unchanged', slow, () => {
   const name = fc.string({ unit: fc.constantFrom('a', 'b', '\0', '\x04', 'ä', 'Ā', '😀'), minLength: 1, maxLength: 7 })
   const id = fc.tuple(name, fc.constantFrom('', '#2', '#9007199254740991')).map(parts => parts.join(''))
   const ids = fc.uniqueArray(id, { minLength: 6, maxLength: 30 })
@@ -72,7 +73,7 @@ test('both ends drop the table with the first short change', () => {
   expect(() => there.decode(cut, {})).toThrow(/a writer of the last handshake/)
 })
 
-test('the size limit counts the restored ids, and damaged bytes throw only DecodeError', () => {
+test('the size limit counts the restored ids, and damaged bytes throw only DecodeError', slow, () => {
   const bytes = pair('kept')[0].encode(transfer(visitors).hello)
   expect(() => pair('kept')[1].decode(bytes, { sizeMax: bytes.length })).toThrow(/at most \d+ bytes/)
   for (let at = 1; at < bytes.length; at++)

@@ -189,7 +189,7 @@ const alone = (): Hedge => ({ hedging: startHedging, targets: [], wakeAt: undefi
 const run = (ask: (hedging: Hedging, read: WaitingRead) => Hedge) =>
   workload({ latencies: usual, count, policy, ask, seed })
 
-test('with 1 % slow answers, 5 % more requests cut the 99.9th percentile at least fivefold', () => {
+test('with 1 % slow answers, 5 % more requests cut the 99.9th percentile at least fivefold', slow, () => {
   const before = run(alone)
   const after = run((hedging, read) => hedge(policy, hedging, read))
   if (isLong) console.log('p99.9 in µs', before.p999, after.p999, 'extra', after.extras / count, after.notes)
@@ -202,7 +202,7 @@ test('with 1 % slow answers, 5 % more requests cut the 99.9th percentile at leas
 /** A practically unlimited budget. */
 const generous = hedgePolicy({ extraPerThousand: 1000, burst: 1000 })
 
-test('hedging stops within a hundred answers of a tenfold slowdown, even with an unlimited budget', () => {
+test('hedging stops within a hundred answers of a tenfold slowdown, even with an unlimited budget', slow, () => {
   const ask = (hedging: Hedging, read: WaitingRead) => hedge(generous, hedging, read)
   const { firstExtras, notes } = workload({ latencies: slowed, count: 8000, policy: generous, ask, seed })
   if (isLong) console.log('of the first 500 reads of the slow day, asked twice', firstExtras, notes)
@@ -227,7 +227,7 @@ function brokenPromises(rules: HedgeRules): string[] {
   return broken
 }
 
-test('the policy keeps its promises', () => {
+test('the policy keeps its promises', slow, () => {
   expect(brokenPromises({})).toEqual([])
 })
 

@@ -10,6 +10,7 @@ import {
   recordLatency,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 const latency = fc.oneof(
   fc.nat({ max: 200 }),
@@ -37,7 +38,7 @@ describe('a histogram', () => {
     )
   })
 
-  test('merges to the histogram of all latencies, in any order', () => {
+  test('merges to the histogram of all latencies, in any order', slow, () => {
     fc.assert(
       fc.property(latencies, latencies, latencies, (a, b, c) => {
         const whole = of([...c, ...a, ...b])
@@ -69,7 +70,7 @@ describe('a histogram', () => {
     expect(frozen.total).toBe(3)
   })
 
-  test('keeps its quantiles when halved, even if most buckets hold one sample', () => {
+  test('keeps its quantiles when halved, even if most buckets hold one sample', slow, () => {
     // Ten thousand latencies, of which one in a hundred is in a long tail.
     const list = Array.from({ length: 10_000 }, (_, i) => (i % 100 === 0 ? 100_000 + 90 * i : i % 3000))
     let halved = of(list)

@@ -1,5 +1,6 @@
 // Staleness as predicted from latencies against plain quorums in the simulator: without repair the two agree within
 // three standard errors.
+// @module-tag slow
 
 import { freshProbability, staleness } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -16,7 +16,7 @@ import {
   type WarsLatencies,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { isStale, type NaiveWays, type WarsMistake, warsMistakes } from '../mutants/wars'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
@@ -156,6 +156,7 @@ const trials = byDepth(2000, 10_000, 200_000)
 describe('by Monte Carlo', () => {
   test.each(vectors)(
     'a mean write latency of %d matches the reference values, within four standard errors',
+    slow,
     (meanMs, known) => {
       const estimate = staleness({ n: 3, r: 1, w: 1, latencies: ways(exponential(meanMs)), trials, seed })
       for (const [afterMs, fresh] of Object.entries(known)) {
@@ -166,7 +167,7 @@ describe('by Monte Carlo', () => {
     },
   )
 
-  test('overlapping quorums are fresh in every trial', () => {
+  test('overlapping quorums are fresh in every trial', slow, () => {
     const heavy: Latency = { kind: 'pareto', scaleMs: 0.1, shape: 0.3 }
     for (const [n, r, w] of [
       [3, 2, 2],
@@ -219,7 +220,7 @@ describe('by Monte Carlo', () => {
     `)
   })
 
-  test('is fresher with time and with versions, and takes longer with larger quorums', () => {
+  test('is fresher with time and with versions, and takes longer with larger quorums', slow, () => {
     const run = (r: number, w: number) => staleness({ n: 3, r, w, latencies: ways(exponential(5)), trials: 2000, seed })
     const loose = run(1, 1)
     let last = 0
@@ -238,14 +239,18 @@ describe('by Monte Carlo', () => {
     expect(freshProbability(loose, { afterMs: after })).toBeGreaterThanOrEqual(0.9)
   })
 
-  test('read latency is the R-th fastest of N: the smallest of three exponentials has a third of their mean', () => {
-    const none: Latency = { kind: 'samples', samplesMs: [0] }
-    const latencies = { write: exponential(3), ack: none, request: exponential(3), response: none }
-    const { readMs, writeMs } = staleness({ n: 3, r: 1, w: 3, latencies, trials: 4000, seed })
-    const mean = (values: readonly number[]) => values.reduce((a, b) => a + b) / values.length
-    expect(Math.abs(mean(readMs) - 1)).toBeLessThan(0.08)
-    expect(Math.abs(mean(writeMs) - 3 * (1 + 1 / 2 + 1 / 3))).toBeLessThan(0.25)
-  })
+  test(
+    'read latency is the R-th fastest of N: the smallest of three exponentials has a third of their mean',
+    slow,
+    () => {
+      const none: Latency = { kind: 'samples', samplesMs: [0] }
+      const latencies = { write: exponential(3), ack: none, request: exponential(3), response: none }
+      const { readMs, writeMs } = staleness({ n: 3, r: 1, w: 3, latencies, trials: 4000, seed })
+      const mean = (values: readonly number[]) => values.reduce((a, b) => a + b) / values.length
+      expect(Math.abs(mean(readMs) - 1)).toBeLessThan(0.08)
+      expect(Math.abs(mean(writeMs) - 3 * (1 + 1 / 2 + 1 / 3))).toBeLessThan(0.25)
+    },
+  )
 
   test('one replica that is always behind makes reads stale only when it answers first', () => {
     const slow = ways(exponential(1000))
@@ -312,11 +317,11 @@ function offBy(mistake?: WarsMistake): number {
   return Math.max(...offs)
 }
 
-test('the definition agrees, within four standard errors of both', () => {
+test('the definition agrees, within four standard errors of both', slow, () => {
   expect(offBy()).toBeLessThan(4 * Math.sqrt((0.25 * 2) / naiveTrials))
 })
 
-test.each(Object.keys(warsMistakes) as WarsMistake[])('catches the mutant: %s', mistake => {
+test.each(Object.keys(warsMistakes) as WarsMistake[])('catches the mutant: %s', slow, mistake => {
   expect(offBy(mistake)).toBeGreaterThan(0.06)
 })
 

@@ -3,6 +3,7 @@
 import { quorumKv } from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
 import { decodeMarker } from '../../../src/quorum/kv/server-records'
+import { slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 import { type Backends, delayed, emptiable, faulty, never, okValue, routed, seeded, upTo, without } from '../support/kv'
 import { survivesEmptying } from '../support/kv-contract'
@@ -71,6 +72,7 @@ describe('first use', () => {
 
   test(
     'by many clients at once, under faults, marks no server as emptied',
+    slow,
     inVirtualTime(async time => {
       for (const seed of upTo(3)) {
         const [{ servers }, random] = [emptiable(), seeded(seed)]
@@ -250,6 +252,7 @@ describe('a late request', () => {
 describe('repair', () => {
   test(
     'restores many keys from an asynchronous iterator',
+    slow,
     inVirtualTime(async time => {
       const { empty, call } = await joined(time)
       const keys = upTo(40).map(String)

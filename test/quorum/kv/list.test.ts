@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { newCluster } from '../../../src/quorum/kv/cluster'
 import { markersOf } from '../../../src/quorum/kv/markers'
 import { scanOf } from '../../../src/quorum/kv/scan'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 import { inVirtualTime } from '../../support/virtual-time'
 import { allKeys, delayed, emptiable, inMemory, never, okValue, routed, upTo, without } from '../support/kv'
@@ -24,7 +25,7 @@ async function written(count: number) {
 
 test('lists keys by any prefix', () => listsKeys(inMemory()))
 
-test('the copy of the guide moves all values to another list', () => copies(inMemory(1), inMemory(3)))
+test('the copy of the guide moves all values to another list', slow, () => copies(inMemory(1), inMemory(3)))
 
 test('another client continues a listing on other servers, and a cursor can be used again', async () => {
   const { servers } = await written(5)
@@ -52,7 +53,7 @@ test('all pages of a listing share one scan, and at most eight scans run at a ti
   expect(scans.peak).toBeLessThanOrEqual(8)
 })
 
-test('a scan returns many keys in bounded windows', async () => {
+test('a scan returns many keys in bounded windows', slow, async () => {
   const keys = upTo(110_000).map(number => `k${(number * 7919) % 110_017}`)
   const backend = { ...inMemory(1).a!, scanKeys: async () => ({ keys }) }
   const platform = { now: () => 0, random: () => 0, sleep: never, observer: undefined }
@@ -69,6 +70,7 @@ test('a scan returns many keys in bounded windows', async () => {
 
 test.each(['before', 'during'])(
   'a server that is emptied %s its scan does not count',
+  slow,
   inVirtualTime(async (time, when) => {
     const { servers, empty, keys } = await written(3)
     if (when === 'before') empty('a')
@@ -102,6 +104,7 @@ test(
 
 test(
   'repair finds values and deletions, with a bounded number of requests at a time',
+  slow,
   inVirtualTime(async time => {
     const { servers, empty, keys } = await written(100)
     await quorumKv(servers).put('~deleted', 1)

@@ -3,6 +3,7 @@
 import { type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
 import { decodeMembers, encodeMembers } from '../../../src/quorum/kv/server-records'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 import { delayed, emptiable, okValue, routed, seeded, upTo, without } from '../support/kv'
@@ -44,6 +45,7 @@ describe.each(['stored', 'not stored'])('with a list that is %s', kind => {
 
   test.each(['a abc', 'a ab', 'a Abc', 'ab abcde', 'abc a', 'abcde abc', 'abc ade', 'abc ABCde'])(
     'every call is refused and writes nothing: %s',
+    slow,
     inVirtualTime(async (time, lists) => {
       const [before = '', after = ''] = lists.split(' ')
       const { client, done, held } = await used(time, before)
@@ -58,6 +60,7 @@ describe.each(['stored', 'not stored'])('with a list that is %s', kind => {
 
   test.each(['abc abcde', 'abc abcd', 'abc ab', 'abcd abc', 'ab abc'])(
     'a small change is refused or harmless: %s',
+    slow,
     inVirtualTime(async (time, lists) => {
       const [before = '', after = ''] = lists.split(' ')
       const { client, done } = await used(time, before)
@@ -71,6 +74,7 @@ describe.each(['stored', 'not stored'])('with a list that is %s', kind => {
 
   test.each(['cab', 'ABC', 'aBc', 'adc'])(
     'reordered, renamed and replaced servers work: %s',
+    slow,
     inVirtualTime(async (time, list) => {
       const { client, done } = await used(time, 'abc')
       expect(okValue(await done(client(list).repair()))).toEqual(list === 'adc' ? ['d'] : [])
@@ -135,6 +139,7 @@ describe('data without a stored list', () => {
 
 test.each(['a', 'abcde', 'cba'])(
   'of two first clients with the lists abc and %s, one list wins',
+  slow,
   inVirtualTime(async (time, other) => {
     for (const seed of upTo(8)) {
       const { client, done } = machines(time)

@@ -163,7 +163,7 @@ describe('under steady load', slow, () => {
   })
 })
 
-test('a write that meets a pause is not sent again', async () => {
+test('a write that meets a pause is not sent again', slow, async () => {
   const { client, run, sleep, now, all, a } = await used()
   const before = a.writes
   const put = client().put('first', 1)

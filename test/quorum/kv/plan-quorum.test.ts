@@ -79,7 +79,7 @@ test(
   }),
 )
 
-test('adds servers to cut a long tail', () => {
+test('adds servers to cut a long tail', slow, () => {
   const latencies: Latency = { kind: 'samples', samplesMs: [...Array(39).fill(1), 100] }
   expect(found({ latencies, survive: 1, p99: 500, trials: 3000 })).toMatchObject({ n: 3, read: 2, write: 2 })
   expect(found({ latencies, survive: 1, p99: 10, trials: 3000 }).n).toBeGreaterThan(3)

@@ -4,6 +4,7 @@ import { type Outcome, operationId } from 'meldkit'
 import { type KvBackend, memoryBackend, postgresBackend, quorumKv, redisBackend } from 'meldkit/quorum'
 import { describe, expect, test } from 'vitest'
 import { decodeRecord, encodeRecord } from '../../../src/quorum/kv/record'
+import { slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 import { delayed, inMemory, never, okValue, routed, seeded, upTo, without } from '../support/kv'
 import { keepsKeysAndValues } from '../support/kv-contract'
@@ -15,7 +16,7 @@ function operationOf(outcome: Outcome<unknown>) {
   return outcome.operation
 }
 
-test('keeps any key and any value', () => keepsKeysAndValues(inMemory()))
+test('keeps any key and any value', slow, () => keepsKeysAndValues(inMemory()))
 
 test('put, update and delete report their results', async () => {
   const kv = quorumKv<number>(inMemory())
@@ -112,6 +113,7 @@ describe('with failing backends', () => {
 
   test(
     'one backend that hangs delays only the first use, collects a bounded number of requests, and is used again later',
+    slow,
     inVirtualTime(async time => {
       let [hung, isBack] = [0, false]
       const backends = routed(inMemory(), (send, server) => {
@@ -202,6 +204,7 @@ describe('an unknown update', () => {
 
   test(
     'stays unknown, and is not applied again, after the key has forgotten its client',
+    slow,
     inVirtualTime(async time => {
       const { servers, kv, operation } = await interrupted(time, 'abc')
       for (const _ of upTo(128)) await quorumKv<number>(servers).update('n', add)
@@ -259,7 +262,7 @@ describe('a stored record', () => {
     expect(encodeRecord(decodeRecord('k', text))).toBe(text)
   })
 
-  test('with random damage is either valid or refused as foreign', () => {
+  test('with random damage is either valid or refused as foreign', slow, () => {
     const random = seeded(1)
     const below = (bound: number) => Math.floor(random() * bound)
     let refused = 0

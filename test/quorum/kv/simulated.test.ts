@@ -67,6 +67,7 @@ test.each([
   [3, 1, 3],
 ])(
   'histories are linearizable with %i backends, read %i and write %i',
+  slow,
   inVirtualTime(async (time, n, read, write) => {
     const total = { ok: 0, failed: 0, resumed: 0 }
     // Few calls are `unknown`, so a short search continues until one was resumed.
@@ -84,6 +85,7 @@ test.each([
 
 test(
   'the check catches backends on plain GET and SET',
+  slow,
   inVirtualTime(async time => {
     const kinds = []
     for (const seed of upTo(3)) {
@@ -133,6 +135,7 @@ test.each([
   [3, 1, 3],
 ])(
   'histories are linearizable while servers are emptied, with %i backends, read %i and write %i',
+  slow,
   inVirtualTime(async (time, n, read, write) => {
     let oks = 0
     const seeds = upTo(byDepth(2, 40, 1000))
@@ -154,6 +157,7 @@ test.each([
   [5, 4, 2],
 ])(
   'listings and repairs without keys miss no write, with %i backends, read %i and write %i',
+  slow,
   inVirtualTime(async (time, n, read, write) => {
     const total = { listed: 0, restored: 0 }
     async function repair(kv: ListableQuorumKv<unknown>) {

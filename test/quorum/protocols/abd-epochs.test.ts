@@ -2,7 +2,7 @@
 
 import { type AnyScenario, type Run, runSchedule, type Schedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { losing, movingRegister } from '../support/moving-register'
 
 const from = Number(process.env.MELDKIT_SEED ?? 1)
@@ -16,6 +16,7 @@ test.each([
   ['the successor of one that lost everything', { isLost: true }, losing],
 ] as const)(
   'reads and writes stay linearizable, and are answered in the end, through a joint epoch to %s',
+  { ...slow, timeout: 600_000 },
   (_, options, aim) => {
     const notes: Record<string, number> = {}
     for (const run of runs(movingRegister(options), byDepth(60, 300, 10_000), aim)) {
@@ -25,7 +26,6 @@ test.each([
     expect(notes['epoch changed in the first phase']).toBeGreaterThan(0)
     expect(notes['epoch changed in the second phase']).toBeGreaterThan(0)
   },
-  600_000,
 )
 
 test('without a joint epoch, the new members return stale values', () => {

@@ -1,4 +1,5 @@
 // The register in the simulator: linearizable under every usual fault, and each known mistake is found.
+// @module-tag slow
 
 import { abdReplica, counts, grid, weights } from 'meldkit'
 import { type SimulationReport, simulate, usualFaults } from 'meldkit/simulate'

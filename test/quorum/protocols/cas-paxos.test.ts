@@ -1,8 +1,9 @@
 // CASPaxos under faults is linearizable with every kind of quorum, and its mutants are caught.
+// @module-tag slow
 
 import { runSchedule, scheduleOf, simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
-import { byDepth, isLong, slow } from '../../support/depth'
+import { byDepth, isLong } from '../../support/depth'
 import { casMutants, casSafe } from '../mutants/cas-paxos'
 import { type CasClusterOptions, casCluster } from '../support/cas-cluster'
 import { gapsOf, gapText } from '../support/gaps'
@@ -59,7 +60,7 @@ describe('a change of members under load', () => {
 describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
-  test.each(casMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', slow, mutant => {
+  test.each(casMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', mutant => {
     const { name, within, known } = mutant
     const gaps = gapsOf(casCluster(name, mutant), isLong && within < 20_000 ? 8 : 1, isLong ? within * 8 : within)
     rows.push(`${gapText(gaps)} (known: ${known ?? '-'}) ${name}`)

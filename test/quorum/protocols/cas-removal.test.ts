@@ -15,7 +15,7 @@ import { casRemove } from '../../../src/quorum/protocols/cas-removal'
 import type { CasChange } from '../../../src/quorum/protocols/cas-state'
 import { type KeyedAsk, keyedOperation } from '../../../src/quorum/protocols/wrappers'
 import { joint } from '../../../src/quorum/systems/standard'
-import { byDepth, isLong } from '../../support/depth'
+import { byDepth, isLong, slow } from '../../support/depth'
 import { removalMutants, removalSafe } from '../mutants/cas-removal'
 import { type Played, play, table } from '../support/by-hand'
 import { gapsOf, gapText } from '../support/gaps'
@@ -267,7 +267,7 @@ const scenarios: Readonly<Record<string, RemovalClusterOptions>> = {
 }
 
 describe('is linearizable, does everything once, and ends when faults stop', () => {
-  test.each(Object.keys(scenarios))('%s', name => {
+  test.each(Object.keys(scenarios))('%s', slow, name => {
     const report = simulate(removalCluster(name, scenarios[name]), { seeds: byDepth(10, 50, 4000) })
     expect(report.failure?.run.problem?.text).toBeUndefined()
     expect(report.undecided).toBe(0)
@@ -304,6 +304,6 @@ describe('a mutant is caught', () => {
   })
 })
 
-test.each(removalSafe)('harmless: $name', about => {
+test.each(removalSafe)('harmless: $name', slow, about => {
   expect(gapsOf(removalCluster(about.name, about), 1, byDepth(10, 50, 5000)).found).toBe(0)
 })

@@ -1,7 +1,7 @@
 // Compares plain quorum operations with a naive count of the same answers, which catches their mutants.
 
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { countingMutants } from '../mutants/counting'
 import { type Change, differenceAt } from '../support/naive-count'
 
@@ -20,7 +20,7 @@ function runsToFind(change: Change, runs: number): number | undefined {
   return found === 0 ? undefined : last / found
 }
 
-test('an operation has the outcome of a naive count, as soon as that is certain', () => {
+test('an operation has the outcome of a naive count, as soon as that is certain', slow, () => {
   for (let i = 1; i <= seeds; i++) expect(differenceAt(from + i)).toBeUndefined()
 })
 

@@ -22,7 +22,7 @@ const scenarios: Readonly<Record<string, LatticeClusterOptions>> = {
   'three nodes, by the search for an order': { check },
 }
 
-describe('reads of a set that grows', () => {
+describe('reads of a set that grows', slow, () => {
   test.each(Object.keys(scenarios))('%s', name => {
     const report = simulate(latticeCluster(name, scenarios[name]), { seeds: byDepth(24, 120, 6000) })
     expect(report.failure?.run.problem?.text).toBeUndefined()

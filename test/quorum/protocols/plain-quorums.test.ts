@@ -50,7 +50,7 @@ describe('guarantees', () => {
     },
   }
 
-  test.each(Object.keys(cases))('%s', name => {
+  test.each(Object.keys(cases))('%s', slow, name => {
     const report = simulate(plainScenario(cases[name]!), { from, seeds })
     expect(report.failure?.problem.text).toBeUndefined()
     expect(report.undecided).toBe(0)
@@ -63,7 +63,7 @@ describe('guarantees', () => {
   })
 
   // Reads the reports of the cases above, so it needs the same tags.
-  test('all rare states were reached', () => {
+  test('all rare states were reached', slow, () => {
     const { notes } = reports.reduce(addReports)
     console.log(`rare states: ${JSON.stringify(notes)}`)
     const rare = ['quorum refused', 'repair sent', 'hint sent', 'hint stored', 'hint replayed', 'hint expired']
@@ -72,7 +72,7 @@ describe('guarantees', () => {
 })
 
 describe('expected anomalies', () => {
-  test('R = 1 and W = 2 of three read stale: seed 13', () => {
+  test('R = 1 and W = 2 of three read stale: seed 13', slow, () => {
     const { failure } = simulate(plainScenario({ r: 1, w: 2 }), { from: 13, seeds: 1 })
     expect(failure?.problem.verdict).toMatchObject({ kind: 'violation', anomaly: 'stale read' })
     // Shrunk to a write, a newer one, and the read that misses it.

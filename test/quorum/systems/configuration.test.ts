@@ -77,7 +77,7 @@ test('the larger epoch wins, and an epoch cannot have two definitions', () => {
   expect(() => configuration(old, 0)).toThrow('whole number from 1 to 9007199254740991, got 0')
 })
 
-describe('a write, a change of members and a read, step by step', () => {
+describe('a write, a change of members and a read, step by step', slow, () => {
   const pairs = [
     [old, next],
     [old, majorities(['b', 'c', 'd'])],
@@ -104,7 +104,7 @@ describe('a write, a change of members and a read, step by step', () => {
     expect(lost).toBe(0)
   })
 
-  test.each(movingBugs)('catches the mutant: %s', slow, bug => {
+  test.each(movingBugs)('catches the mutant: %s', bug => {
     const runs = byDepth(600, 3000, 60_000)
     const { lost } = seen(runs, bug)
     if (isLong) console.log(`${bug}: one in ${Math.round(runs / lost)}`)

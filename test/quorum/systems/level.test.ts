@@ -48,7 +48,7 @@ test('`levelOf` matches the documented table', () => {
   ])
 })
 
-describe.each(Object.keys(systems))('%s', name => {
+describe.each(Object.keys(systems))('%s', slow, name => {
   const system = systems[name] as QuorumSystem
 
   test.each(cells)('$versioning, repair $repair: the level is kept', cell => {
@@ -69,7 +69,7 @@ describe.each(Object.keys(systems))('%s', name => {
   })
 })
 
-test('a system of any rule keeps the level that is computed for it', () => {
+test('a system of any rule keeps the level that is computed for it', slow, () => {
   const reached = new Set<QuorumLevel>()
   for (let run = 0; run < byDepth(16, 80, 2000); run++) {
     const dice = diceFrom(diceSeed + run)
@@ -107,7 +107,7 @@ test('the checkers of meldkit/check agree', slow, () => {
   expect(verdictsOf({ system: few, versioning: 'join', repair: 'awaited' }, linearizable, 1000)).toContain('violation')
 })
 
-describe('a common misconception is refuted', () => {
+describe('a common misconception is refuted', slow, () => {
   const few = counts(three, { read: 1, write: 3 })
   const believe = (belief: string, level: QuorumLevel, options: Leveled) => ({ belief, level, options })
   test.each([

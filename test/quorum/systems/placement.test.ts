@@ -59,7 +59,7 @@ describe('a preference list', () => {
     }
   })
 
-  test('is picked the same whether few or many are wanted', () => {
+  test('is picked the same whether few or many are wanted', slow, () => {
     const members = even(40).map((member, i) => ({ ...member, zone: `zone-${i % 7}` }))
     for (const key of keys(50)) {
       const list = preferenceList(placement({ members, replicas: 1 }), key)
@@ -286,7 +286,7 @@ function brokenLaws(rules: PlacementRules): string[] {
   return [...broken]
 }
 
-test('the definition keeps the laws', () => {
+test('the definition keeps the laws', slow, () => {
   expect(brokenLaws({})).toEqual([])
 })
 

@@ -24,7 +24,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed } from '../../lab/check/support/dice'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { meetByTrying, randomRule, randomSystem, subsets, without } from '../support/rules'
 
 const runs = byDepth(80, 400, 8000)
@@ -115,7 +115,7 @@ describe('laws of random rules', () => {
     })
   })
 
-  test('joint quorums satisfy both systems, and overlap whatever either overlaps', () => {
+  test('joint quorums satisfy both systems, and overlap whatever either overlaps', slow, () => {
     each(dice => {
       const [a, b] = [randomSystem(dice, 4), randomSystem(dice, 5)]
       const both = joint(a, b)
@@ -156,7 +156,7 @@ describe('counts and votes', () => {
     }
   })
 
-  test('availability of counts is the closed form, also of 64', () => {
+  test('availability of counts is the closed form, also of 64', slow, () => {
     for (const n of [1, 2, 3, 5, 9, 64]) {
       for (const p of [0, 0.01, 0.5, 0.9, 0.999, 1]) {
         const read = majorityOf(n)
@@ -218,7 +218,7 @@ describe('layouts', () => {
     'hierarchy of mixed depth': hierarchy(['x', ['a', 'b', 'c'], [['d', 'e', 'f'], 'g', 'h']]),
   }
 
-  test.each(Object.keys(systems))('%s: reads overlap writes, and writes overlap each other', name => {
+  test.each(Object.keys(systems))('%s: reads overlap writes, and writes overlap each other', slow, name => {
     const { members, reads, writes } = systems[name] as QuorumSystem
     expect(faultsOf(reads)).toEqual([])
     expect(faultsOf(writes)).toEqual([])
@@ -236,7 +236,7 @@ describe('layouts', () => {
     expect(failuresTolerated(grid(nine).writes)).toBe(2)
   })
 
-  test('the largest systems can be analyzed', () => {
+  test('the largest systems can be analyzed', slow, () => {
     const rows = Array.from({ length: 8 }, (_, row) => Array.from({ length: 8 }, (_, at) => `r${row}c${at}`))
     const square = grid(rows)
     expect(intersects(square)).toBe(true)

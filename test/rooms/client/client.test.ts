@@ -4,6 +4,7 @@ import { roomClient } from 'meldkit/rooms/client'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { checkToken, issueToken, open, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 import { socketTo } from '../support'
 import { type Browser, newBrowser, type Tab } from './browser'
 import { add, eventually, queue, type Schema, schema, serve } from './server'
@@ -85,7 +86,7 @@ describe('stores', () => {
     )
   })
 
-  test('of all rooms and tabs connect with one token', async () => {
+  test('of all rooms and tabs connect with one token', slow, async () => {
     const secret = 'kZ3v9Qw1Lm8Xc5Tb2Ny7Hd4Rf6Gj0PsAeUi'
     const { url } = await serve({ authorize: request => checkToken(secret, request) })
     const browser = newBrowser(url)
@@ -149,7 +150,7 @@ describe('unsent changes', () => {
     ])
   })
 
-  test('are counted after a reload, and sent three rooms at a time', async () => {
+  test('are counted after a reload, and sent three rooms at a time', slow, async () => {
     const { browser, onServer } = await offline()
     const rooms = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
     await leaveUnsent(browser, rooms)
@@ -180,7 +181,7 @@ describe('unsent changes', () => {
     await eventually(() => onServer('jazz')).toEqual({ count: 1, tags: ['a'] })
   })
 
-  test('are found after a crash of a tab that took the storage over', async () => {
+  test('are found after a crash of a tab that took the storage over', slow, async () => {
     const { browser } = await offline()
     const [one, two] = [browser.tab(), browser.tab()]
     await add(await one.client.events.open('jazz'), 'a').reached('saved')
@@ -270,29 +271,33 @@ test('a closed client leaves no timer, listener, lock or connection', async () =
   await expect(client.events.open('jazz')).rejects.toThrow('This client is closed')
 })
 
-test.each(['throws', 'rejects'])('a credentials function that %s is logged, and is no uncaught error', async how => {
-  const { url } = await serve()
-  const [reportError, warn] = [vi.fn(), vi.spyOn(console, 'warn').mockImplementation(() => {})]
-  vi.stubGlobal('reportError', reportError)
-  onTestFinished(() => {
-    vi.unstubAllGlobals()
-    warn.mockRestore()
-  })
-  const error = new Error('No token')
-  const failOnce = () =>
-    vi
-      .fn<() => string | Promise<string>>(() => 'token')
-      .mockImplementationOnce(() => {
-        if (how === 'throws') throw error
-        return Promise.reject(error)
-      })
-  const plain = await open(schema, { peers: [socketTo(`${url}/events/jazz`)], credentials: failOnce() })
-  onTestFinished(() => plain.close())
-  const tab = newBrowser(url).tab({ credentials: failOnce(), onError: undefined as never })
-  for (const store of [plain, await tab.client.events.open('jazz')])
-    expect((await store.synced({ deadline: '30s' })).kind).toBe('ok')
-  expect([reportError.mock.calls, warn.mock.calls.filter(([logged]) => logged === error).length]).toEqual([[], 2])
-})
+test.each(['throws', 'rejects'])(
+  'a credentials function that %s is logged, and is no uncaught error',
+  slow,
+  async how => {
+    const { url } = await serve()
+    const [reportError, warn] = [vi.fn(), vi.spyOn(console, 'warn').mockImplementation(() => {})]
+    vi.stubGlobal('reportError', reportError)
+    onTestFinished(() => {
+      vi.unstubAllGlobals()
+      warn.mockRestore()
+    })
+    const error = new Error('No token')
+    const failOnce = () =>
+      vi
+        .fn<() => string | Promise<string>>(() => 'token')
+        .mockImplementationOnce(() => {
+          if (how === 'throws') throw error
+          return Promise.reject(error)
+        })
+    const plain = await open(schema, { peers: [socketTo(`${url}/events/jazz`)], credentials: failOnce() })
+    onTestFinished(() => plain.close())
+    const tab = newBrowser(url).tab({ credentials: failOnce(), onError: undefined as never })
+    for (const store of [plain, await tab.client.events.open('jazz')])
+      expect((await store.synced({ deadline: '30s' })).kind).toBe('ok')
+    expect([reportError.mock.calls, warn.mock.calls.filter(([logged]) => logged === error).length]).toEqual([[], 2])
+  },
+)
 
 test('bad input gets an error that names the mistake', async () => {
   const valid = { url: 'ws://127.0.0.1', storage: memoryStorage, paths: { events: { schema } } }

@@ -120,7 +120,7 @@ test.each([
   expect(client.status().isSignedOut).toBe(outcome === ok)
 })
 
-test('it can discard the data when the disk is too full to record that', async () => {
+test('it can discard the data when the disk is too full to record that', slow, async () => {
   const { browser, one, two } = await twoTabs()
   browser.disk('rooms-leaving').failWith(new Error('full'))
   expect(await one.client.signOut()).toMatchObject({ kind: 'failed', reason: 'full' })
@@ -151,7 +151,7 @@ test('a write at any moment either throws or makes it fail', slow, async () => {
   expect([...results]).toEqual(['written: failed', 'The user is signing out: ok', 'This store is closed. C: ok'])
 })
 
-test('two tabs can sign out at once, while a room is opening', async () => {
+test('two tabs can sign out at once, while a room is opening', slow, async () => {
   const { browser, one, two } = await twoTabs()
   const outcomes = Promise.all([one.client.signOut(), two.client.signOut()])
   for (let i = 0; !one.client.status().isSignedOut; i++) {

@@ -6,6 +6,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { handOverWork, rulesOf, type Storage } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { expect, onTestFinished, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 const schema = { likes: eventual(pnCounter()) }
 
@@ -61,7 +62,7 @@ test.each([
   ['a known room whose server has other ids', 'jazz', '17', '18'],
   ['a new room', 'rock', 'ann', 'bob'],
   ['a new room, after the session has expired', 'rock', 'ann', ''],
-])('a change waits for its user in %s, also across a reload', async (_, room, own, other) => {
+])('a change waits for its user in %s, also across a reload', slow, async (_, room, own, other) => {
   const { app, client, load, authors, likeOffline, signIn } = await device(own)
   const unsent = [{ path: 'events', room, count: 1, refusal: expect.stringMatching(/another user/) }]
   await likeOffline(room)

@@ -9,6 +9,7 @@ import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test, vi } from 'vitest'
 import { openJournal } from '../../../src/rooms/feeds/journal'
 import { applyChanges } from '../../../src/rooms/records'
+import { slow } from '../../support/depth'
 import { member } from '../members'
 import {
   type Client,
@@ -181,7 +182,7 @@ describe('a feed receives the whole room', () => {
     expect(taken()).toEqual(['whole'])
   })
 
-  test('after a process without it has changed the room', async () => {
+  test('after a process without it has changed the room', slow, async () => {
     const [{ options, has, taken }, kept] = [copy(), disks()]
     for (const [item, more] of [
       ['milk', options],
@@ -219,7 +220,7 @@ describe('a feed receives the whole room', () => {
   })
 })
 
-test('a journal lists at least the rows since each position that it knows, and stays small', () => {
+test('a journal lists at least the rows since each position that it knows, and stays small', slow, () => {
   const steps = fc.array(fc.record({ key: fc.nat(9), isAcknowledged: fc.nat(60), reopens: fc.nat(20) }), {
     minLength: 150,
     maxLength: 150,

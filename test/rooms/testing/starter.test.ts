@@ -1,4 +1,5 @@
 // The actions and rules of examples/starter, tested as its users would.
+// @module-tag slow
 
 import { callsOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'

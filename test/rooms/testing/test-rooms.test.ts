@@ -121,7 +121,7 @@ describe('the server', () => {
     expect(ann.released.value.size).toBe(1)
   })
 
-  test('and its clients can use storages that take real time', async () => {
+  test('and its clients can use storages that take real time', slow, async () => {
     const disks = new Map<string, MemoryStorage>()
     const storage = (name: string): Storage => ({
       label: name,
@@ -156,7 +156,7 @@ describe('the network', () => {
     expect([ann.likes.value, bob.likes.value]).toEqual([2, 2])
   })
 
-  test('delivers over a megabyte within one settle', async () => {
+  test('delivers over a megabyte within one settle', slow, async () => {
     await using app = await testRooms(schema)
     const [ann, bob] = [await app.client('jazz'), await app.client('jazz')]
     ann.note.change(note => note.insert(0, randomBytes(900_000).toString('base64')))

@@ -7,6 +7,7 @@ import { type CheckTokenOptions, checkToken, issueToken, open, type TokenClaims 
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { until } from '../../adapters/transport/support'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 
 const secret = 'a secret of 32 random characters'
@@ -118,43 +119,47 @@ test('a short secret and invalid names are refused, without revealing them', asy
   await expect(issueToken(secret, { name: 'ann', expiresIn: 1, claims })).rejects.toThrow('Remove some claims')
 })
 
-test('a store connects with a token that it renews, from a second tab, too, and not under another name', async () => {
-  const hub = inProcessHub({ reconnectMs: 2 })
-  const schema = { cart: eventual(addWinsSet<string>()) }
-  const errors: string[] = []
-  const server = await open(schema, {
-    replica: 'server',
-    peers: [hub.transport('server')],
-    authorize: (_, hello) => checkToken(secret, hello),
-  })
-  const storage = memoryStorage()
-  const tokens = [
-    () => 'old',
-    () => null as never,
-    () => {
-      throw new Error('offline')
-    },
-  ]
-  const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h' })
-  const options = {
-    onRefused: () => {},
-    onError: (error: unknown) => errors.push(String(error)),
-    credentials: () => (tokens.shift() ?? (() => token))(),
-  }
-  const client = (place: string, replica: string, more = {}) =>
-    open(schema, { replica, peers: [hub.transport(place)], ...options, ...more })
-  const first = await client('first', 'ann:phone', { storage })
-  const isConnected = (name: string) => Object.keys(server.status().peers).some(peer => peer.startsWith(name))
-  await until('the first tab is let in', () => isConnected('ann:phone'))
-  expect(errors).toEqual(['InvariantError: Store: credentials must return a string, got object.', 'Error: offline'])
-  const second = await client('second', 'ann:phone', { storage })
-  await until('the second tab is let in', () => isConnected('ann:phone~'))
-  const refused: string[] = []
-  const thief = await client('thief', 'bob', { onRefused: (_: string, reason: string) => refused.push(reason) })
-  await until('it is refused', () => refused.some(reason => /another replica name|not authorized/.test(reason)))
-  expect(isConnected('bob')).toBe(false)
-  for (const store of [first, second, thief, server]) await store.close()
-})
+test(
+  'a store connects with a token that it renews, from a second tab, too, and not under another name',
+  slow,
+  async () => {
+    const hub = inProcessHub({ reconnectMs: 2 })
+    const schema = { cart: eventual(addWinsSet<string>()) }
+    const errors: string[] = []
+    const server = await open(schema, {
+      replica: 'server',
+      peers: [hub.transport('server')],
+      authorize: (_, hello) => checkToken(secret, hello),
+    })
+    const storage = memoryStorage()
+    const tokens = [
+      () => 'old',
+      () => null as never,
+      () => {
+        throw new Error('offline')
+      },
+    ]
+    const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h' })
+    const options = {
+      onRefused: () => {},
+      onError: (error: unknown) => errors.push(String(error)),
+      credentials: () => (tokens.shift() ?? (() => token))(),
+    }
+    const client = (place: string, replica: string, more = {}) =>
+      open(schema, { replica, peers: [hub.transport(place)], ...options, ...more })
+    const first = await client('first', 'ann:phone', { storage })
+    const isConnected = (name: string) => Object.keys(server.status().peers).some(peer => peer.startsWith(name))
+    await until('the first tab is let in', () => isConnected('ann:phone'))
+    expect(errors).toEqual(['InvariantError: Store: credentials must return a string, got object.', 'Error: offline'])
+    const second = await client('second', 'ann:phone', { storage })
+    await until('the second tab is let in', () => isConnected('ann:phone~'))
+    const refused: string[] = []
+    const thief = await client('thief', 'bob', { onRefused: (_: string, reason: string) => refused.push(reason) })
+    await until('it is refused', () => refused.some(reason => /another replica name|not authorized/.test(reason)))
+    expect(isConnected('bob')).toBe(false)
+    for (const store of [first, second, thief, server]) await store.close()
+  },
+)
 
 const otherAudience = 'the token is not for this audience (aud)'
 const otherIssuer = 'the token is not from an accepted issuer (iss)'

@@ -10,6 +10,7 @@ import {
   frameHeaderBytes,
   isLastPiece,
 } from '../../../src/runtime/connections/frame'
+import { slow } from '../../support/depth'
 
 const limits: FrameLimits = { frameBytesMax: frameHeaderBytes + 16, messageBytesMax: 100 }
 const bodies = fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 6 })
@@ -70,7 +71,7 @@ describe('frames', () => {
     }
   })
 
-  test('any one or two bits that flip in a piece are found', () => {
+  test('any one or two bits that flip in a piece are found', slow, () => {
     const body = Uint8Array.from({ length: 14 }, (_, at) => 37 * at)
     const [frame] = new FrameWriter(limits.frameBytesMax).frames('piece', body) as [Uint8Array]
     const codes = new Set<string>()

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { FrameWriter } from '../../../src/runtime/connections/frame'
 import { decodeHello, encodeHello, type Hello } from '../../../src/runtime/connections/handshake'
 import { links } from '../../../src/runtime/connections/standalone-links'
+import { slow } from '../../support/depth'
 import { connect, hello, pump, type TestNode, testEnd, testNode, testTimers } from './wires'
 
 const bytes = (...numbers: number[]) => new Uint8Array(numbers)
@@ -337,7 +338,7 @@ describe('silence', () => {
     expect(server.told).toEqual(['+a 1', '+b 1', '+c 1'])
   })
 
-  test.each([990, 1010])('only the dialing node pings if its clock takes %i ms for a second', ms => {
+  test.each([990, 1010])('only the dialing node pings if its clock takes %i ms for a second', slow, ms => {
     const [serverTimers, timers] = [testTimers(), testTimers()]
     const server = testNode(hello('server'), { timers: serverTimers })
     const client = testNode(hello('a'), { timers })

@@ -6,6 +6,7 @@ import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { Refusals } from '../../../src/runtime/connections/refusals'
 import { closedAfterEach, ownTime, quick, until } from '../../store/support'
+import { slow } from '../../support/depth'
 
 const schema = { likes: eventual(pnCounter()) }
 const opened = closedAfterEach()
@@ -100,7 +101,7 @@ const reasons: [string, StoreOptions, StoreOptions, RegExp][] = [
 ]
 
 describe('a client that is refused by', () => {
-  test.each(reasons)('%s knows why, and it is logged once', async (_, server, client, reason) => {
+  test.each(reasons)('%s knows why, and it is logged once', slow, async (_, server, client, reason) => {
     const hub = inProcessHub({ reconnectMs: 1 })
     await start(hub, 'server', server)
     const store = await start(hub, 'client', client)

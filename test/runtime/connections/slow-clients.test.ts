@@ -1,4 +1,5 @@
 // A slow client delays no other, and receives several changes merged into one when it catches up.
+// @module-tag slow
 
 import { eventual, text } from 'meldkit'
 import type { Connection, Transport } from 'meldkit/store'

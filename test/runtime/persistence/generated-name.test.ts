@@ -6,6 +6,7 @@ import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
 import { closedAfterEach, until } from '../../store/support'
+import { slow } from '../../support/depth'
 
 const schema = { cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
 const opened = closedAfterEach()
@@ -100,7 +101,7 @@ describe('a storage that has no name in it', () => {
     expect(await after.stock.read()).toMatchObject({ kind: 'ok', value: 9 })
   })
 
-  test('of one of several members is not opened without its name', async () => {
+  test('of one of several members is not opened without its name', slow, async () => {
     const hub = inProcessHub()
     const members = ['a', 'b']
     const storage = memoryStorage()
@@ -133,7 +134,7 @@ describe('strong data', () => {
     expect(await member.stock.update(n => n - 1)).toMatchObject({ kind: 'ok', value: 9 })
   })
 
-  test('is refused if the store has no name, is no member and reaches none', async () => {
+  test('is refused if the store has no name, is no member and reaches none', slow, async () => {
     await expect(start({ members: ['till-1', 'till-2'] })).rejects.toThrow(
       'Add replica: "till-1" if that is this store',
     )

@@ -131,7 +131,7 @@ describe('a disk that fails', () => {
 })
 
 describe('a storage that another store holds', () => {
-  test('is waited for in memory, synced meanwhile, and taken over when it is free', async () => {
+  test('is waited for in memory, synced meanwhile, and taken over when it is free', slow, async () => {
     const made = shopGroup('a')
     const first = await made.open('a')
     first.cart.change(cart => cart.add('milk'))
@@ -169,7 +169,7 @@ describe('a storage that another store holds', () => {
 })
 
 describe('exports', () => {
-  test('are merged by import, idempotently, and refused when damaged', async () => {
+  test('are merged by import, idempotently, and refused when damaged', slow, async () => {
     const made = shopGroup()
     const a = await made.open('a', { peers: [] })
     const b = await made.open('b', { peers: [] })

@@ -1,4 +1,5 @@
 // The law of initial content: replicas show what they would if all of them had started from one change that wrote it.
+// @module-tag slow
 
 import fc from 'fast-check'
 import {
@@ -29,7 +30,7 @@ import { seeding } from '../../../src/schema/initial/seeding'
 import { shownState } from '../../../src/types/contract'
 import { shapeOf } from '../../../src/types/shape'
 import { fixtures } from '../../support/arbitraries'
-import { byDepth, slow } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 
 type Subject = (typeof fixtures)[number]
 type Step = ReturnType<typeof stepsOf> extends fc.Arbitrary<infer S> ? S : never
@@ -96,7 +97,7 @@ function checkLaw(subject: Subject, numRuns: number, code: Seeding = seeding): v
 
 const subjects = fixtures.filter(({ type }) => !/presence|boundedCounter|removeWinsFlag/.test(shapeOf(type)))
 
-test.each(subjects)('$name', slow, subject => checkLaw(subject, byDepth(4, 30, 600)))
+test.each(subjects)('$name', subject => checkLaw(subject, byDepth(4, 30, 600)))
 
 const mutants: Record<string, Partial<Seeding>> = {
   'the first edit lacks its seed': {

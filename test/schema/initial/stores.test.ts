@@ -1,4 +1,5 @@
 // Initial content in stores: guarantees, storage, permissions, and other releases.
+// @module-tag slow
 
 import {
   bounded,

@@ -27,6 +27,7 @@ import type { Storage, StorageSession } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { planOf } from '../../../src/store/make-plan'
 import { withVersions } from '../../protocol/schema-versions/support'
+import { slow } from '../../support/depth'
 
 const inCents = { to: (euros: number) => euros * 100, back: (cents: number) => cents / 100 }
 const first = {
@@ -46,6 +47,7 @@ const second = evolve(first, {
 
 test(
   'both versions write at once, and a release can be rolled back',
+  slow,
   withVersions(async ({ start, stop, pass }) => {
     const storage = memoryStorage()
     const [old, now, other] = [

@@ -3,12 +3,13 @@
 import fc from 'fast-check'
 import { rankBetween } from 'meldkit/rows'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 /** Ranks in which carries and common prefixes are frequent. */
 const rank = fc.stringMatching(/^[001iyzz]{0,7}[12iyz]$/)
 const key = fc.option(fc.string(), { nil: undefined })
 
-test('the result is a rank between any two ranks, and beyond each', () => {
+test('the result is a rank between any two ranks, and beyond each', slow, () => {
   const property = fc.property(fc.uniqueArray(rank, { minLength: 2, maxLength: 2 }), key, (pair, key) => {
     const [low, high] = pair.sort() as [string, string]
     const ranks = [
@@ -43,7 +44,7 @@ test.each<[string, (last: string, key?: string) => string, 1 | -1, number]>([
   ['prepending', (last, key) => rankBetween(undefined, last, key), -1, 6],
   ['inserting before one row', (last, key) => rankBetween(last, 'j', key), 1, 6],
   ['inserting after one row', (last, key) => rankBetween('h', last, key), -1, 7],
-])('%s 10,000 times stays short', (_, next, direction, lengthMax) => {
+])('%s 10,000 times stays short', slow, (_, next, direction, lengthMax) => {
   for (const hasKeys of [false, true]) {
     let [last, longest, isOrdered] = ['i', 0, true]
     for (let i = 0; i < 10_000; i++) {

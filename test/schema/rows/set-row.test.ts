@@ -31,6 +31,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { noKeysUsed, recording } from '../../../src/guarantees/row-log/used-keys'
 import { network } from '../../protocol/partial-sync/support'
+import { slow } from '../../support/depth'
 
 const Card = struct({
   title: text(),
@@ -84,7 +85,7 @@ test('works on nested maps, between other edits, and leaves `at` usable as a cal
   expect(shown(next)).toEqual({ ...tea, likes: 11, notes: { n: { body: 'black' } } })
 })
 
-test('names the path of a bad value, and what is not an orMap', () => {
+test('names the path of a bad value, and what is not an orMap', slow, () => {
   expect(() => set(alice, { notes: { n: { body: 1 as never } } })).toThrow(/^At a\.notes\.n\.body: /)
   expect(() => set(alice, { titel: 'x' } as never)).toThrow(/^At a: Expected only the fields .* got "titel"/)
   expect(() => change(Cards, alice, cards => setRow(cards, 1 as never, {}))).toThrow(/key/)
@@ -101,7 +102,7 @@ test('uses only its own key of a strong map', () => {
   expect(used).toEqual({ keys: new Set(['b']), isWhole: false })
 })
 
-test('works under every guarantee, in transactions and in actions', async () => {
+test('works under every guarantee, in transactions and in actions', slow, async () => {
   const schema = {
     plain: eventual(Cards),
     ordered: causal(Cards),

@@ -43,7 +43,7 @@ const given = <T>(outcome: Outcome<T>): T => {
   return outcome.value
 }
 
-describe.each([[['a']], [three]])('a client of %j that may not write', members => {
+describe.each([[['a']], [three]])('a client of %j that may not write', slow, members => {
   test('reads strong and quorum data, and learns immediately which member rejected its change', async () => {
     const { enter, server } = await shop(members, () => false)
     const reader = await enter('reader')
@@ -70,7 +70,7 @@ describe.each([[['a']], [three]])('a client of %j that may not write', members =
     expect(given(await server.motto.read(soon))).toBe('closed')
   })
 
-  test('cannot change the members, not even to itself', slow, async () => {
+  test('cannot change the members, not even to itself', async () => {
     const { enter, server } = await shop(members, () => false)
     const reader = await enter('reader')
     expect(await reader.members.add(['reader'], soon)).toMatchObject({
@@ -114,7 +114,7 @@ test('the rule is asked about the fields that change, and about nothing when a c
   expect(given(await server.stock.read(soon))).toBe(4)
 })
 
-test.each([[['a']], [three]])('a client of %j changes only the permitted fields of a group', async members => {
+test.each([[['a']], [three]])('a client of %j changes only the permitted fields of a group', slow, async members => {
   const { enter, server } = await shop(members, ({ data }) => data.every(name => name === 'stock'))
   const client = await enter('client')
   given(await server.price.update(() => 5, soon))
@@ -128,7 +128,7 @@ test.each([[['a']], [three]])('a client of %j changes only the permitted fields 
   expect([given(await server.price.read(soon)), given(await server.stock.read(soon))]).toEqual([5, 9])
 })
 
-test('clients of three members that sell at the same time sell each piece once', async () => {
+test('clients of three members that sell at the same time sell each piece once', slow, async () => {
   const { enter, server } = await shop(three, ({ from }) => from !== 'reader')
   const clients = await Promise.all(['k', 'l', 'm', 'n'].map(name => enter(name)))
   const sales = clients.flatMap(client =>

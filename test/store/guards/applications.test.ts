@@ -1,4 +1,5 @@
 // Small applications with rules, over real connections: what is allowed arrives everywhere, and nothing else does.
+// @module-tag slow
 
 import {
   addWinsSet,

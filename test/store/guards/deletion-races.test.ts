@@ -1,4 +1,5 @@
 // Devices of one user create, edit, delete and restore private rows at once. No other user ever gets a part of one.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
@@ -7,7 +8,7 @@ import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import * as incompleteRows from '../../../src/store/guards/incomplete-rows'
 import { story } from '../../protocol/outbox/stories'
-import { byDepth, slow } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import { replacing } from '../../system/outbox-model/mutants'
 
 const note = struct({ isPrivate: lwwRegister(false), title: lwwRegister(''), body: text(), stars: pnCounter() })
@@ -73,11 +74,11 @@ function staysPrivate(onConflict: 'keep' | 'delete' | undefined) {
 
 const numRuns = byDepth(60, 600, 20_000)
 
-test.each([undefined, 'keep', 'delete'] as const)('private rows stay private with onConflict %s', slow, onConflict =>
+test.each([undefined, 'keep', 'delete'] as const)('private rows stay private with onConflict %s', onConflict =>
   fc.assert(staysPrivate(onConflict), { numRuns }),
 )
 
-test('the search finds a server that accepts a part of a deleted row', slow, async () => {
+test('the search finds a server that accepts a part of a deleted row', async () => {
   onTestFinished(replacing(incompleteRows, 'splitsRow', () => () => false)())
   expect((await fc.check(staysPrivate(undefined), { numRuns: 600, endOnFailure: true })).failed).toBe(true)
 })

@@ -5,6 +5,7 @@ import { type RoomRules, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as ruledMaps from '../../../src/protocol/outbox/server/ruled-maps'
 import { type Story, story } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 import type { OpenOptions } from '../../support/world/world'
 
 const schemaOf = (declare = eventual) => ({
@@ -51,7 +52,7 @@ async function site(w: Story, kind: Kind = 'read', { schema = schemaOf(), prepar
   }
 }
 
-describe.each(Object.keys(kinds) as Kind[])('an edge with onDemand and the rule %s', kind => {
+describe.each(Object.keys(kinds) as Kind[])('an edge with onDemand and the rule %s', slow, kind => {
   test.each([
     ['eventual', eventual],
     ['causal', causal as never],
@@ -103,6 +104,7 @@ test.each([
   ['mutant: does not wait', 'ann'],
 ])(
   'an edge whose first download breaks %s',
+  slow,
   story(true, async (w, name: string, owner: string) => {
     if (name !== 'waits') onTestFinished(vi.spyOn(ruledMaps, 'lacksRuledMaps').mockReturnValue(false).mockRestore)
     const { server, edge, client, line, owners } = await site(w)
@@ -129,6 +131,7 @@ test.each([
   ['ruled rows', fill, true],
 ] satisfies [string, typeof fill, boolean][])(
   'an edge accepts new rows offline once it has synced with a server that has %s',
+  slow,
   story(true, async (w, _: string, prepare: typeof fill, restarts: boolean) => {
     const { server, edge, client, line } = await site(w, 'read', { prepare: () => {} })
     const first = await edge()

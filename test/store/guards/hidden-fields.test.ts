@@ -140,7 +140,7 @@ describe('a client that can read some fields', () => {
     expect([...server.plans.value].sort()).toEqual(['new', 'old'])
   })
 
-  test('forwards the changes of another tab, and lists its hidden fields in exports and backups', async () => {
+  test('forwards the changes of another tab, and lists its hidden fields in exports and backups', slow, async () => {
     const { hub, enter } = world()
     const server = await enter('server')
     server.plans.change(edit => edit.add('kept'))

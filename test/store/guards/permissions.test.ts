@@ -4,6 +4,7 @@ import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Permissions, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 import { closedAfterEach, localFields, quick, until } from '../support'
 
 const schema = {
@@ -53,7 +54,7 @@ describe('authorize', () => {
     ['a promise of undefined', Promise.resolve(), /authorize returned undefined/],
   ]
 
-  test.each(wrong)('refuses and calls onError when it returns %s', async (_, answer, message) => {
+  test.each(wrong)('refuses and calls onError when it returns %s', slow, async (_, answer, message) => {
     const { start } = hubs()
     const errors: unknown[] = []
     const onError = (error: unknown) => errors.push(error)
@@ -107,7 +108,7 @@ describe('a client', () => {
     cursor: ({ cursor }) => cursor.change(edit => edit.set(2)),
   }
 
-  test('that can only read knows it, and each change fails at once and changes nothing', async () => {
+  test('that can only read knows it, and each change fails at once and changes nothing', slow, async () => {
     const { hub, start } = hubs()
     hub.cut('server', 'reader')
     await start('server', { members, authorize: () => ({}) })
@@ -191,7 +192,7 @@ describe('a client', () => {
 })
 
 describe('permit', () => {
-  test('changes what a connected client may do, at once and in the middle of a burst', async () => {
+  test('changes what a connected client may do, at once and in the middle of a burst', slow, async () => {
     const { start } = hubs()
     let allowed: Permissions = { write: true }
     const server = await start('server', { authorize: () => allowed, onRefused() {} })

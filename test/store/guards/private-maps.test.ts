@@ -6,6 +6,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { type Story, story } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 import type { OpenOptions } from '../../support/world/world'
 
 type Row = { owner: string }
@@ -45,7 +46,7 @@ test.each([
   ['lacks it', v1, authorize],
   ['lacks it and has no authorize', v1, undefined],
   ['has removed it by a migration', evolve(v2, { salaries: removed() }), authorize],
-])('a server that %s withholds only the private map, and keeps new rows', (_, schema, check) =>
+])('a server that %s withholds only the private map, and keeps new rows', slow, (_, schema, check) =>
   story(true, async w => {
     const { disk, ann } = await released(w)
     const old = await w.serve(schema as typeof v1, { disk, authorize: check as never })
@@ -62,6 +63,7 @@ test.each([
 
 test(
   'the next user of a device does not get the rows that it had before the rollback',
+  slow,
   story(true, async w => {
     const device = w.disk()
     const { disk, ann } = await released(w, { disk: device })
@@ -73,6 +75,7 @@ test(
 
 test(
   'a server that declares the map without a rule makes it public, and logs that once',
+  slow,
   story(true, async w => {
     const { disk } = await released(w)
     for (const schema of [v2, v2, v1]) {
@@ -86,6 +89,7 @@ test(
 
 test(
   'a script without rules publishes nothing, and its backup knows the private map',
+  slow,
   story(true, async w => {
     const { disk } = await released(w)
     const script = await w.open(v2, { disk, replica: 'server', members: ['server'] })
@@ -116,6 +120,7 @@ test.each(['server2', 'edge'])('%s learns of a private map from a newer server',
 
 test(
   'servers without storages learn of a private map from their relay, also from its snapshot',
+  slow,
   story(true, async w => {
     const relay = w.relay()
     const common = () => ({ authorize, relay: relay.line(), stream: { snapshotMessages: 2 } })

@@ -3,6 +3,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { below, random } from '../../../bench/shared/random'
 import * as contentChecks from '../../../src/store/guards/content-checks'
+import { slow } from '../../support/depth'
 import { type Recipe, type Rules, tracker, trackerRules } from './tracker'
 
 beforeEach(() => {
@@ -35,14 +36,14 @@ async function upload(of: 'eventual' | 'causal', seed: number) {
   return [[...room.comments.value.keys()].filter(key => key.startsWith('c')).sort(), model.comments]
 }
 
-test.each(['eventual', 'causal'] as const)('joined %s changes get the verdicts of single ones', async of => {
+test.each(['eventual', 'causal'] as const)('joined %s changes get the verdicts of single ones', slow, async of => {
   for (const seed of [1, 2, 3]) {
     const [accepted, expected] = await upload(of, seed)
     expect(accepted).toEqual(expected)
   }
 })
 
-test('a server that checks a join as one change is caught', async () => {
+test('a server that checks a join as one change is caught', slow, async () => {
   const { ruleProblem } = contentChecks
   vi.spyOn(contentChecks, 'ruleProblem').mockImplementation((change, guard) =>
     ruleProblem({ ...change, checking: undefined }, guard),
@@ -51,7 +52,7 @@ test('a server that checks a join as one change is caught', async () => {
   expect(accepted).not.toEqual(expected)
 })
 
-test('a long upload calls a rule a few times per change, and reports no error of a join', async () => {
+test('a long upload calls a rule a few times per change, and reports no error of a join', slow, async () => {
   let calls = 0
   const comments: Rules['comments'] = {
     ...trackerRules.comments,
@@ -134,22 +135,26 @@ describe('after a restored backup', () => {
     expect([(await app.server.open('r')).attachments.value.has('logo'), rejections]).toEqual([true, []])
   })
 
-  test.each(['confirmed', 'pending'])('a %s child waits for the client that may return its parent', async state => {
-    const { app, ann, client, edit, change, restore, stored, rejections } = await losing(byBob)
-    const bob = await client('bob')
-    await change(bob, addIssue)
-    await app.offline(state === 'pending' ? undefined : bob)
-    edit(ann, addComment)
-    await restore()
-    await app.online(ann)
-    await app.advance('5s')
-    await app.online(bob)
-    await app.advance('5s')
-    expect([await stored(), rejections]).toEqual(['e,h,n | e1,h1,n1,x1 | e1,h1,x1', []])
-    expect(await change(ann, addComment)).toBe('ok')
-  })
+  test.each(['confirmed', 'pending'])(
+    'a %s child waits for the client that may return its parent',
+    slow,
+    async state => {
+      const { app, ann, client, edit, change, restore, stored, rejections } = await losing(byBob)
+      const bob = await client('bob')
+      await change(bob, addIssue)
+      await app.offline(state === 'pending' ? undefined : bob)
+      edit(ann, addComment)
+      await restore()
+      await app.online(ann)
+      await app.advance('5s')
+      await app.online(bob)
+      await app.advance('5s')
+      expect([await stored(), rejections]).toEqual(['e,h,n | e1,h1,n1,x1 | e1,h1,x1', []])
+      expect(await change(ann, addComment)).toBe('ok')
+    },
+  )
 
-  test.each([true, false])('a row waits for a hidden membership (it returns: %s)', async returns => {
+  test.each([true, false])('a row waits for a hidden membership (it returns: %s)', slow, async returns => {
     const w = await losing({ teams: { read: ({ user }) => user === 'bob' } })
     const bob = await w.client('bob')
     await w.change(bob, ({ teams }) => teams.set('ann', ['HR']))

@@ -7,6 +7,7 @@ import { expect, expectTypeOf, test } from 'vitest'
 import { profileOf } from '../../../src/rooms/cluster/notices'
 import { planOf } from '../../../src/store/make-plan'
 import { type Story, story } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 import type { OpenOptions } from '../../support/world/world'
 import { fill, keysIn, schemaOf, type Tracker, trackerRules } from './tracker'
@@ -105,6 +106,7 @@ async function join(w: Story) {
 
 test(
   'rules use the names after a migration',
+  slow,
   story(true, async w => {
     const disk = w.disk()
     await w.close(await filled(w, { disk }))

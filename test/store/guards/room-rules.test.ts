@@ -4,6 +4,7 @@ import { eventual, groupBy, lwwRegister, orMap, pnCounter, strong, struct } from
 import { undoOf } from 'meldkit/edit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as rights from '../../../src/protocol/selection/rights'
+import { slow } from '../../support/depth'
 import { fill, guarantees, type Recipe, type Rules, tracker, trackerRules } from './tracker'
 
 const hidden = /no permission to change this row/
@@ -12,7 +13,7 @@ const orphans = /still name its key/
 const ok = /^ok$/
 
 describe.each(guarantees)('%s maps', of => {
-  test('rows and their descendants follow a membership', async () => {
+  test('rows and their descendants follow a membership', slow, async () => {
     const { room, ann, change, keys, errors } = await tracker(of)
     expect(await keys(ann)).toBe('e | e1 | e1')
     await change(room, ({ teams }) => teams.set('ann', ['HR']))
@@ -21,14 +22,14 @@ describe.each(guarantees)('%s maps', of => {
     expect([await keys(ann), errors]).toEqual([' |  | ', []])
   })
 
-  test('the children of a public map follow it, and their keys stay taken', async () => {
+  test('the children of a public map follow it, and their keys stay taken', slow, async () => {
     const { room, ann, change, keys } = await tracker(of, { issues: {} })
     await change(room, ({ issues }) => issues.delete('h'))
     expect(await keys(ann)).toBe('e | e1 | e1')
     expect(await change(ann, ({ issues }) => issues.set('h', { team: 'ENG' }))).toMatch(orphans)
   })
 
-  test('read, readRows and parent must all agree, for reading and for writing', async () => {
+  test('read, readRows and parent must all agree, for reading and for writing', slow, async () => {
     const comments: Rules['comments'] = {
       ...trackerRules.comments,
       read: ({ key }) => key !== 'e2',
@@ -41,7 +42,7 @@ describe.each(guarantees)('%s maps', of => {
       expect(await change(ann, edit => edit.comments.set(key, { issue: 'e' }))).toMatch(hidden)
   })
 
-  test('each write gets its verdict', async () => {
+  test('each write gets its verdict', slow, async () => {
     const { ann, change, errors } = await tracker(of)
     const eng = { team: 'ENG' }
     const on = (issue: string) => ({ issue })
@@ -83,12 +84,12 @@ describe.each(guarantees)('%s maps', of => {
     expect(await keys(ann)).toBe('e | e2 | ')
   })
 
-  test('a rule for a whole field has value too, and a client leaves it to the server', async () => {
+  test('a rule for a whole field has value too, and a client leaves it to the server', slow, async () => {
     const { ann, change } = await tracker(of, { teams: ({ value }) => `${value.issues.size} of ${Object.keys(value)}` })
     expect(await change(ann, ({ teams }) => teams.delete('bob'))).toMatch('2 of attachments,comments,issues,teams')
   })
 
-  test('readRows runs only when its input changes, and its views visit only changed rows', async () => {
+  test('readRows runs only when its input changes, and its views visit only changed rows', slow, async () => {
     const calls = { rule: 0, view: 0 }
     const byUser = groupBy((_: readonly string[], user: string) => (++calls.view ? user : ''))
     const comments: Rules['comments'] = {
@@ -105,7 +106,7 @@ describe.each(guarantees)('%s maps', of => {
     expect(calls).toEqual({ rule: 1, view: 1 })
   })
 
-  test('a parent that the permissions hide hides its children', async () => {
+  test('a parent that the permissions hide hides its children', slow, async () => {
     const { ann, app, errors } = await tracker(of, {}, { permissions: { read: ['comments'] } })
     const read = of === 'strong' ? Reflect.get(ann.comments, 'read')() : ann.comments
     await app.advance('1s')
@@ -119,7 +120,7 @@ describe.each(guarantees)('%s maps', of => {
     expect(errors).toEqual([expect.stringMatching(/teams need other, which does not commit/)])
   })
 
-  test('creating parents does not scan the children each time', async () => {
+  test('creating parents does not scan the children each time', slow, async () => {
     const many: Recipe = e => [fill(e), Array.from({ length: 1500 }, (_, i) => e.comments.set(`m${i}`, { issue: 'h' }))]
     const { ann, change } = await tracker(of, {}, { fill: many })
     const create = (key: string) => change(ann, ({ issues }) => issues.set(key, { team: 'ENG' }))
@@ -150,7 +151,7 @@ test.each<[string, (value: { other: unknown }) => unknown, RegExp]>([
   ['sorts', () => [{ sortBy: 'team' }], /cannot have sortBy/],
   ['is asynchronous', () => Promise.reject(new Error('late')), /returned a promise/],
   ['catches the error of another guarantee', value => caught(() => value.other), /issues need other/],
-])('a readRows that %s hides everything, with one error', async (_, rule, message) => {
+])('a readRows that %s hides everything, with one error', slow, async (_, rule, message) => {
   const issues = { readRows: ({ value }: { value: object }) => rule(value as never) as never }
   const w = await tracker('eventual', { issues }, { schema: { other: strong(pnCounter()) } })
   expect(await w.keys(await w.client('bob'))).toBe(' |  | ')
@@ -211,7 +212,7 @@ describe('records', () => {
     expect(rejections.map(({ reason }) => reason)).toEqual(Array(2).fill(expect.stringMatching(/deleted and edited/)))
   })
 
-  test('the defaults of a remnant match no filter and name no parent', async () => {
+  test('the defaults of a remnant match no filter and name no parent', slow, async () => {
     const { app, room, ann, edit, change, keys } = await records()
     const copy = await app.server.open('copy')
     copy.import(room.export())

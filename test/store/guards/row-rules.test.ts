@@ -9,12 +9,14 @@ import { open, type RowRead, rulesOf } from 'meldkit/store'
 import { assert, describe, expect, test } from 'vitest'
 import { story } from '../../protocol/outbox/stories'
 import { authorize, contains, keysOf, rowStory, rules, schema, type User } from '../../protocol/partial-sync/stories'
+import { slow } from '../../support/depth'
 
 const order = (owner: string, item: string) => ({ owner, item })
 
 describe('a read rule', () => {
   test(
     'keeps a row from the connection, the disk and the export of other users',
+    slow,
     rowStory(async w => {
       const [ann, bob] = [await w.client('ann'), await w.client('bob')]
       ann.store.orders.change(orders => orders.set('order-of-ann', order('ann', 'secret tea')))
@@ -68,6 +70,7 @@ describe('a read rule', () => {
 
   test(
     'applies again when the user changes, and keeps pending changes',
+    slow,
     rowStory(async w => {
       w.server.orders.change(orders => orders.set('1', order('bob', 'secret tea')))
       const { store, disk } = await w.client('ann')
@@ -98,6 +101,7 @@ describe('a read rule', () => {
 
   test(
     'protects the content of a deleted row from a user who takes its key',
+    slow,
     rowStory(async w => {
       const [ann, bob] = [await w.client('ann'), await w.client('bob')]
       const history = undoOf(ann.store, ['cards'], { groupMs: 0 })
@@ -119,6 +123,7 @@ describe('a read rule', () => {
 
   test(
     'gives a new reader neither deleted text nor a write that has lost',
+    slow,
     rowStory(async w => {
       const [ann, away, bob] = [await w.client('ann'), await w.client('ann:phone'), await w.client('bob')]
       away.line.cut()
@@ -159,6 +164,7 @@ describe('a read rule', () => {
 
   test(
     'shows a transaction over a row and another field as a whole',
+    slow,
     rowStory(async w => {
       const [ann, phone] = [await w.client('ann'), await w.client('ann:phone')]
       const sizes: number[] = []
@@ -214,6 +220,7 @@ describe('a read rule', () => {
 describe('a write rule', () => {
   test(
     'sees the key, both rows, the user and the time of the server, once for each changed row',
+    slow,
     story(true, async w => {
       const calls: unknown[] = []
       const write = (change: object) => calls.push({ ...change }) > 0

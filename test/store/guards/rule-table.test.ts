@@ -1,4 +1,5 @@
 // Every kind of rule, on every guarantee that it supports, with older, equal and newer clients.
+// @module-tag slow
 
 import { action, actionsOf, callsOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -271,7 +272,7 @@ describe.each(promises.map(promise => [promise.name, promise] as const))('%s', (
     test(`${cell.kind}, ${cell.guarantee}, ${cell.client} client`, isQuick(cell) ? {} : slow, () => run(promise, cell))
 
   for (const [name, apply] of Object.entries(promise.mutants ?? {}))
-    test(`catches the mutant in which ${name}`, slow, async () => {
+    test(`catches the mutant in which ${name}`, async () => {
       onTestFinished(apply())
       const runAll = async () => {
         for (const cell of applicable) await run(promise, cell)

@@ -5,6 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 import { closedAfterEach, quick, until } from '../support'
 
 const schema = {
@@ -91,7 +92,7 @@ describe('a change of this store', () => {
   })
 })
 
-describe('a store that holds more than its limits', () => {
+describe('a store that holds more than its limits', slow, () => {
   const fill: [string, (store: Opened) => void, (store: Opened) => void, (store: Opened) => void][] = [
     [
       'a text',
@@ -186,7 +187,7 @@ describe('a change of a peer without limits', () => {
     expect(server.export().length).toBeLessThan(200_000)
   })
 
-  test('is rejected if it has too many writers, and the store itself can still write', async () => {
+  test('is rejected if it has too many writers, and the store itself can still write', slow, async () => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const onRefused = vi.fn()
     const server = await start({

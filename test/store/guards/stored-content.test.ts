@@ -20,6 +20,7 @@ import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { type AnyEdit, type Story, story } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 import type { OpenOptions } from '../../support/world/world'
 
 const serve = (w: Story, schema: AnyEdit, rules: AnyEdit, options: OpenOptions = {}): Promise<AnyEdit> =>
@@ -65,7 +66,7 @@ describe.each([
     ['a movableList', movableList, edit => edit.push(), edit => edit.at(0)],
     ['a tree', tree, newNode, edit => edit.at(node)],
   ]
-  test.each(containers)('guards the records of %s one by one', (_, container, add, first) =>
+  test.each(containers)('guards the records of %s one by one', slow, (_, container, add, first) =>
     story(true, async w => {
       keys = 0
       node = undefined
@@ -134,7 +135,7 @@ describe('a private row that is deleted during an edit', () => {
     ['the deletion arrives last', type, remove, ['secret']],
     ['the edit also creates the key', notes => [notes.create('n'), type(notes)], remove, ['secret']],
     ['the deletion is followed by a new row', type, replace, ['secret']],
-  ])('stays private if %s', (_, first, second, left) =>
+  ])('stays private if %s', slow, (_, first, second, left) =>
     story(true, async w => {
       const server = await serve(w, schema, { notes: { read } })
       const bob = await join(w, schema, 'bob')
@@ -163,7 +164,7 @@ describe('a private row that is deleted during an edit', () => {
   test.each([
     ['ann', /^ok$/],
     ['bob', /Not yours/],
-  ])('with onConflict still has its write rule for %s', (user, expected) =>
+  ])('with onConflict still has its write rule for %s', slow, (user, expected) =>
     story(true, async w => {
       const of = { notes: eventual(orMap(note, { onConflict: 'delete' })) }
       const own = ({ user, before, after }: AnyEdit) => (before ?? after).owner === user.id || 'Not yours'
@@ -173,7 +174,7 @@ describe('a private row that is deleted during an edit', () => {
   )
 })
 
-test.each([0, 4, 12])('the edits of a private row share the rejection of its creation, %i ms apart', ms =>
+test.each([0, 4, 12])('the edits of a private row share the rejection of its creation, %i ms apart', slow, ms =>
   story(true, async w => {
     const isPolite = ({ after }: AnyEdit) => !String(after?.body).includes('rude')
     const server = await serve(w, schema, { notes: { read, write: isPolite } })

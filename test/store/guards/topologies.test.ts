@@ -67,7 +67,7 @@ async function edit(clients: readonly Board[], rounds = 4): Promise<void> {
     }
 }
 
-test('an edge server undoes the changes that the central one rejects, and keeps the rest', async () => {
+test('an edge server undoes the changes that the central one rejects, and keeps the rest', slow, async () => {
   const { start, stores } = network()
   const central = await start('central', [], { canApply: rule })
   await start('edge', ['central'])
@@ -95,7 +95,7 @@ test('a client that received a rejected change from its server reloads the data'
   await settled(stores, 2, 0)
 })
 
-test('a change that another client has overwritten meanwhile is not treated as forbidden', async () => {
+test('a change that another client has overwritten meanwhile is not treated as forbidden', slow, async () => {
   const { start, stores } = network()
   await start('first', [], { canApply: rule })
   const second = await start('second', ['first'], { canApply: rule })
@@ -132,7 +132,7 @@ test('a client of two servers with different rules does not fetch their copies i
   expect(copies - before).toBeLessThan(2)
 })
 
-test('tabs of one user sync with each other and with a server that rejects some of their edits', async () => {
+test('tabs of one user sync with each other and with a server that rejects some of their edits', slow, async () => {
   const { start, stores } = network()
   await start('server', [], { canApply: rule })
   const tabs = [await start('a', ['server'], {}, true), await start('b', ['server'], {}, true)]

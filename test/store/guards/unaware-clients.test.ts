@@ -1,4 +1,5 @@
 // The server enforces permissions on clients that do not know or ignore them.
+// @module-tag slow
 
 import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'

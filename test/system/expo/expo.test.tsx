@@ -1,4 +1,4 @@
-// @vitest-environment happy-dom
+// @vitest-environment dom
 // The app of docs/frameworks/expo.md, with the globals of React Native and stand-ins for its native modules.
 // @module-tag slow
 

@@ -7,6 +7,7 @@ import type { ReplicaRequest, World } from '../../../examples/flights/messages'
 import { noReads, withRead } from '../../../examples/flights/reads'
 import type { Region } from '../../../examples/flights/regions'
 import { type StaffRun, staffOf } from '../../../examples/flights/staff'
+import { slow } from '../../support/depth'
 
 const check = (staff: StaffRun, missing: readonly string[] = []) =>
   guaranteesReport({ reads: withRead(noReads(), 'offline', 3, true), figures: { missing }, staff })
@@ -51,7 +52,7 @@ async function worked(forgets: readonly Region[]): Promise<StaffRun> {
   return staff.close()
 }
 
-test('a vanished watch list entry and a stale briefing are detected', async () => {
+test('a vanished watch list entry and a stale briefing are detected', slow, async () => {
   const sound = await worked([])
   expect(sound).toMatchObject({ shifts: 7, refused: 0, vanished: [] })
   const rightOnes = (report: ReturnType<typeof check>) =>

@@ -12,6 +12,7 @@ import { isPlainObject } from '../../../src/codec/value'
 import { messageOf } from '../../../src/core/base/error'
 import { mapFields } from '../../../src/core/base/objects'
 import { isArrayBuffer, isError, isMapOrSet, isNativePromise, isProgramError } from '../../../src/core/base/realms'
+import { slow } from '../../support/depth'
 
 const realm: typeof globalThis = runInNewContext('globalThis')
 const Note = text()
@@ -53,7 +54,7 @@ describe.each([
   test.each([
     ['a storage', () => ({ replica: 'ann', members: ['ann'], storage: converted(disk) })],
     ['an engine', () => ({ engine: converted({ strong: server.strong(), relay: server.relay() }) })],
-  ])('is read from %s', async (_, makeOptions) => {
+  ])('is read from %s', slow, async (_, makeOptions) => {
     const options = makeOptions()
     const first = await open(schema, options)
     await first.note.change(edit => edit.insert(0, 'thé')).reached('engine' in options ? 'engine' : 'saved')
@@ -65,7 +66,7 @@ describe.each([
     await second.close()
   })
 
-  test('is read from a transport', async () => {
+  test('is read from a transport', slow, async () => {
     const hub = inProcessHub()
     const start = (name: string) =>
       open(schema, {

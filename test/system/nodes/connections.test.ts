@@ -69,7 +69,7 @@ test('an acknowledgement that was pending at a disconnect is sent on the next co
   expect(net.timers()).toEqual([])
 })
 
-test('a client of an earlier release is not forgotten while nothing changes', () => {
+test('a client of an earlier release is not forgotten while nothing changes', slow, () => {
   const net = pair(['ann'], ['ann'])
   net.run(1_000_000)
   net.write('ann')
@@ -86,7 +86,7 @@ test('a change that arrives during a disk write of the server still gets its rec
   expect(savedBy(net.state('ann'), operation as never)).toEqual(['server'])
 })
 
-test('an edge with many clients sets no timers while nothing changes', () => {
+test('an edge with many clients sets no timers while nothing changes', slow, () => {
   const options = (name: string): NodeOptions => ({
     eventual: Page,
     causal: Page,

@@ -53,7 +53,7 @@ describe('a reader of two servers that do not reach each other', () => {
   })
 })
 
-describe('in the simulator', () => {
+describe('in the simulator', slow, () => {
   const faults = [...usualFaults, 'join'] as const
 
   test.each([375, 669, 973])('replicas converge without a change that a server lost in a crash: seed %i', seed => {
@@ -61,7 +61,7 @@ describe('in the simulator', () => {
     expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()
   })
 
-  test('nothing is left of a change that is forbidden in one of its fields', slow, () => {
+  test('nothing is left of a change that is forbidden in one of its fields', () => {
     const scenario = permissionCluster('whole changes', { faults })
     for (const seed of [504, 513, 565])
       expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()

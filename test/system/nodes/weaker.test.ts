@@ -2,10 +2,11 @@
 
 import { guarantees } from 'meldkit'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { nodeGaps } from './support/node-gaps'
 import { weaker } from './weaker'
 
-test.each(weaker)('$name: $finds', about => {
+test.each(weaker)('$name: $finds', slow, about => {
   expect(nodeGaps(about, 1, about.within).found).toBe(1)
 })
 

@@ -16,11 +16,13 @@ import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type AnyEdit, type Story, story, variants } from '../../protocol/outbox/stories'
+import { slow } from '../../support/depth'
 
 const [, of, schema] = variants[0]!
 
 test(
   'a tab without a server connection follows a new read list after it has taken over the storage',
+  slow,
   story(true, async w => {
     let permissions: object = { read: ['tags', 'total'], write: ['tags'] }
     const server = await w.serve(schema, { authorize: () => permissions })
@@ -44,6 +46,7 @@ test(
 
 test(
   'a forbidden change of a tab with an unrelated name is removed, and the tabs stop sending',
+  slow,
   story(true, async w => {
     await w.serve(schema, { authorize: () => ({ write: [] }) })
     const tabs = w.channel()
@@ -63,6 +66,7 @@ test(
 
 test(
   'a receipt is not `failed` for a change that another tab can still get accepted',
+  slow,
   story(true, async w => {
     let write: true | string[] = []
     const server = await w.serve(schema, { authorize: () => ({ write }) })
@@ -86,6 +90,7 @@ test(
 
 test(
   'clients keep syncing after a server has lowered a fast stamp before a crash, and again after it',
+  slow,
   story(true, async w => {
     const [disk, toAnn, toBob] = [w.disk(), w.at.line(), w.at.line()]
     const crashing = await w.serve(schema, { disk })
@@ -198,6 +203,7 @@ test(
 
 test(
   'a tab does not wait for the author of a decided change in a hidden field',
+  slow,
   story(true, async w => {
     await w.serve(schema, { authorize: () => ({ read: [], write: [] }) })
     const [tabs, lines] = [w.channel(), [w.at.line(), w.at.line()]]
@@ -300,6 +306,7 @@ describe('a rejected change of another tab, which the author had not seen,', () 
 
 test.each([false, true])(
   'a client restores the other fields after the server has lost and then rejected a change (restart: %s)',
+  slow,
   story(true, async (w, restarts: boolean) => {
     let isReader = false
     const authorize = (_: unknown, { name }: { name: string }) => ({
@@ -339,6 +346,7 @@ test.each([
   ['adds again', (tags: AnyEdit) => tags.add('kept')],
 ])(
   'a lost element returns although a change that %s was first accepted and then rejected',
+  slow,
   story(true, async (w, _: string, edit: (tags: AnyEdit) => unknown) => {
     let isReader = false
     const authorize = (_: unknown, { name }: { name: string }) => ({ write: name === 'bob' && isReader ? [] : true })
@@ -408,6 +416,7 @@ test.each([false, true])(
 
 test(
   'a first sync ends although the server loses a change that it had announced',
+  slow,
   story(true, async w => {
     const disk = w.disk()
     const killed = await w.serve(schema, { disk })
@@ -474,6 +483,7 @@ describe('after a crash, a client that may not read the counter restores the dot
 
 test(
   'a tab that lacks lost content does not submit an edit of it before its author can restore it',
+  slow,
   story(true, async w => {
     const disk = w.disk()
     const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({
@@ -547,6 +557,7 @@ test.each([
 
 test(
   'a tab does not rebase a reset in a field that it may no longer read',
+  slow,
   story(true, async w => {
     let permissions: object = { write: true }
     const server = await w.serve(schema, { authorize: () => permissions })
@@ -618,6 +629,7 @@ test(
 
 test.each(variants)(
   'text next to content that a relay server has lost for good is rejected: %s',
+  slow,
   (_, of, schema, hasRoles) =>
     story(hasRoles, async w => {
       let write: true | string[] = true
@@ -652,6 +664,7 @@ test.each(variants)(
 
 test.each([300, 700, 1100, 1500, 2500])(
   'a client that crashes %i ms after it may read a field again still gets that field',
+  slow,
   story(true, async (w, ms: number) => {
     let permissions: object = { read: ['tags'], write: ['tags'] }
     const server = await w.serve(schema, { authorize: () => permissions })
@@ -718,6 +731,7 @@ describe('a change that the server accepts and loses, and then rejects when a co
 
   test(
     'leaves nothing in the changes after it',
+    slow,
     story(true, async w => {
       const later = (all: AnyEdit) => [all.total.increment(10), type(all), all.tags.delete('old')]
       expect(await disputed(w, 1, [bad, later])).toEqual(['ok', 10, 'x', []])
@@ -734,6 +748,7 @@ describe('a change that the server accepts and loses, and then rejects when a co
 
   test(
     'keeps later typing in that case too',
+    slow,
     story(true, async w => {
       expect(await disputed(w, 2, [bad, type, type])).toEqual(['ok', 0, 'xx', ['old']])
     }),
@@ -751,6 +766,7 @@ describe('initial content whose first edit the server has lost', () => {
     ['a relay, which records no missing dots', true],
   ])(
     'stays when the edits that followed are accepted, on %s',
+    slow,
     story(true, async (w, _: string, isRelayed: boolean) => {
       const [first, line] = [await w.serve(seeded), w.at.line()]
       const ann = await w.open(seeded, { peers: [line] })
@@ -793,95 +809,99 @@ describe('initial content whose first edit the server has lost', () => {
   )
 })
 
-describe.each(variants)('a lost change is rejected after its removal was accepted: %s', (_, of, schema, hasRoles) => {
-  /** Bob's change reaches Ann, but neither the disk nor the relay. Ann removes its tag while the server is down. */
-  async function lose(w: Story, members: string[] = []) {
-    let write: true | string[] = true
-    const relay = w.relay()
-    const options = { members, disk: w.disk(), relay: relay.line(), authorize: () => ({ write }) }
-    const crashing = await w.serve(schema, options)
-    const [elsewhere, line] = [w.address(), w.at.line()]
-    const toOther = elsewhere.line()
-    toOther.cut()
-    const ann = await w.open(schema, { peers: [w.at.line()] })
-    const bob = await w.open(schema, { peers: [line, toOther] })
-    await w.pass(1000)
-    options.disk.delayMs = 5000
-    options.relay.cut()
-    bob.transaction(of, all => {
-      all.tags.add('lost')
-      all.total.increment()
-    })
-    await w.pass(100)
-    w.crash(crashing)
-    line.cut()
-    const removal = ann.tags.change(tags => tags.delete('lost'))
-    // A relay takes a repair only as a whole, and records no missing dots.
-    write = ['tags']
-    options.disk.delayMs = 2
-    options.relay.heal()
-    return { ann, bob, line, removal, options, relay, elsewhere, toOther }
-  }
-
-  async function expectReadable(w: Story, stores: readonly AnyEdit[]) {
-    expect(w.rejections.filter(({ change }) => change)).toHaveLength(1)
-    stores[0].tags.change((tags: AnyEdit) => tags.add('new'))
-    const late = await w.open(schema, { peers: [w.at.line()] })
-    await w.pass(1000)
-    for (const store of [...stores, late]) {
-      expect([...store.tags.value]).toEqual(['new'])
-      const copy = await w.open(schema)
-      await w.wait(Promise.resolve(copy.import(store.export())))
-      expect([...copy.tags.value]).toEqual(['new'])
-    }
-  }
-
-  test.each([
-    ['is idle', false, []],
-    ['is the only member', false, ['server']],
-    ['writes while it saves the void', true, []],
-  ])(
-    'the server stays readable if it %s',
-    story(hasRoles, async (w, _: string, isBusy: boolean, members: string[]) => {
-      const { ann, bob, line, removal, options } = await lose(w, members)
-      const server = await w.serve(schema, options)
-      await w.pass(60_000)
-      expect(await w.reached(removal)).toBe('ok')
-      options.disk.delayMs = 300
-      line.heal()
-      for (let ms = 0; ms < 60_000; ms += 200) {
-        if (isBusy) server.title.change(title => title.set(`${ms}`))
-        await w.pass(200)
-      }
-      await w.pass(5000)
-      await expectReadable(w, [server, ann, bob])
-    }),
-  )
-
-  test(
-    'the server stays readable if another server rejects the change',
-    story(hasRoles, async w => {
-      const { ann, bob, removal, options, relay, elsewhere, toOther } = await lose(w)
-      const server = await w.serve(schema, options)
+describe.each(variants)(
+  'a lost change is rejected after its removal was accepted: %s',
+  slow,
+  (_, of, schema, hasRoles) => {
+    /** Bob's change reaches Ann, but neither the disk nor the relay. Ann removes its tag while the server is down. */
+    async function lose(w: Story, members: string[] = []) {
+      let write: true | string[] = true
+      const relay = w.relay()
+      const options = { members, disk: w.disk(), relay: relay.line(), authorize: () => ({ write }) }
+      const crashing = await w.serve(schema, options)
+      const [elsewhere, line] = [w.address(), w.at.line()]
+      const toOther = elsewhere.line()
+      toOther.cut()
+      const ann = await w.open(schema, { peers: [w.at.line()] })
+      const bob = await w.open(schema, { peers: [line, toOther] })
+      await w.pass(1000)
+      options.disk.delayMs = 5000
       options.relay.cut()
-      const { authorize } = options
-      const other = await w.serve(schema, {
-        replica: 'other',
-        members: [],
-        peers: [elsewhere],
-        relay: relay.line(),
-        authorize,
+      bob.transaction(of, all => {
+        all.tags.add('lost')
+        all.total.increment()
       })
-      await w.pass(60_000)
-      toOther.heal()
-      await w.pass(60_000)
+      await w.pass(100)
+      w.crash(crashing)
+      line.cut()
+      const removal = ann.tags.change(tags => tags.delete('lost'))
+      // A relay takes a repair only as a whole, and records no missing dots.
+      write = ['tags']
+      options.disk.delayMs = 2
       options.relay.heal()
-      await w.pass(60_000)
-      expect(await w.reached(removal)).toBe('ok')
-      await expectReadable(w, [server, other, ann, bob])
-    }),
-  )
-})
+      return { ann, bob, line, removal, options, relay, elsewhere, toOther }
+    }
+
+    async function expectReadable(w: Story, stores: readonly AnyEdit[]) {
+      expect(w.rejections.filter(({ change }) => change)).toHaveLength(1)
+      stores[0].tags.change((tags: AnyEdit) => tags.add('new'))
+      const late = await w.open(schema, { peers: [w.at.line()] })
+      await w.pass(1000)
+      for (const store of [...stores, late]) {
+        expect([...store.tags.value]).toEqual(['new'])
+        const copy = await w.open(schema)
+        await w.wait(Promise.resolve(copy.import(store.export())))
+        expect([...copy.tags.value]).toEqual(['new'])
+      }
+    }
+
+    test.each([
+      ['is idle', false, []],
+      ['is the only member', false, ['server']],
+      ['writes while it saves the void', true, []],
+    ])(
+      'the server stays readable if it %s',
+      story(hasRoles, async (w, _: string, isBusy: boolean, members: string[]) => {
+        const { ann, bob, line, removal, options } = await lose(w, members)
+        const server = await w.serve(schema, options)
+        await w.pass(60_000)
+        expect(await w.reached(removal)).toBe('ok')
+        options.disk.delayMs = 300
+        line.heal()
+        for (let ms = 0; ms < 60_000; ms += 200) {
+          if (isBusy) server.title.change(title => title.set(`${ms}`))
+          await w.pass(200)
+        }
+        await w.pass(5000)
+        await expectReadable(w, [server, ann, bob])
+      }),
+    )
+
+    test(
+      'the server stays readable if another server rejects the change',
+      story(hasRoles, async w => {
+        const { ann, bob, removal, options, relay, elsewhere, toOther } = await lose(w)
+        const server = await w.serve(schema, options)
+        options.relay.cut()
+        const { authorize } = options
+        const other = await w.serve(schema, {
+          replica: 'other',
+          members: [],
+          peers: [elsewhere],
+          relay: relay.line(),
+          authorize,
+        })
+        await w.pass(60_000)
+        toOther.heal()
+        await w.pass(60_000)
+        options.relay.heal()
+        await w.pass(60_000)
+        expect(await w.reached(removal)).toBe('ok')
+        await expectReadable(w, [server, other, ann, bob])
+      }),
+    )
+  },
+)
 
 test.each(variants)(
   'a removal stays when the same one before it and its undo are rejected in turn: %s',

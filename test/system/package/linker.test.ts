@@ -7,6 +7,7 @@ import { lazyModules } from '../../../scripts/build/lazy-modules.mjs'
 import { addSingleValues } from '../../../scripts/build/single-values.mjs'
 import { checkSourceRules } from '../../../scripts/build/source-rules.mjs'
 import { integersIn, parse, reach, sortedByKind, textOfAll } from '../../../scripts/build/statements.mjs'
+import { slow } from '../../support/depth'
 
 /** Returns code in the form that the compiler writes. Each module exports the name of its file. */
 function compiled(modules: Record<string, string>): string {
@@ -90,7 +91,7 @@ describe('one value for each declaration', () => {
     expect(runInNewContext(script)[0]).toBe(7)
   })
 
-  test('a bundler drops an unused value, and the registry with it', () => {
+  test('a bundler drops an unused value, and the registry with it', slow, () => {
     const code = compiled({ main: 'var main = new Map();' })
     const program = parse(code)
     addSingleValues(program, code)

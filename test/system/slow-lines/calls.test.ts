@@ -1,8 +1,8 @@
 // Strong and quorum operations and actions whose messages take longer than their timeouts.
+// @module-tag slow
 
 import { callsOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { inVirtualTime } from '../../support/virtual-time'
 import { type actions, dataBytes, maps, rowCount, type SlowGroup, slowGroup } from './calls-support'
 
@@ -12,7 +12,6 @@ const isOk = { kind: 'ok' }
 function scene(title: string, copiesMax: number, body: (group: SlowGroup) => Promise<void>, members?: string[]): void {
   test(
     title,
-    slow,
     inVirtualTime(async time => {
       const group = await slowGroup(time, members)
       await body(group)

@@ -1,4 +1,5 @@
 // Downloads on a line that breaks after a fixed number of bytes, while the room keeps changing.
+// @module-tag slow
 
 import { causal, lwwMap, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

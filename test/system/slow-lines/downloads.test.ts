@@ -4,6 +4,7 @@ import type { PartOfTransfer } from '../../../src/protocol/base/traffic'
 import type { SyncState } from '../../../src/protocol/sync/core/sync-state'
 import { deltaOf } from '../../../src/replica/replica'
 import { type Envelope, network } from '../../protocol/sync/support/by-hand'
+import { slow } from '../../support/depth'
 
 const Room = openStruct({ rows: lwwMap<string>(), doc: text() })
 
@@ -83,7 +84,7 @@ test.each([
   ['changes', 30, false],
   ['fragment', 300, true],
   ['part', 1, false],
-])('each message of the kind %s estimates the bytes after it', (kind, count, isEmpty) => {
+])('each message of the kind %s estimates the bytes after it', slow, (kind, count, isEmpty) => {
   const net = afterVisit({ messageBytes: 100_000 })
   net.fill(count, 300_000 / count)
   net.join('ann', isEmpty)

@@ -1,7 +1,7 @@
 // A map that changes everywhere while its download is interrupted.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { inVirtualTime } from '../../support/virtual-time'
 import { type maps, slowGroup } from './calls-support'
 
@@ -11,7 +11,6 @@ test.each([
   ['ruledMap', 'hidden', 1.2],
 ] as const)(
   'a %s with %s rows continues after a break',
-  slow,
   inVirtualTime(async (time, name: (typeof maps)[number], value: string, copiesMax: number) => {
     const { client, server, hub, fill, frames, copies, closeAll } = await slowGroup(time)
     await fill(name)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { causal, eventual, lwwMap } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { StoreOptions, Transport } from 'meldkit/store'

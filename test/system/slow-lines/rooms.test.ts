@@ -1,4 +1,5 @@
 // Transfers between a client and a room server, as a page sees them. Each needs 50 s on its line.
+// @module-tag slow
 
 import { randomBytes } from 'node:crypto'
 import { eventual, lwwMap } from 'meldkit'
@@ -6,7 +7,6 @@ import { rulesOf, type Store } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, test } from 'vitest'
 import { fakeTimers } from '../../rooms/testing/support'
-import { slow } from '../../support/depth'
 
 const schema = { files: eventual(lwwMap<Uint8Array>()) }
 const speed = 8000
@@ -48,7 +48,7 @@ describe.each([
     return { app, ann, isDone: () => ann.files.value.size === rows && isAccepted }
   }
 
-  test('shows its progress in the status', slow, async () => {
+  test('shows its progress in the status', async () => {
     const { app, ann, isDone } = await begin()
     const done: number[] = []
     ann.subscribeStatus(() => done.push(ann.status()[direction]?.doneBytes ?? Infinity))
@@ -64,7 +64,7 @@ describe.each([
     await app.close()
   })
 
-  test('continues after breaks that are longer than the idle time of the room', slow, async () => {
+  test('continues after breaks that are longer than the idle time of the room', async () => {
     const { app, ann, isDone } = await begin()
     for (let connection = 1; connection <= 3; connection++) {
       await app.advance('20s')
@@ -76,7 +76,7 @@ describe.each([
     await app.close()
   })
 
-  test('is not slowed by a limit of a few messages a second', slow, async () => {
+  test('is not slowed by a limit of a few messages a second', async () => {
     const { app, isDone } = await begin({ rateLimits: { user: { messages: 5 } } })
     await app.advance('60s')
     expect(isDone()).toBe(true)
@@ -89,7 +89,7 @@ describe.each([
 test.for([
   [1, 6],
   [400, 5],
-] as const)('an upload of %i rows under a read rule ends within %i connections', slow, async ([rows, connections]) => {
+] as const)('an upload of %i rows under a read rule ends within %i connections', async ([rows, connections]) => {
   fakeTimers()
   await using app = await testRooms(schema, { authorize: () => ({ user: 'ann', write: true }), ...readRule })
   const ann = await app.client('jazz', { throttle })
@@ -103,7 +103,7 @@ test.for([
   expect([ann.status().server.pending, ann.files.value.size]).toEqual([0, rows])
 })
 
-test('a room closes when the time to continue an upload is over', slow, async () => {
+test('a room closes when the time to continue an upload is over', async () => {
   fakeTimers()
   let closed = 0
   await using app = await testRooms(schema, { onClose: () => void closed++ })

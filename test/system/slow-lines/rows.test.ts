@@ -1,4 +1,5 @@
 // Partly loaded maps on lines that are slow or break.
+// @module-tag slow
 
 import { causal, lwwMap, lwwRegister, orMap, struct, text } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

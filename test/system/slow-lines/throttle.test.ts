@@ -8,6 +8,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { newThrottle } from '../../../src/rooms/testing/throttle'
 import { testTime } from '../../../src/rooms/testing/time'
 import { fakeTimers } from '../../rooms/testing/support'
+import { slow } from '../../support/depth'
 
 const schema = { files: eventual(lwwMap<Uint8Array>()) }
 const speed = 4000
@@ -23,21 +24,25 @@ async function secondsToSettle(app: TestRooms<typeof schema>): Promise<number> {
 }
 
 describe('a throttled client', () => {
-  test.each(['up', 'down'] as const)('is slow in the direction %s, and settle waits for its bytes', async direction => {
-    fakeTimers()
-    await using app = await testRooms(schema)
-    const ann = await app.client('jazz')
-    const bob = await app.client('jazz')
-    await app.throttle(direction === 'up' ? ann : bob, { [direction]: speed })
-    write(ann)
-    await app.advance('5s')
-    expect(bob.files.value.size).toBe(0)
-    expect(await secondsToSettle(app)).toBeLessThan(7)
-    expect(bob.files.value.size).toBe(1)
-    write(bob)
-    await app.advance('1s')
-    expect(ann.files.value.size).toBe(2)
-  })
+  test.each(['up', 'down'] as const)(
+    'is slow in the direction %s, and settle waits for its bytes',
+    slow,
+    async direction => {
+      fakeTimers()
+      await using app = await testRooms(schema)
+      const ann = await app.client('jazz')
+      const bob = await app.client('jazz')
+      await app.throttle(direction === 'up' ? ann : bob, { [direction]: speed })
+      write(ann)
+      await app.advance('5s')
+      expect(bob.files.value.size).toBe(0)
+      expect(await secondsToSettle(app)).toBeLessThan(7)
+      expect(bob.files.value.size).toBe(1)
+      write(bob)
+      await app.advance('1s')
+      expect(ann.files.value.size).toBe(2)
+    },
+  )
 
   test('has a slow first sync with the option, also with real timers', async () => {
     await using app = await testRooms(schema)
@@ -48,7 +53,7 @@ describe('a throttled client', () => {
     expect(bob.files.value.size).toBe(1)
   })
 
-  test('stays slow after going offline, a reload and a restart, until the limit is removed', async () => {
+  test('stays slow after going offline, a reload and a restart, until the limit is removed', slow, async () => {
     fakeTimers()
     await using app = await testRooms(schema)
     const ann = await app.client('jazz', { throttle: { up: speed } })

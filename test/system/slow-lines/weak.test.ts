@@ -1,4 +1,5 @@
 // Weak values on slow lines.
+// @module-tag slow
 
 import { eventual, lwwMap, presence, weak } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Looking the missing changes up by their dots must give the bytes of a difference to the past state.
+// @module-tag slow
 
 import {
   type AnyCrdt,
@@ -19,7 +20,7 @@ import {
 } from 'meldkit'
 import { expect, test } from 'vitest'
 import { diceFrom } from '../../lab/check/support/dice'
-import { byDepth, slow } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 
 const Page = struct({ body: text(), tags: list<number>() })
 type Page = typeof Page
@@ -56,7 +57,7 @@ function answers(answering: Page, seed: number): string[] {
 
 const FromPast: Page = { ...Page, selects: false }
 
-test('looking changes up by dot equals a diff against the past state, for texts and lists', slow, () => {
+test('looking changes up by dot equals a diff against the past state, for texts and lists', () => {
   for (let seed = 1; seed <= byDepth(20, 200, 5_000); seed++)
     expect(answers(Page, seed), `seed ${seed}`).toEqual(answers(FromPast, seed))
 })

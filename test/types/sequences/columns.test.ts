@@ -7,7 +7,7 @@ import { impliedParents, orderedRuns, segmentsOf } from '../../../src/types/sequ
 import { type Run, rootRun } from '../../../src/types/sequences/run'
 import type { SequenceState } from '../../../src/types/sequences/state'
 import { textEdits } from '../../support/arbitraries/text'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { textHistories, textWorld } from './histories'
 import { applyText } from './naive-text'
 
@@ -34,7 +34,7 @@ function parentsOfRuns(state: SequenceState<string>) {
   return { runs, lengths, actual: runs.map(hangOf), implied }
 }
 
-describe('the order of runs', () => {
+describe('the order of runs', slow, () => {
   test('puts a run after its parent and after the earlier runs of its writer', () => {
     fc.assert(
       fc.property(textHistories, steps => {
@@ -52,7 +52,7 @@ describe('the order of runs', () => {
 })
 
 describe('the parent of a run', () => {
-  test('survives encoding, in any history', () => {
+  test('survives encoding, in any history', slow, () => {
     let exceptions = 0
     fc.assert(
       fc.property(textHistories, steps => {

@@ -1,5 +1,6 @@
 // A disk merges its records with their neighbours: differences, whole versions and single changes, in any grouping.
 // After a compaction an absent element counts as dropped, but one that only waits for its parent is not absent.
+// @module-tag slow
 
 import fc from 'fast-check'
 import {

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { cursorAt, InvariantError, indexOfCursor, replica } from 'meldkit'
 import { expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { isCausal, shownBy, Text, type TextVersion, textHistories, textWorld } from './histories'
 import { type Element, inOrder } from './naive-fugue'
 
@@ -36,7 +36,7 @@ function naiveIndex({ version, all, shown }: Ordered, anchor: Element<string> | 
 const isInPair = (shown: string, index: number) =>
   /^[\ud800-\udbff][\udc00-\udfff]/.test(shown.slice(Math.max(0, index - 1), index + 1)) && index > 0
 
-test('a cursor follows its character in every version that has it', () => {
+test('a cursor follows its character in every version that has it', slow, () => {
   fc.assert(
     fc.property(textHistories, fc.constantFrom<Side>('before', 'after'), fc.nat(12), (steps, side, place) => {
       const world = textWorld(steps)

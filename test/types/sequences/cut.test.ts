@@ -6,7 +6,7 @@ import { emptyContext } from '../../../src/clocks/causal-context'
 import { decodeState, encodeState } from '../../../src/protocol/sync/fragments/fragment'
 import { makeDelta } from '../../../src/replica/replica'
 import { history, typeOf } from '../../codec/golden'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 /** The parts of a state, each of `most` entries, as their bytes. */
 function partsOf(type: AnyCrdt, state: unknown, most: number): Uint8Array[] {
@@ -32,7 +32,7 @@ function together(
   return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, state)
 }
 
-test.each(['text', 'list'])('%s: the parts of any version make the version, in any order', name => {
+test.each(['text', 'list'])('%s: the parts of any version make the version, in any order', slow, name => {
   const type = typeOf(name)
   for (let seed = 1; seed <= byDepth(4, 4, 500); seed++)
     for (const version of history(name, 900 + seed, 30).slice(0, 3) as readonly Delta<AnyCrdt>[])

@@ -19,6 +19,7 @@ import {
   pushDeletion,
   withoutDeletions,
 } from '../../../src/types/sequences/delete-log'
+import { slow } from '../../support/depth'
 
 /** Lists the elements that each dot deletes, independently of how entries are merged. */
 function meaning(log: Iterable<Deletion>): readonly string[] {
@@ -56,7 +57,7 @@ const dots: fc.Arbitrary<readonly Deletion[]> = fc
 const logWith = (all: readonly Deletion[], keep: (at: number) => boolean) => deleteLogOf(all.filter((_, i) => keep(i)))
 
 describe('a log of deletions', () => {
-  test('is canonical for any grouping and order of arrival', () => {
+  test('is canonical for any grouping and order of arrival', slow, () => {
     const cuts = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 30, maxLength: 30 })
     fc.assert(
       fc.property(dots, cuts, fc.array(fc.nat(999), { minLength: 30, maxLength: 30 }), (all, cuts, order) => {
@@ -76,7 +77,7 @@ describe('a log of deletions', () => {
     )
   })
 
-  test('has no adjacent entries that could be merged', () => {
+  test('has no adjacent entries that could be merged', slow, () => {
     fc.assert(
       fc.property(dots, all => {
         const log = deleteLogOf(all)
@@ -89,7 +90,7 @@ describe('a log of deletions', () => {
     )
   })
 
-  test('finds exactly the deletions that it lacks from another log', () => {
+  test('finds exactly the deletions that it lacks from another log', slow, () => {
     fc.assert(
       fc.property(dots, fc.nat(), fc.nat(), (all, ours, theirs) => {
         const has = (mask: number) => (at: number) => ((mask >> (at % 31)) & 1) === 1

@@ -1,5 +1,5 @@
 // Deletions as columns: however many there are, they are read as they were written.
-// @module-tag deep
+// @module-tag slow
 
 import { change, type Delta, decode, encode, fromJson, merge, replica, type Text, text, toJson, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'

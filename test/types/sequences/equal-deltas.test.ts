@@ -25,7 +25,7 @@ import {
 } from 'meldkit'
 import { expect, test } from 'vitest'
 import { versionOf } from '../../../src/clocks/causal-context'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 interface Sequence {
   readonly length: number
@@ -90,11 +90,21 @@ function check(type: AnyCrdt, insert: Insert, steps: readonly Step[]): void {
 const start: Step = { kind: 'insert', at: 0, count: 200 }
 const wide: Step = { kind: 'delete', at: 7, count: 180 }
 
-test.each(kinds)('%s: a deletion across restored elements has the same delta after decoding', (_, type, insert) => {
-  check(type, insert, [start, { ...start, kind: 'comb' }, { ...start, kind: 'undo' }, wide, { ...start, kind: 'undo' }])
-})
+test.each(kinds)(
+  '%s: a deletion across restored elements has the same delta after decoding',
+  slow,
+  (_, type, insert) => {
+    check(type, insert, [
+      start,
+      { ...start, kind: 'comb' },
+      { ...start, kind: 'undo' },
+      wide,
+      { ...start, kind: 'undo' },
+    ])
+  },
+)
 
-test.each(kinds)('%s: each step of a history has the same delta on equal versions', (_, type, insert) => {
+test.each(kinds)('%s: each step of a history has the same delta on equal versions', slow, (_, type, insert) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 7 }), steps => check(type, insert, [start, ...steps, wide])),
     { numRuns: byDepth(2, 5, 500) },

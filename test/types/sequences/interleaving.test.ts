@@ -4,7 +4,7 @@
 import fc from 'fast-check'
 import { change, merge, type Replica, replica, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 import { fractionalText } from '../../support/mutants/sequences'
 
 const Text = text()
@@ -82,7 +82,7 @@ test('the check catches the interleaving of fractional indexing', () => {
   expect(fc.check(staysWhole(fractionalText() as unknown as Text, 2), { numRuns: 100 }).failed).toBe(true)
 })
 
-describe.each([2, 3])('%i writers at one position', count => {
+describe.each([2, 3])('%i writers at one position', slow, count => {
   test('each run stays in one piece', () => {
     fc.assert(staysWhole(Text, count), { numRuns: byDepth(300, 1500, 50_000) })
   })

@@ -1,4 +1,5 @@
 // An undo can restore elements whose deletion another replica has already compacted.
+// @module-tag slow
 
 import {
   type AnyCrdt,

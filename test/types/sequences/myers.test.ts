@@ -3,6 +3,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Replacement, replacements } from '../../../src/types/sequences/myers'
+import { slow } from '../../support/depth'
 
 const scriptOf = (old: string, next: string) => replacements(old.length, next.length, (i, j) => old[i] === next[j])
 
@@ -33,7 +34,7 @@ const cost = (script: readonly Replacement[]) =>
 const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 30, size: 'max' })
 
 describe('a script', () => {
-  test('is correct and minimal, with ascending, non-adjacent steps', () => {
+  test('is correct and minimal, with ascending, non-adjacent steps', slow, () => {
     fc.assert(
       fc.property(word, word, (old, next) => {
         const script = scriptOf(old, next)

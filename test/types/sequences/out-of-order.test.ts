@@ -17,6 +17,7 @@ import {
   versionOf,
 } from 'meldkit'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { seeded, shuffled } from './shuffled'
 
 const Text = text()
@@ -52,7 +53,7 @@ test.each([
   ['a text with many jumps', Text, 'x', 2],
   ['a text with few jumps', Text, 'x', 6],
   ['a list with long runs', List, 1, 150],
-] as const)('%s has the same bytes in whatever order its changes arrive', (_, given, value, jumpEvery) => {
+] as const)('%s has the same bytes in whatever order its changes arrive', slow, (_, given, value, jumpEvery) => {
   const type: AnyCrdt = given
   const all = history(type, value, jumpEvery)
   const joined = (deltas: readonly Delta<AnyCrdt>[], start = emptyDelta(type)) =>

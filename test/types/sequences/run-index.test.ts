@@ -14,7 +14,7 @@ import {
   type RunIndex,
   runIndexOf,
 } from '../../../src/types/sequences/run-index'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 const alice = replicaId('alice')
 const runAt = (start: number): Run => makeRun(alice, start, rootRun, 0, right)
@@ -38,7 +38,7 @@ function expectLike(index: RunIndex, naive: readonly Run[], counters: readonly n
 const sorted = (runs: readonly Run[]) => runs.toSorted((a, b) => a.start - b.start)
 
 describe('an index of runs', () => {
-  test('answers as a sorted array does, whatever the order of arrival, in every version', () => {
+  test('answers as a sorted array does, whatever the order of arrival, in every version', slow, () => {
     const starts = fc.uniqueArray(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 60, size: 'max' })
     // Each run is added to some earlier version, so versions fork where two grow from one.
     const from = fc.array(fc.nat(9), { minLength: 60, maxLength: 60 })

@@ -18,7 +18,7 @@ import {
   splice,
   treeOf,
 } from '../../../src/types/sequences/span-tree'
-import { byDepth } from '../../support/depth'
+import { byDepth, slow } from '../../support/depth'
 
 const run = makeRun(replicaId('alice'), 1, rootRun, 0, right)
 let made = 0
@@ -103,41 +103,35 @@ describe('a tree of spans', () => {
   test.each([
     ['copied at each splice', false],
     ['changed in place by its owner', true],
-  ])(
-    'behaves like an array, %s',
-    (_, isOwned) => {
-      fc.assert(
-        fc.property(
-          fc.integer({ min: 1, max: 3000 }),
-          fc.array(splicing, { minLength: 1, maxLength: 120, size: 'max' }),
-          (size, steps) => {
-            let spans: readonly Span<string>[] = Array.from({ length: size }, (_, i) =>
-              spanOf(1 + (i % 3), i % 4 !== 1),
-            )
-            let root = treeOf(spans)
-            const versions = [{ root, spans }]
-            const owner = isOwned ? {} : null
-            for (const step of steps) {
-              ;[root, spans] = spliced(root, spans, owner, step)
-              if (!isOwned) versions.push({ root, spans })
-            }
-            if (isOwned) versions.push({ root, spans })
-            // The first version and the last, and one of those between.
-            for (const at of [0, versions.length >> 1, versions.length - 1]) {
-              const version = versions[at]!
-              expect(spansIn(version.root)).toEqual(version.spans)
-              expectSound(version.root)
-              expectFound(version.root, version.spans, 1 + Math.floor(version.spans.length / 50))
-            }
-          },
-        ),
-        { numRuns: byDepth(10, 40, 800) },
-      )
-    },
-    60_000,
-  )
+  ])('behaves like an array, %s', { ...slow, timeout: 60_000 }, (_, isOwned) => {
+    fc.assert(
+      fc.property(
+        fc.integer({ min: 1, max: 3000 }),
+        fc.array(splicing, { minLength: 1, maxLength: 120, size: 'max' }),
+        (size, steps) => {
+          let spans: readonly Span<string>[] = Array.from({ length: size }, (_, i) => spanOf(1 + (i % 3), i % 4 !== 1))
+          let root = treeOf(spans)
+          const versions = [{ root, spans }]
+          const owner = isOwned ? {} : null
+          for (const step of steps) {
+            ;[root, spans] = spliced(root, spans, owner, step)
+            if (!isOwned) versions.push({ root, spans })
+          }
+          if (isOwned) versions.push({ root, spans })
+          // The first version and the last, and one of those between.
+          for (const at of [0, versions.length >> 1, versions.length - 1]) {
+            const version = versions[at]!
+            expect(spansIn(version.root)).toEqual(version.spans)
+            expectSound(version.root)
+            expectFound(version.root, version.spans, 1 + Math.floor(version.spans.length / 50))
+          }
+        },
+      ),
+      { numRuns: byDepth(10, 40, 800) },
+    )
+  })
 
-  test('stays low: 32,000 spans put in one by one, at the end, at the start and in the middle', () => {
+  test('stays low: 32,000 spans put in one by one, at the end, at the start and in the middle', slow, () => {
     for (const place of [0, 0.5, 1]) {
       let root = treeOf([spanOf(1, true)])
       for (let count = 1; count < 32_000; count++) {

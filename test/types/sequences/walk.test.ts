@@ -78,7 +78,7 @@ describe('a walk of two versions', () => {
     expect(walked(one, all)).toMatchObject({ onlyA: 0, onlyB: 7 })
   })
 
-  test('finds the same differences where nothing is shared, since one version came as bytes', () => {
+  test('finds the same differences where nothing is shared, since one version came as bytes', slow, () => {
     const before = manySpans(500)
     const foreign = replica(Note, 'bob', decode(Note, encode(Note, before)))
     const after = edited(before, 5)

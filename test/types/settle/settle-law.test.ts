@@ -52,7 +52,7 @@ describe('the law `rejections`', () => {
   })
 })
 
-describe('the law finds', () => {
+describe('the law finds', slow, () => {
   const unchanged: typeof rebaseDelta = (_, delta) => delta
   const mutants: [string, string, Partial<typeof settling>][] = [
     ['a sum that includes rejected amounts', 'pnCounter', { rebaseDelta: unchanged }],

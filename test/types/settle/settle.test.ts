@@ -61,6 +61,7 @@ import { portableCodec } from '../../../src/replica/portable'
 import { deltaOf } from '../../../src/replica/replica'
 import { blankDelta, emptyChange, rebaseDelta, restampDelta } from '../../../src/replica/settle'
 import { fixtures } from '../../support/arbitraries'
+import { slow } from '../../support/depth'
 
 type Recipe<T extends AnyCrdt> = (edit: Edit<T>) => unknown
 /** A recipe in an array is rejected. */
@@ -403,7 +404,7 @@ describe('a custom type', () => {
   const brokenBy = (members: Partial<AnyCrdt>): number =>
     checkLaws({ ...boxed, type: { ...boxed.type, ...members } }, { laws: [rejections], histories: 5 }).issues.length
 
-  test('that delegates to its child obeys the law of rejections', () => {
+  test('that delegates to its child obeys the law of rejections', slow, () => {
     expect(brokenBy({})).toBe(0)
   })
 
@@ -417,7 +418,7 @@ describe('lowering stamps', () => {
   const [now, future] = [1_700_000_000_000, 1_900_000_000_000]
   const lowered = <T extends AnyCrdt>(type: T, delta: Delta<T>) => restampDelta(type, delta, now * 1024, now * 1024)
 
-  test.each(fixtures)('equals making the change at the right time: $name', ({ type, edits, apply }) => {
+  test.each(fixtures)('equals making the change at the right time: $name', slow, ({ type, edits, apply }) => {
     const made = fc.property(fc.array(edits, { maxLength: 4 }), fc.array(edits, { maxLength: 3 }), (base, ops) => {
       const make = (from: Replica<AnyCrdt>, all: readonly unknown[], time: number) =>
         change(type, from, edit => all.forEach(op => apply(edit, op)), { now: time })

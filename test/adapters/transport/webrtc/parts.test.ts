@@ -9,6 +9,7 @@ import { decodeOffer, encodeOffer } from '../../../../src/adapters/transport/web
 import { DatagramPath } from '../../../../src/adapters/transport/webrtc/path'
 import { limiter, Throttle } from '../../../../src/rooms/rate-limits'
 import { schema } from '../../../rooms/schema'
+import { slow } from '../../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../../support/virtual-time'
 
 /** Two ends of a path. `line.delayOf` returns undefined for a lost packet of the first one. */
@@ -93,6 +94,7 @@ describe('a path', () => {
 
   test(
     'survives any packets and the overflow of its numbers, and leaves no timer',
+    slow,
     inVirtualTime(async time => {
       const { line, near, far, stream, states } = pathPair(time)
       for (const [kind, rest] of fc.sample(fc.tuple(fc.nat(4), fc.uint8Array({ maxLength: 5 })), 2000))

@@ -6,6 +6,7 @@ import type { StrongAsk } from '../../../../src/guarantees/strong/wire/messages'
 import type { ChangeFilter } from '../../../../src/protocol/base/change-filter'
 import type { NodeRequest } from '../../../protocol/support/full-node'
 import { type Network, network } from '../../../protocol/support/pair'
+import { slow } from '../../../support/depth'
 
 const Board = struct({ tags: addWinsSet<string>() })
 const three = ['ann', 'bob', 'cy']
@@ -47,7 +48,7 @@ const resultsOf = (net: Network, clients: readonly string[]) =>
     return reply?.kind === 'ok' && reply.value.kind === 'updated' ? reply.value.result : reply
   })
 
-test('40 concurrent changes of one register each succeed exactly once', () => {
+test('40 concurrent changes of one register each succeed exactly once', slow, () => {
   const net = started(three, names)
   for (const number of [1, 2, 3]) {
     askAll(net, names, number)
@@ -58,7 +59,7 @@ test('40 concurrent changes of one register each succeed exactly once', () => {
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 120 } } })
 })
 
-test('the changes of many clients are agreed in batches', () => {
+test('the changes of many clients are agreed in batches', slow, () => {
   const net = started(three, names)
   askAll(net, names, 1)
   net.run(1000)
@@ -111,7 +112,7 @@ function askSilently(net: Network, from: string, attempt: number): void {
   })
 }
 
-test('a silent client gets a short turn if turns are short, and then moves to the back', () => {
+test('a silent client gets a short turn if turns are short, and then moves to the back', slow, () => {
   const net = started(['ann'], ['eve', 'kim', ...names])
   for (const number of [1, 2]) {
     askAll(net, names, number)
@@ -149,7 +150,7 @@ test('a change by a member waits for the current turn, and nothing is lost', () 
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 83 } } })
 })
 
-test('clients of three members that compete are all served', () => {
+test('clients of three members that compete are all served', slow, () => {
   const net = started(three, names)
   for (const [at, name] of names.entries()) {
     for (const member of three) if (member !== three[at % 3]) net.cutPairs.add([member, name].sort().join(' '))

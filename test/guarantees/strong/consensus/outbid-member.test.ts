@@ -1,4 +1,5 @@
 // A member must repeat a lost value even if its own acceptor has moved on, or nothing would end its round.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { withStores } from '../../../store/virtual-stores'

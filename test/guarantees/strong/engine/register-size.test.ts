@@ -52,7 +52,7 @@ test(
   },
 )
 
-test('a register with a whole result in each row shrinks at the next write', async () => {
+test('a register with a whole result in each row shrinks at the next write', slow, async () => {
   const { server, seen, once } = limited()
   await once(() => text(0))
   const [raw, deadline] = [server.strong(), { deadlineMs: 5000 }]

@@ -17,6 +17,7 @@ import {
 import { memoryEngine } from 'meldkit/engine/memory'
 import { open, type StoreObserver } from 'meldkit/store'
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { slow } from '../../../support/depth'
 
 const schema = {
   signal: weak(lwwRegister(1)),
@@ -139,7 +140,7 @@ describe('nothing is logged', () => {
     expect(logged()).toEqual([])
   })
 
-  test('in production', async () => {
+  test('in production', slow, async () => {
     vi.stubEnv('NODE_ENV', 'production')
     await shop.stock.update(() => shop.likes.value)
     expect(logged()).toEqual([])

@@ -28,6 +28,7 @@ import { messageBytesDefault } from '../../../../src/protocol/sync/core/item-siz
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { requestName, scriptedNode } from '../../../quorum/support/scripted-node'
+import { slow } from '../../../support/depth'
 
 type State = CasState<RegisterValue>
 
@@ -122,7 +123,7 @@ describe('the records of a register', () => {
     ['the names of entries', { value: { text: large.text, m: 1 } }, 1],
     ['an entry and a result', { value: { ...large, n: 1 }, rows: [{ ...row('ann', 1), result: 1 }] }, 1],
     ['the list of operations', { rows: [] }, 1],
-  ])('save a change of %s', (_, parts, number) => {
+  ])('save a change of %s', slow, (_, parts, number) => {
     expect([...diskAfter(vote(2, parts)).keys()]).toEqual(['s/n', record(number)])
   })
 
@@ -135,7 +136,7 @@ describe('the records of a register', () => {
 
   const votes = [vote(1, {}, 2), vote(2, { version: 1 }), vote(3, { version: 2 }), vote(3, { version: 2 }, 4)]
 
-  test('ignore differences that a crash has left beside a newer whole record', () => {
+  test('ignore differences that a crash has left beside a newer whole record', slow, () => {
     const last = vote(5, { value: { text: new Uint8Array(2000) } })
     const disk = diskAfter(...votes, last)
     expect([...disk.keys()]).toEqual(['s/n'])
@@ -149,7 +150,7 @@ describe('the records of a register', () => {
     ['s/n', 'whole record'],
     [record(1), 'difference'],
     [record(2), 'difference'],
-  ])('are unreadable without %j', (key, cause) => {
+  ])('are unreadable without %j', slow, (key, cause) => {
     const disk = diskAfter(...votes)
     disk.delete(key)
     expect(() => read(disk)).toThrow(cause)

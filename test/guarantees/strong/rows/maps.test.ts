@@ -65,6 +65,7 @@ const buy = ({ seats }: ShopStore, by: string, ...ids: string[]) =>
 describe.each([[['a']], [members]])('with the members %j', names => {
   test(
     'a sale in a large map costs a few hundred bytes, and other rows keep their identity',
+    slow,
     inHall(async world => {
       const { ann, bob } = await openShop(world, names, 5000)
       bob.seats.subscribe(() => {})
@@ -88,6 +89,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'a register in the group of a map does not carry that map',
+    slow,
     inHall(async world => {
       const { ann } = await openShop(world, names, 5000)
       const traffic = await world.trafficOf(async () => {
@@ -103,6 +105,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'of two buyers with one seat in common, one gets all its seats and the other none',
+    slow,
     inHall(async world => {
       const { ann, bob, stores } = await openShop(world, names, 10)
       const sales = await world.wait(Promise.allSettled([buy(ann, 'ann', 'A1', 'A2'), buy(bob, 'bob', 'A2', 'A3')]))
@@ -161,6 +164,7 @@ test(
 
 test(
   'many clients on one row take turns, instead of all retrying',
+  slow,
   inHall(async world => {
     const schema = { counts: strong(lwwMap<number>()) }
     const server = await world.openWith(schema, 'a', alone)
@@ -179,6 +183,7 @@ test(
 
 test(
   'a recipe that looks for the first free seat needs few round trips',
+  slow,
   inHall(async world => {
     const { ann } = await openShop(world, ['a'], 500)
     let runs = 0
@@ -340,6 +345,7 @@ test(
 
 test(
   'a new member receives the whole map',
+  slow,
   inHall(async world => {
     const { ann, stores } = await openShop(world, ['a'], 300)
     await world.ok(buy(ann, 'ann', 'A1'))
@@ -368,6 +374,7 @@ describe('after a reload without a connection', () => {
 
   test(
     'the last value is stale, and becomes current with the rows that it lacks',
+    slow,
     inHall(async world => {
       const { ann, bob } = await reloaded(world)
       expect(bob.revenue.value).toMatchObject({ kind: 'stale', value: 30 })
@@ -437,6 +444,7 @@ test(
 
 test(
   'a busy member does not keep the clients of another one waiting',
+  slow,
   inHall(async world => {
     const { ann, bob } = await openShop(world, members, 10)
     world.hub.setDelay(200)

@@ -63,7 +63,7 @@ function history(seed: number, length: number): State[] {
 const name = { operation: operationId('ann', 1), attempt: 7, call: 1 }
 const ballot = ballotOf(3, 'a')
 
-test.each([1, 2, 3])('a difference leads from any state to any other, also as bytes (seed %i)', seed => {
+test.each([1, 2, 3])('a difference leads from any state to any other, also as bytes (seed %i)', slow, seed => {
   const [states, below] = [history(seed, 150), dice(seed)]
   for (const [at, after] of states.entries()) {
     const before = states[below(2) === 0 ? Math.max(0, at - 1) : below(states.length)]!
@@ -111,7 +111,7 @@ describe('the records of a register', () => {
   }
   const read = (disk: Map<string, Uint8Array>) => readRegister(recordsByKey('strong/', disk).get('seats')!).acceptor
 
-  test('have the last vote after every write, also between a new whole record and its deletions', () => {
+  test('have the last vote after every write, also between a new whole record and its deletions', slow, () => {
     let most = 0
     for (const [disk, vote] of written(4)) {
       const { promised, accepted, value } = read(disk)

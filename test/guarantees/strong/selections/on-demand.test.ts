@@ -26,7 +26,7 @@ const shown = ({ value: { kind, isComplete, value } }: { value: LiveRows<Readonl
   keysOf(value),
 ]
 
-describe.each([[['a']], [members]])('with the members %j', names => {
+describe.each([[['a']], [members]])('with the members %j', slow, names => {
   test(
     'a subscriber loads only its rows, and they stay current',
     inHall(async world => {

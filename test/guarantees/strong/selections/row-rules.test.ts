@@ -36,6 +36,7 @@ const denied = { kind: 'failed', reason: expect.stringContaining('no permission 
 describe.each([[['a']], [members]])('with the members %j', names => {
   test(
     'reads, recipes and iterations see only readable rows',
+    slow,
     inHall(async world => {
       const { ann, server } = await openShop(world, names)
       await world.ok(put(server, 'moved', 'bob'))
@@ -58,6 +59,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'writing a hidden row is denied at once, whether or not it guesses the value',
+    slow,
     inHall(async world => {
       const { ann, server } = await openShop(world, names)
       const elapsed = world.stopwatch()
@@ -74,6 +76,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'of two buyers of one seat, the second is denied',
+    slow,
     inHall(async world => {
       const { ann, openClient } = await openShop(world, names)
       const bob = await openClient('bob', { at: 'a' })
@@ -143,6 +146,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'a client that uses whole registers is asked to update',
+    slow,
     inHall(async world => {
       const { openClient } = await openShop(world, names)
       const cy = await openClient('cy', { at: names.at(-1)!, schema: { revenue: Shop.revenue } })
@@ -274,6 +278,7 @@ test(
 
 test(
   'strong and quorum subscribers stay live when a rule of another map gets a new user',
+  slow,
   inHall(async world => {
     const schema = { notes: eventual(lwwMap<string>()), stock: strong(register(0)), level: quorum(register(0)) }
     const rules = rulesOf<typeof schema, User>(schema, { notes: { read: ({ user, key }) => key === user.id } })
@@ -304,6 +309,7 @@ describe('a write rule', () => {
 
   test(
     'decides on the server about keyed changes, iterations and deletions',
+    slow,
     inHall(async world => {
       const { openClient, server } = await openShop(world, members, rules)
       const ann = await openClient('ann 2', { rules, onDemand: ['orders'] })

@@ -1,5 +1,5 @@
 // The cost of rules and filters in a large strong map with many clients, in bytes and in rule calls.
-// @module-tag deep
+// @module-tag slow
 
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'

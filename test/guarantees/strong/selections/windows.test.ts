@@ -8,6 +8,7 @@ import * as reuse from '../../../../src/guarantees/strong/selections/reuse'
 import * as selector from '../../../../src/protocol/selection/selector'
 import * as handshake from '../../../../src/runtime/connections/handshake'
 import { contextBehind } from '../../../../src/runtime/context'
+import { slow } from '../../../support/depth'
 import { inHall, members } from '../../quorum/maps'
 import { diskText, grantOf, keysOf } from './row-rules'
 import { type Issue, issueOf, newest, onDemand, openTracker, summary, Tracker } from './tracker'
@@ -19,6 +20,7 @@ const titlesIn = (text: string): string[] => text.match(/<[A-Z]+ \d+>/g)?.sort()
 describe('a window', () => {
   test.each([[['a']], [members]])(
     'follows only readable changes, with the members %j',
+    slow,
     inHall(async (world, names) => {
       const { openClient, put, watched } = await openTracker(world, 20, names)
       const list = await watched(newest(await openClient('ann', { ...onDemand, at: names.at(-1)! }), 2))
@@ -148,6 +150,7 @@ describe('a window', () => {
 
   test(
     'is answered in the end if its index never gets ready',
+    slow,
     inHall(async world => {
       const { openClient, watched } = await openTracker(world, 4)
       vi.spyOn(selector, 'prepare').mockReturnValue(false)
@@ -261,6 +264,7 @@ test(
 
 test(
   'filters at the end of a long queue do not time out',
+  slow,
   inHall(async world => {
     const { issues } = await (await openTracker(world, 2)).openClient('ann', onDemand)
     world.hub.setDelay(200)

@@ -50,7 +50,7 @@ describe('the story', () => {
     expect(readFileSync(`${root}docs/invariants.md`, 'utf8')).toContain(`\`\`\`text\n${story}\n\`\`\``)
   })
 
-  test('repeats with its seed', () => {
+  test('repeats with its seed', slow, () => {
     expect(checkInvariant(schema, { ...seats, seed: 7 })).toEqual(checkInvariant(schema, { ...seats, seed: 7 }))
   })
 
@@ -64,7 +64,7 @@ describe('the story', () => {
     ['separate strong registers allow write skew', 'Give them the same group, and change them with store.update.'],
     ['bounded is eventual by default', "Declare replies with over: 'causal'."],
     ['eventual and causal fields travel separately', 'of step 1 from A.'],
-  ])('%s: %s', (name, text) => {
+  ])('%s: %s', slow, (name, text) => {
     expect(guarantees[name]?.check(quick).story).toContain(text)
   })
 
@@ -110,7 +110,7 @@ describe('the story', () => {
 describe('the coverage of a search', () => {
   const holding = { ...seats, invariant: () => true }
 
-  test('counts the calls with and without an effect', () => {
+  test('counts the calls with and without an effect', slow, () => {
     const idle = { run() {} }
     const { operations, story } = checkInvariant(schema, { ...holding, operations: { ...seats.operations, idle } })
     const { changed, unchanged } = operations.book!
@@ -123,7 +123,7 @@ describe('the coverage of a search', () => {
     expect(checkInvariant(schema, holding).warnings).toEqual([])
   })
 
-  test('warns of a limit out of reach, which a higher prefixMax finds', () => {
+  test('warns of a limit out of reach, which a higher prefixMax finds', slow, () => {
     const { kind, warnings, story } = stock(500).check(quick)
     expect([kind, warnings]).toEqual(['holds', [expect.stringMatching(/^buy met no limit in 120 calls.*prefixMax/)]])
     expect(story).toContain(`Warning: ${warnings[0]}`)
@@ -172,7 +172,7 @@ describe('no guarantee helps', () => {
     expect(report.story).toMatch(/^Before any operation.*guests: \[\].*No guarantee helps/s)
   })
 
-  test.each([eventual, strong, quorum])('if it breaks on a single replica', declare => {
+  test.each([eventual, strong, quorum])('if it breaks on a single replica', slow, declare => {
     const report = checkInvariant(
       { guests: declare(addWinsSet<string>()) },
       { ...seats, invariant: ({ guests }) => guests.size <= 1 },
@@ -196,7 +196,7 @@ describe('no guarantee helps', () => {
   })
 })
 
-test('a weak value that is not repeated expires on its own replica', () => {
+test('a weak value that is not repeated expires on its own replica', slow, () => {
   const check = (repeat: boolean) =>
     checkInvariant(
       { open: weak(lwwRegister(false), { repeat }), count: eventual(pnCounter()) },
@@ -230,7 +230,7 @@ describe('an operation that throws', () => {
     ...quick,
   }
 
-  test('changes nothing, and is reported if it never did more', () => {
+  test('changes nothing, and is reported if it never did more', slow, () => {
     const report = checkInvariant(schema, options)
     expect([report.kind, report.untested]).toEqual(['holds', ['crash']])
     expect(report.story).toMatch(/evidence, not proof.*crash never changed anything.*crash threw Error: refused/s)
@@ -247,7 +247,7 @@ describe('an operation that throws', () => {
   })
 })
 
-test('assertInvariant throws the story and the report, and returns if the rule holds', () => {
+test('assertInvariant throws the story and the report, and returns if the rule holds', slow, () => {
   const report = checkInvariant(schema, seats)
   const error = errorOf(() => assertInvariant(schema, seats))
   expect([error.code, error.detail]).toEqual(['law', report])

@@ -29,6 +29,7 @@ import {
   type World,
   worldOf,
 } from '../../../../src/lab/laws/invariants/world'
+import { slow } from '../../../support/depth'
 import { guarantees } from './guarantee-rules'
 
 type Values = Readonly<Record<'x' | 'y', number>>
@@ -168,7 +169,7 @@ describe('a story', () => {
   })
 })
 
-describe('shrinking', () => {
+describe('shrinking', slow, () => {
   test('drops needless operations, deliveries, replicas and pauses', () => {
     const { play, run } = setup(quorum(lww), eventual(lww), ({ x }) => x < 2)
     const world = play(run(2, 1, 'y'), run(0, 2, 'x', 1), receive(1, 1), receive(1, 2), run(1, 3, 'x', 1))

@@ -1,4 +1,5 @@
 // Real stores agree with the model of `checkInvariant`: its violations happen, and its advice prevents them.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { addWinsSet, causal, eventual, quorum, register, type Schema, session, strong, struct } from 'meldkit'
@@ -6,7 +7,7 @@ import { checkInvariant, plainOf } from 'meldkit/laws'
 import { open, type Store } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test } from 'vitest'
-import { byDepth, slow } from '../../../support/depth'
+import { byDepth } from '../../../support/depth'
 import { guarantees } from './guarantee-rules'
 import { bailis, type KnownRule } from './rules'
 
@@ -76,7 +77,7 @@ test('a store cannot change a group of sets together, but it can change the advi
   expect([...staffed]).toEqual([...departments])
 })
 
-test('every state that stores show under partitions is one that the search visits', slow, async () => {
+test('every state that stores show under partitions is one that the search visits', async () => {
   const schema = { posts: causal(set()), replies: session(set()), tags: eventual(set()) }
   const visited = new Set<string>()
   const input = fc.constantFrom('x', 'y')

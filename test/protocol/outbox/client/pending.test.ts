@@ -3,7 +3,7 @@
 import { causal, eventual, lwwMap, pnCounter, text } from 'meldkit'
 import { pendingChanges, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 import { type Story, story, transports, variants } from '../stories'
 
 const serverOf = (store: Pick<Store<object>, 'status'>) => {
@@ -11,7 +11,7 @@ const serverOf = (store: Pick<Store<object>, 'status'>) => {
   return [isConnected, pending]
 }
 
-describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+describe.each(variants)('%s', slow, (_, of, schema, hasRoles) => {
   const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
 
   test(
@@ -146,6 +146,7 @@ describe('pendingChanges', () => {
 
   test(
     'lists more than a page of changes, before and after a reload',
+    slow,
     story(true, async w => {
       const disk = w.disk()
       const start = () => w.open(mixed, { disk, peers: [w.at.line()] })
@@ -198,6 +199,7 @@ describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', (_, hasRoles
 
   test(
     'delivers the rows of a client with a storage, which then has nothing pending',
+    slow,
     story(hasRoles, async w => {
       const server = await w.serve(mixed)
       const [line, disk] = [w.at.line(), w.disk()]
@@ -226,6 +228,7 @@ describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', (_, hasRoles
 
   test.each(['offline', 'cut off while it closes', 'too slow'])(
     'reports the rows of a client without a storage that is %s, and its export has them',
+    slow,
     story(hasRoles, async (w, fault: string) => {
       const server = await w.serve(mixed)
       const line = w.at.line()

@@ -3,11 +3,13 @@
 import { eventual, lwwRegister } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { story, variants } from '../stories'
 
 describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   test.each([1, 3])(
     'the receipt of a rejected change fails after %i reloads, and after one more (case 01)',
+    slow,
     story(hasRoles, async (w, reloads: number) => {
       const rules = rulesOf(schema, { tags: ({ after }) => after.size <= 1 || 'The cart is full' })
       const server = await w.serve(schema, { rules })
@@ -31,6 +33,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each([false, true])(
     'changes to fields that became hidden fail as a whole, with a reload: %s (case 02)',
+    slow,
     story(hasRoles, async (w, reloads: boolean) => {
       let permissions: object = { write: true }
       const server = await w.serve(schema, { authorize: () => permissions })
@@ -59,6 +62,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each([1, 2])(
     'an allowed change from before the first connection counts beside a read list, after %i reloads (case 16)',
+    slow,
     story(hasRoles, async (w, reloads: number) => {
       const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No' })
       const visible = ['total', 'tags']
@@ -85,6 +89,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     [1, 2500],
   ])(
     'close() delivers %i rows in each of %i changes (case 20)',
+    slow,
     story(hasRoles, async (w, rows: number, changes: number) => {
       const server = await w.rooms(schema, { at: w.at })
       const room = await w.wait(server.open('doc'))
@@ -116,6 +121,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'synced() is not ok while a change has reached no server (case 21)',
+    slow,
     story(hasRoles, async w => {
       const server = await w.rooms(schema, { at: w.at })
       const page = await w.open(schema, { peers: [w.at.line()] })
@@ -129,6 +135,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each([[[]], [['cells']]])(
     'after an offline reload, the unsent fields are %j (cases 21 and 25)',
+    slow,
     story(hasRoles, async (w, unsent: string[]) => {
       const server = await w.rooms(schema, { at: w.at })
       const disk = w.disk()
@@ -150,6 +157,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each(['storage', 'save'])(
     'a client with a read list learns that a room with %s has saved its change (case 27)',
+    slow,
     story(hasRoles, async (w, keeping: string) => {
       const server = await w.rooms(schema, {
         ...{ at: w.at, [keeping === 'save' ? 'bucket' : 'disk']: w.disk() },

@@ -88,6 +88,7 @@ describe.each(transports)('transports %s', (_, hasRoles) => {
 
   test(
     'permit takes the history away and gives it back',
+    slow,
     story(hasRoles, async w => {
       const server = await w.serve(schema, { authorize })
       append(server, 'Offer SECRET')
@@ -118,6 +119,7 @@ describe.each(transports)('transports %s', (_, hasRoles) => {
 
   test.each([true, false])(
     'an edge with history %s forwards neither deleted text nor pending changes',
+    slow,
     story(hasRoles, async (w, history: boolean) => {
       await w.serve(schema, { authorize: () => ({ write: true, history }) })
       const [at, up] = [w.address(), w.at.line()]
@@ -361,6 +363,7 @@ async function randomStory(w: Story, kind: string, seed: number): Promise<void> 
 
 test.each(Object.keys(kinds))(
   '%s: a late reader receives no deleted word',
+  slow,
   story(true, async (w, kind: string) => {
     const [type, editing] = kinds[kind]!
     const fields = { doc: causal(type) } as AnyEdit

@@ -157,6 +157,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each(['a', 'b'])(
     'all show the same rows after each server has rebased a removal, of which %s has seen more',
+    slow,
     story(true, async (w, knowing: string) => {
       const rules = rulesOf(schema, { total: () => 'No' })
       const world = await servers(w, 'connections', ['a', 'b'], { rules })
@@ -201,6 +202,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ),
   )(
     'all agree after a server loses one rebased form and gets another: it %s %s the loss, void in the backup: %s',
+    slow,
     story(true, async (w, action: string, when: string, hasVoid: boolean) => {
       const rules = rulesOf(schema, { total: () => 'No' })
       const [serverDisk, disk] = [w.disk(), w.disk()]
@@ -264,6 +266,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client of two unrelated servers takes nothing from the one with another form, which warns',
+    slow,
     story(true, async w => {
       const world = await servers(w, 'none', ['a', 'b'])
       const disk = await fastWrite(w, yearMs)
@@ -279,6 +282,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client of one unrelated server passes a lowered change on to the other, and both keep syncing',
+    slow,
     story(true, async w => {
       const world = await servers(w, 'none', ['a', 'b'])
       const lines = world.addresses.map(address => address.line())
@@ -296,6 +300,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a server that restarts from its export still agrees with an unrelated one about a lowered change',
+    slow,
     story(true, async w => {
       const [atA, atB] = [w.address(), w.address()]
       const start = () => w.serve(schema, { replica: 'a', members: [], peers: [atA] })
@@ -340,6 +345,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
 test(
   'a repair cannot fill the ledger with the markers of invented servers',
+  slow,
   story(true, async w => {
     const schema = { total: eventual(pnCounter()) }
     const lost = await w.serve(schema)

@@ -1,4 +1,5 @@
 // The changes after a rejected one wait until the server has saved the rejection. Other clients continue meanwhile.
+// @module-tag slow
 
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'

@@ -3,6 +3,7 @@
 import { causal, eventual, pnCounter } from 'meldkit'
 import { type Receipt, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import type { OpenOptions } from '../../../support/world/world'
 import { type Story, story, variants } from '../stories'
 
@@ -83,6 +84,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a change that one member accepts is not rejected by another one with stricter rules',
+    slow,
     story(hasRoles, async w => {
       const limit = rulesOf(schema, { total: ({ after }) => after <= 10 || 'Too much' })
       const { a, b, atA, atB, between } = await pair(w, () => ({ ...asMembers(), rules: limit }))
@@ -218,6 +220,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a server on a relay engine refuses the changes of ten earlier sessions of a reader at once',
+    slow,
     story(hasRoles, async w => {
       const server = await w.serve(schema, { relay: w.relay().line(), authorize: () => ({ write: [] }) })
       const [line, disk] = [w.at.line(), w.disk()]
@@ -264,6 +267,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a client of two unrelated servers passes changes on, and a server warns once when it refuses them',
+    slow,
     story(hasRoles, async w => {
       const [atA, atB] = [w.address(), w.address()]
       const a = await w.serve(schema, { replica: 'a', members: [], peers: [atA] })
@@ -316,6 +320,7 @@ test.each([
   ['an edge', ['a']],
 ])(
   '%s takes the only copy of a missing field while the other server is unreachable',
+  slow,
   story(true, async (w, _: string, members: string[]) => {
     const [, , schema] = variants[0]!
     const authorize = (_: unknown, { name }: { name: string }) =>

@@ -2,6 +2,7 @@
 
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { type Story, story, variants } from '../stories'
 
 const differs = expect.stringContaining('whose history or read list differs')
@@ -72,6 +73,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ['partial', 0],
   ] as const)(
     'a new client takes nothing from a %s server while it loads %i entries from its first one',
+    slow,
     story(true, async (w, second: Name, entries: number) => {
       const world = await unrelated(w)
       await world.deliver('lax')
@@ -108,6 +110,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client refills a second server that is a member, and has lost its disk with a rejection on it',
+    slow,
     story(true, async w => {
       const world = await unrelated(w)
       await w.close(world.strict.store)

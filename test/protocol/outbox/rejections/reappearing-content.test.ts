@@ -3,6 +3,7 @@
 import { addWinsSet, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { type Story, story } from '../stories'
 
 const schema = {
@@ -48,6 +49,7 @@ test(
 
 test(
   'edits that cancel each other within one change remove nothing',
+  slow,
   story(true, async w => {
     const { tags } = await settled(w, ann =>
       ann.tags.change(tags => {
@@ -68,6 +70,7 @@ test.each<[string, ('set' | 'create' | 'delete')[], string[]]>([
   ['deletes and creates it', ['delete', 'create', 'create'], []],
 ])(
   'content returns to a row unless a later change deletes the row; the change %s',
+  slow,
   story(true, async (w, _: string, steps: ('set' | 'create' | 'delete')[], tags: string[]) => {
     const { cards } = await settled(w, ann =>
       ann.cards.change(cards => {

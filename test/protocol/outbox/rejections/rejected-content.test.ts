@@ -3,6 +3,7 @@
 import { causal, eventual, list, lwwMap, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { type RejectedChange, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { story } from '../stories'
 
 const card = struct({ title: lwwRegister(''), votes: pnCounter() })
@@ -36,6 +37,7 @@ describe.each([
 
   test.each([false, true])(
     'each change has its id, its time, and its fields before and after it, with a reload: %s',
+    slow,
     story(true, async (w, reloads: boolean) => {
       const disk = w.disk()
       const start = () => w.open(schema, { disk, peers: [w.at.line()] })
@@ -162,6 +164,7 @@ describe.each([
 
   test.each(['author', 'other'])(
     'only the %s tab receives the change, which depends on whether its author is open',
+    slow,
     story(true, async (w, receiver: string) => {
       const [tabs, received] = [w.channel(), [] as unknown[]]
       const tab = (name: string) =>

@@ -6,10 +6,11 @@ import { rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import * as entry from '../../../../src/protocol/state/entry'
 import * as settle from '../../../../src/replica/settle'
+import { slow } from '../../../support/depth'
 import { replacing } from '../../../system/outbox-model/mutants'
 import { story, transports, variants } from '../stories'
 
-describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+describe.each(variants)('%s', slow, (_, of, schema, hasRoles) => {
   const rules = rulesOf(schema, {
     tags: ({ after }) => ![...after].some(tag => tag.startsWith('bad')) || 'No bad tags',
     note: ({ after }) => !after.includes('#') || 'No hashes',
@@ -192,7 +193,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 })
 
-describe.each(transports)('session fields, %s', (_, hasRoles) => {
+describe.each(transports)('session fields, %s', slow, (_, hasRoles) => {
   test.each(['server', 'other client'])(
     'the token of a rejected write does not block a read on the %s (case 14)',
     story(hasRoles, async (w, reader: string) => {

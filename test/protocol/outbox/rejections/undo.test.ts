@@ -99,45 +99,53 @@ async function offline(w: Story, [, type, old, rejected, later]: Case, isNewFiel
   return { ann, history, open, connect, first, last }
 }
 
-describe.each(hiding.map(edits => [edits[0], edits] as const))('an edit that hid a rejected one: %s', (_, edits) => {
-  test.each([false, true])(
-    'its pending undo is rejected, also if the server does not know the field: %s',
-    story(true, async (w, isNewField: boolean) => {
-      const { ann, history, connect, last } = await offline(w, edits, isNewField)
-      const [receipt] = history.undo().receipts
-      const value = await connect()
-      expect(await w.reached(receipt!)).toBe('failed')
-      expect(w.rejections.map(({ reason }) => reason)).toEqual([
-        'No',
-        'It restores what a rejected change had written.',
-      ])
-      expect([value, json(ann.field.value)]).toEqual([last, value])
-    }),
-  )
+describe.each(hiding.map(edits => [edits[0], edits] as const))(
+  'an edit that hid a rejected one: %s',
+  slow,
+  (_, edits) => {
+    test.each([false, true])(
+      'its pending undo is rejected, also if the server does not know the field: %s',
+      story(true, async (w, isNewField: boolean) => {
+        const { ann, history, connect, last } = await offline(w, edits, isNewField)
+        const [receipt] = history.undo().receipts
+        const value = await connect()
+        expect(await w.reached(receipt!)).toBe('failed')
+        expect(w.rejections.map(({ reason }) => reason)).toEqual([
+          'No',
+          'It restores what a rejected change had written.',
+        ])
+        expect([value, json(ann.field.value)]).toEqual([last, value])
+      }),
+    )
 
-  test.each([false, true])(
-    'it leaves the history, also after a reload: %s',
-    story(true, async (w, reloads: boolean) => {
-      const { ann, history, open, connect, last } = await offline(w, edits)
-      await connect()
-      if (reloads) await w.wait(ann.close())
-      expect((reloads ? (await open()).history : history).undo().kind).toBe('nothing')
-      expect(await connect()).toBe(last)
-    }),
-  )
-})
+    test.each([false, true])(
+      'it leaves the history, also after a reload: %s',
+      story(true, async (w, reloads: boolean) => {
+        const { ann, history, open, connect, last } = await offline(w, edits)
+        await connect()
+        if (reloads) await w.wait(ann.close())
+        expect((reloads ? (await open()).history : history).undo().kind).toBe('nothing')
+        expect(await connect()).toBe(last)
+      }),
+    )
+  },
+)
 
-describe.each(independent.map(edits => [edits[0], edits] as const))('an edit beside a rejected one: %s', (_, edits) => {
-  test.each([false, true])(
-    'its undo counts, also before the rejection: %s',
-    story(true, async (w, isEarly: boolean) => {
-      const { history, connect, first } = await offline(w, edits)
-      if (!isEarly) await connect()
-      history.undo()
-      expect([await connect(), w.rejections.length]).toEqual([first, 1])
-    }),
-  )
-})
+describe.each(independent.map(edits => [edits[0], edits] as const))(
+  'an edit beside a rejected one: %s',
+  slow,
+  (_, edits) => {
+    test.each([false, true])(
+      'its undo counts, also before the rejection: %s',
+      story(true, async (w, isEarly: boolean) => {
+        const { history, connect, first } = await offline(w, edits)
+        if (!isEarly) await connect()
+        history.undo()
+        expect([await connect(), w.rejections.length]).toEqual([first, 1])
+      }),
+    )
+  },
+)
 
 describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between tabs: %s', (_, edits) => {
   const [name, type, old, rejected, later] = edits
@@ -358,6 +366,7 @@ test.each<[name: string, type: unknown, kept: unknown, ...edits: ((edit: AnyEdit
   ],
 ])(
   'the undo of a new key leaves the edit of another tab, which a rejected change had replaced: %s',
+  slow,
   (_, type, kept, create, allowed, rejected) =>
     story(true, async w => {
       const schema = { forbidden: eventual(pnCounter()), field: eventual(orMap(type as never)) }

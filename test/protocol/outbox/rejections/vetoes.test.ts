@@ -4,6 +4,7 @@
 import { boundedCounter, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { type Receipt, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { type AnyEdit, type Story, story } from '../stories'
 
 const schema = {
@@ -50,7 +51,7 @@ const cases: Record<string, Case> = {
   },
 }
 
-describe.each(Object.entries(cases))('%s', (_, { rejected, dependent, rescue, effect, rescued }) => {
+describe.each(Object.entries(cases))('%s', slow, (_, { rejected, dependent, rescue, effect, rescued }) => {
   function edit(ann: Shop) {
     ann.transaction('eventual', fields => {
       fields.forbidden.increment()

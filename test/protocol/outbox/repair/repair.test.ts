@@ -26,6 +26,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     ['other', ['total', 'tags'], ['total', 'note']],
   ])(
     'a tab without a server restores a lost change through a tab that may read %s fields',
+    slow,
     story(hasRoles, async (w, _: string, before?: string[], after?: string[]) => {
       const serve = (read?: string[]) =>
         w.serve(schema, {
@@ -68,6 +69,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     ['other fields', { read: ['tags', 'total'], write: ['tags', 'total'] }],
   ])(
     'a tab without a server restores a lost change, although its state is too large for a neighbor with %s',
+    slow,
     story(hasRoles, async (w, _: string, earlier: object) => {
       const [tabs, line] = [w.channel(), w.at.line()]
       const authorize = (_: unknown, { name }: { name: string }) => ({ write: true, ...(name === 'first' && earlier) })
@@ -126,6 +128,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each(['itself', 'another tab'])(
     'a change lost in a hidden field has an unknown receipt in a store that syncs through %s and never had it',
+    slow,
     story(hasRoles, async (w, through: string) => {
       const lost = await w.serve(schema)
       const author = await w.open(schema, { peers: [w.at.line()] })
@@ -154,6 +157,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'the receipt of a saved change turns unknown if the server loses it after its field became hidden',
+    slow,
     story(hasRoles, async w => {
       const narrow = () => ({ read: ['total'], write: ['total'] })
       const [disk, serverDisk] = [w.disk(), w.disk()]
@@ -175,6 +179,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each(['another tab', 'two servers'])(
     'a lost change to a field that its author may no longer read stays missing after a repair through %s',
+    slow,
     story(hasRoles, async (w, through: string) => {
       const withList = (_: unknown, { credentials }: { credentials?: unknown }) =>
         credentials ? { read: ['total'], write: ['total'] } : { write: true }
@@ -219,6 +224,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each(['save', 'storage'])(
     'a client with a read list keeps syncing after a room with %s lost a change of another user (case 05)',
+    slow,
     story(hasRoles, async (w, keeping: string) => {
       const kept = w.disk()
       const serve = () =>
@@ -249,6 +255,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test.each([false, true])(
     'edits that a room lost count once, with writes of the server in between: %s (case 18)',
+    slow,
     story(hasRoles, async (w, isStamped: boolean) => {
       const bucket = w.disk()
       const serve = () =>

@@ -1,10 +1,10 @@
 // A client has the only copy of a private row. Whatever lies between it and the server, that copy is never erased
 // in silence.
+// @module-tag slow
 
 import { randomBytes } from 'node:crypto'
 import type { Rejection } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { slow } from '../../../support/depth'
 import { authorize, keysOf, rules, type Shop, schema } from '../../partial-sync/stories'
 import { type Story, story } from '../stories'
 
@@ -67,7 +67,6 @@ test.each(
 
 test(
   'a client returns 400 kB of rows on a slow line that breaks every 20 s',
-  slow,
   story(true, async w => {
     const old = await w.serve(schema, serving)
     const line = w.at.line()

@@ -5,6 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { type Rejection, rulesOf } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { slow } from '../../../support/depth'
 import { story } from '../stories'
 
 const card = struct({ column: lwwRegister(''), tags: addWinsSet<string>(), votes: pnCounter(), body: text() })
@@ -59,7 +60,7 @@ describe('after a restored backup', () => {
   test.each([
     ['a storage', () => ({})],
     ['load and save', hooks],
-  ])('a client returns its new and changed rows to %s, also a second time', async (_, options) => {
+  ])('a client returns its new and changed rows to %s, also a second time', slow, async (_, options) => {
     const { app, client, write, restore, texts, reports } = await room(options())
     await write('new', 'draft')
     await write('new', 'Tuesday')
@@ -100,7 +101,7 @@ describe('after a restored backup', () => {
     ['is not bothered if the author returns', 'online', []],
     ['receives the row if the author stays away', 'wait', ['news']],
     ['receives the row when it closes', 'close', ['news']],
-  ])('a reader %s', async (_, next, keys) => {
+  ])('a reader %s', slow, async (_, next, keys) => {
     const { app, ann, client, write, restore, reports } = await room()
     const guest = await client('guest')
     await write('news', 'Party', 'all')

@@ -1,4 +1,5 @@
 // A client removes content that its server has lost. No repair may undo that removal without a report.
+// @module-tag slow
 
 import { addWinsSet, eventual, lwwRegister, mvRegister, removeWinsSet } from 'meldkit'
 import { rulesOf } from 'meldkit/store'

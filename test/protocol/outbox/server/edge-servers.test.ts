@@ -2,6 +2,7 @@
 
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import type { OpenOptions } from '../../../support/world/world'
 import { type Story, story, variants } from '../stories'
 
@@ -55,6 +56,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'accepted is provisional for a client, majority is final, and the edge waits with its own change',
+    slow,
     story(hasRoles, async w => {
       const { server, edge, client, uplink, forbid } = await behindEdge(w)
       const [bad, good] = [forbid(), client.total.change(total => total.increment())]
@@ -110,6 +112,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'text next to a change that the edge has forbidden counts if its client goes to the central server',
+    slow,
     story(hasRoles, async w => {
       const [at, uplink, direct] = [w.address(), w.at.line(), w.at.line()]
       const server = await w.serve(schema, { rules })
@@ -133,6 +136,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'after a crash, an edge delivers the accepted changes of a client that has left',
+    slow,
     story(hasRoles, async w => {
       const { server, edge, openEdge, client, uplink } = await behindEdge(w)
       expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')
@@ -147,6 +151,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a change behind a vetoed one does not carry its count, also after the client reconnects',
+    slow,
     story(hasRoles, async w => {
       const { server, edge, client, uplink, line, forbid } = await behindEdge(w, { rules })
       const bad = forbid()

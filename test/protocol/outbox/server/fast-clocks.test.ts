@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { pendingChanges, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { briefOf } from '../../../../src/protocol/sync/core/brief'
+import { slow } from '../../../support/depth'
 import { story, variants } from '../stories'
 
 const aheadMs = 365 * 24 * 3_600_000
@@ -24,6 +25,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each([false, true])(
     'a later write of a client that never saw the fast one wins, with a reload of the fast client: %s',
+    slow,
     story(true, async (w, reloads: boolean) => {
       const server = await w.serve(schema)
       const [fastLine, slowLine, disk] = [w.at.line(), w.at.line(), w.disk()]
@@ -80,6 +82,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'the writes of a fast client keep their order while some are in flight',
+    slow,
     story(true, async w => {
       const server = await w.serve(schema)
       const line = w.at.line()
@@ -112,6 +115,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each([0, 1] as const)(
     'two fast tabs agree with the server if tab %i connects first, and the other one a minute later',
+    slow,
     story(true, async (w, first: 0 | 1) => {
       const server = await w.serve(schema)
       const [lines, tabs, slowLine] = [[w.at.line(), w.at.line()] as const, w.channel(), w.at.line()]
@@ -199,6 +203,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client agrees with the server about a redo of a fast write, after it has corrected its clock',
+    slow,
     story(true, async w => {
       const server = await w.serve(schema)
       const fast = await w.open(schema, { name: 'fast', peers: [w.at.line()], aheadMs })
@@ -222,6 +227,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each(['crash', 'restored backup'])(
     'all agree on the last writer if a %s makes the server lower a stamp twice',
+    slow,
     story(true, async (w, fault: string) => {
       const disk = w.disk()
       const [toFast, toBen, toEve] = [w.at.line(), w.at.line(), w.at.line()]

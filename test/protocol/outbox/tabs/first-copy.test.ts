@@ -3,6 +3,7 @@
 import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import type { Peer } from '../../../support/world/network'
 import { inWorld, type OpenOptions, type World } from '../../../support/world/world'
 import { asBroadcastChannel, browserIn } from './browser'
@@ -65,7 +66,7 @@ describe.each([
   { hasRules: false, isOnDemand: true },
   { hasRules: true, isOnDemand: true },
 ])('with %j', kind => {
-  test.each([0, 3, 40])('a second and a third tab download little, over a channel of %i ms', channelMs =>
+  test.each([0, 3, 40])('a second and a third tab download little, over a channel of %i ms', slow, channelMs =>
     inWorld({}, async world => {
       const { tab, show, channel, room } = await trackerIn(world, { ...kind, channelMs })
       const first = await tab()
@@ -84,7 +85,7 @@ describe.each([
     }),
   )
 
-  test('a tab takes the rows of one that is offline, and is synced only once it has the later changes', () =>
+  test('a tab takes the rows of one that is offline, and is synced only once it has the later changes', slow, () =>
     inWorld({}, async world => {
       const { tab, show, room } = await trackerIn(world, kind)
       const first = await tab()
@@ -95,7 +96,8 @@ describe.each([
       await world.wait(store.synced({ deadline: 1000 }))
       expect(sizesOf(store)).toEqual([count - 1, count])
       expect(line.bytes).toBeLessThan(first.line.bytes / 5)
-    }))
+    }),
+  )
 
   test('the second tab of a room client downloads little', () =>
     inWorld({}, async world => {
@@ -120,20 +122,23 @@ describe.each([
     }))
 })
 
-test.each([0, 2, 3, 4, 5, 6, 8])('a first tab that freezes after %i frames delays the second only briefly', frames =>
-  inWorld({}, async world => {
-    const { tab, show, channel, room } = await trackerIn(world)
-    const budget = { frames }
-    await show((await tab({}, line => [freezing(channel, budget), line])).store)
-    const { store } = await tab()
-    const receipt = store.issues.change(rows => rows.set('new', { owner: 'ann', title: '' }))
-    expect((await world.wait(store.synced({ deadline: frames === 0 ? 700 : 2500 }))).kind).toBe('ok')
-    expect((await world.wait(receipt.reached('accepted'))).kind).toBe('ok')
-    expect([...sizesOf(store), room.issues.value.size]).toEqual([count + 1, count, count + 1])
-  }),
+test.each([0, 2, 3, 4, 5, 6, 8])(
+  'a first tab that freezes after %i frames delays the second only briefly',
+  slow,
+  frames =>
+    inWorld({}, async world => {
+      const { tab, show, channel, room } = await trackerIn(world)
+      const budget = { frames }
+      await show((await tab({}, line => [freezing(channel, budget), line])).store)
+      const { store } = await tab()
+      const receipt = store.issues.change(rows => rows.set('new', { owner: 'ann', title: '' }))
+      expect((await world.wait(store.synced({ deadline: frames === 0 ? 700 : 2500 }))).kind).toBe('ok')
+      expect((await world.wait(receipt.reached('accepted'))).kind).toBe('ok')
+      expect([...sizesOf(store), room.issues.value.size]).toEqual([count + 1, count, count + 1])
+    }),
 )
 
-test.each([30, 150, 230, 300])('a first tab that closes after %i ms leaves its rows in the storage', ms =>
+test.each([30, 150, 230, 300])('a first tab that closes after %i ms leaves its rows in the storage', slow, ms =>
   inWorld({}, async world => {
     const { tab, show } = await trackerIn(world)
     const first = await tab()

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { addWinsSet, eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'

@@ -3,12 +3,13 @@
 import { causal, eventual, lwwMap, pnCounter, text } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { inWorld } from '../../../support/world/world'
 import { browserIn } from './browser'
 
 const schema = { likes: eventual(pnCounter()), note: causal(text()), cards: eventual(lwwMap<string>()) }
 
-test.each(['online', 'offline', 'without a server'])('a third tab waits for the write of the first, %s', how =>
+test.each(['online', 'offline', 'without a server'])('a third tab waits for the write of the first, %s', slow, how =>
   inWorld({}, async world => {
     const { tab, tabs, line, disk, saved } = await browserIn(world, schema)
     const options = how === 'without a server' ? { peers: [tabs] } : {}
@@ -61,7 +62,7 @@ test('stores with one replica name report their writes through any transport', (
     expect(await saved((await tab(options)).likes.change(likes => likes.increment()))).toBe('ok')
   }))
 
-test.each(['online', 'offline', 'late'])('a row outside all filters gets saved, %s', how =>
+test.each(['online', 'offline', 'late'])('a row outside all filters gets saved, %s', slow, how =>
   inWorld({}, async world => {
     const { tab, line, channel, saved } = await browserIn(world, schema)
     await tab({ onDemand: ['cards'] })
@@ -150,7 +151,7 @@ test('a tab that opens on a full disk does not take the name of the first', () =
     expect(room.likes.value).toBe(3)
   }))
 
-test('a rejection is reported only in the tab of its author, also after the lock has moved', () =>
+test('a rejection is reported only in the tab of its author, also after the lock has moved', slow, () =>
   inWorld({}, async world => {
     const rules = rulesOf(schema, { likes: () => 'No likes today.' })
     const { tab, line, quota } = await browserIn(world, schema, { rules })
@@ -167,4 +168,5 @@ test('a rejection is reported only in the tab of its author, also after the lock
     line.heal()
     await world.pass(2000)
     expect(reported).toEqual(receipts.map(({ operation }) => [operation]))
-  }))
+  }),
+)

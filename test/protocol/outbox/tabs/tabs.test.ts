@@ -3,9 +3,10 @@
 import { causal, eventual, pnCounter } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { story, variants } from '../stories'
 
-describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+describe.each(variants)('%s', slow, (_, of, schema, hasRoles) => {
   const rules = rulesOf(schema, {
     tags: ({ after }) => !after.has('bad') || 'No bad tags',
     note: ({ after }) => !after.includes('#') || 'No hashes',

@@ -34,7 +34,7 @@ import type { Schemas } from '../../../../src/types/contract'
 import { fingerprintOf, layoutOf } from '../../../../src/types/shape'
 import { schemasWith } from '../../../../src/types/versions/version-reader'
 import { fixtures } from '../../../support/arbitraries'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 
 await loadAllTypes()
 
@@ -65,7 +65,7 @@ function expectSame(type: AnyCrdt, records: readonly Uint8Array[], schemas?: Sch
   return snapshot
 }
 
-test.each(fixtures)('$name: any records give the same state and bytes', fixture => {
+test.each(fixtures)('$name: any records give the same state and bytes', slow, fixture => {
   const type = openStruct({ field: fixture.type })
   const without = openStruct({})
   const schemas = schemasOf(type)

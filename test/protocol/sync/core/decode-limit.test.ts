@@ -1,4 +1,5 @@
 // A small message that would decode to too much memory is refused before that is allocated.
+// @module-tag slow
 
 import { addWinsSet, change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -34,7 +34,7 @@ test.each([true, false])('a large value that is replaced often is not kept each 
 test.each([
   ['are let go without another peer', ['alice', 'bob'], 0],
   ['are kept for others', ['alice', 'bob', 'carol'], 1],
-])('the bytes of a long change that a peer sent %s', (_, names, count) => {
+])('the bytes of a long change that a peer sent %s', slow, (_, names, count) => {
   const net = network(text(), names, 'arrival')
   net.run()
   const next = noise(1)

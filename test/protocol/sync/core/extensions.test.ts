@@ -85,7 +85,7 @@ function star(machineOf: typeof sync, role?: 'client', options: Partial<SyncOpti
   return { ...net, connect, join, add, isSynced }
 }
 
-test('the machine imports no extension and no sequence code', async () => {
+test('the machine imports no extension and no sequence code', slow, async () => {
   const entryPoints = ['src/protocol/sync/core/sync-machine.ts']
   const { metafile } = await build({ entryPoints, absWorkingDir: root, bundle: true, write: false, metafile: true })
   expect(

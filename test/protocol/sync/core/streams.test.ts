@@ -267,7 +267,7 @@ test('a change without peers has no effects, and events before the start are ign
   expect(network(Likes, [], 'causal').inFlight).toEqual([])
 })
 
-test('10,000 changes for a peer that was away are one message', () => {
+test('10,000 changes for a peer that was away are one message', slow, () => {
   const net = pair('causal', { outboxMax: 20_000 })
   net.step('alice', { kind: 'disconnected', peer: 'bob' })
   for (let i = 0; i < 10_000; i++) like(net)

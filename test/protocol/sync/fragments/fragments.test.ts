@@ -28,7 +28,7 @@ import {
   withFragment,
 } from '../../../../src/protocol/sync/fragments/fragment'
 import { goldenTypes, history, typeOf } from '../../../codec/golden'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 import { same } from '../support/same'
 
 const Board = openStruct({ notes: text(), tags: addWinsSet<string>(), todos: lwwMap<string>() })
@@ -61,7 +61,7 @@ function board(entries: number): Board {
   })[0]
 }
 
-test.each(goldenTypes)('%s: fragments assemble to the state, in any order', name => {
+test.each(goldenTypes)('%s: fragments assemble to the state, in any order', slow, name => {
   const type = typeOf(name)
   for (let seed = 1; seed <= byDepth(1, 1, 100); seed++)
     for (const version of history(name, 700 + seed, 12).slice(0, 3) as readonly Delta<AnyCrdt>[])
@@ -86,7 +86,7 @@ describe('a large state', () => {
     expect(Math.max(...fragments.map(({ length }) => length))).toBeLessThan(64 * 1024)
   })
 
-  test('is complete only with all fragments, and tolerates duplicates', () => {
+  test('is complete only with all fragments, and tolerates duplicates', slow, () => {
     const fragments = allFragments(Board, version)
     const last = fragments.length - 1
     for (const missing of [0, 3, last]) {
@@ -98,7 +98,7 @@ describe('a large state', () => {
     }
   })
 
-  test('is adopted by an empty replica, and merges into another one like its encoding', () => {
+  test('is adopted by an empty replica, and merges into another one like its encoding', slow, () => {
     const whole = assembled(together(Board, version, numbers => numbers)) as Board
     const fresh = merge(Board, replica(Board, 'bob'), whole)
     expect(fresh.state[2]).toBe(whole.state[2])

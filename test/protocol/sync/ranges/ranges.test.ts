@@ -21,7 +21,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { warmFingerprints } from '../../../../src/protocol/sync/ranges/fingerprint'
 import { goldenTypes, history, typeOf } from '../../../codec/golden'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 import { findOut, rightSteps } from '../support/ranges'
 import { same } from '../support/same'
 
@@ -71,7 +71,7 @@ test('values with bytes are reconstructed too', () => {
     expect(same(Album, findOut(Album, own, other).theirs as Delta<typeof Album>, other)).toBe(true)
 })
 
-describe('a large map', () => {
+describe('a large map', slow, () => {
   const size = byDepth(5000, 5000, 100_000)
   let [alice, bob] = twoBoards(size)
   alice = change(Board, alice, ({ todos, likes }) => {
@@ -139,7 +139,7 @@ describe('special cases', () => {
     expect(same(Tags, theirs as Delta<typeof Tags>, three)).toBe(true)
   })
 
-  test('a version with a few entries gets a large one in several answers', () => {
+  test('a version with a few entries gets a large one in several answers', slow, () => {
     const [[few], [many]] = [twoBoards(3), twoBoards(3000)]
     const { theirs, rounds } = findOut(Board, few, many)
     expect(same(Board, theirs as Board, many)).toBe(true)

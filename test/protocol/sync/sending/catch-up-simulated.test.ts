@@ -1,5 +1,6 @@
 // Peers that are far behind, in the simulator: large states travel in fragments, or only where they differ, under every
 // fault.
+// @module-tag slow
 
 import { replica } from 'meldkit'
 import { assertScenario, type FaultKind } from 'meldkit/simulate'

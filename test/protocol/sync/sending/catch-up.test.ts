@@ -17,7 +17,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 import { type Envelope, network } from '../support/by-hand'
 import { same } from '../support/same'
 
@@ -56,7 +56,7 @@ const oneIn = (n: number, seed = 1) => {
 }
 
 describe('a peer that has nothing', () => {
-  test('gets everything in fragments, and sees nothing before it has all', () => {
+  test('gets everything in fragments, and sees nothing before it has all', slow, () => {
     const { bytes, kinds, both, isOne, net } = meeting([full, undefined])
     expect(isOne && view(Board, both[1]).todos.size).toBe(entries)
     console.log(`${entries} entries in fragments: ${bytes} bytes, snapshot ${encode(Board, full).length}.`, kinds)
@@ -66,7 +66,7 @@ describe('a peer that has nothing', () => {
     expect(net.effects('bob').filter(({ kind }) => kind === 'joined').length).toBe(1)
   })
 
-  test('gets it also when one in three messages is lost', () => {
+  test('gets it also when one in three messages is lost', slow, () => {
     const { isOne, net } = meeting([full, undefined], oneIn(3))
     expect(isOne).toBe(true)
     expect(net.notes('alice')).toContain('sent again')
@@ -98,7 +98,7 @@ describe('a peer that has nothing', () => {
     expect(net.state('alice') === before).toBe(false)
   })
 
-  test('gets everything even if it makes changes meanwhile', () => {
+  test('gets everything even if it makes changes meanwhile', slow, () => {
     const [busy] = change(Board, replica(Board, 'carol'), ({ todos, likes }) => {
       todos.set('todo-1', 'mine')
       likes.increment(2)
@@ -125,7 +125,7 @@ describe('two diverged replicas without logs', () => {
     ['one lacks ten', left, full],
     ['the other lacks ten', full, left],
     ['both lack some', left, right],
-  ] as const)('%s: a few queries find the exact difference', (_, one, other) => {
+  ] as const)('%s: a few queries find the exact difference', slow, (_, one, other) => {
     const { bytes, kinds, isOne } = meeting([one, other])
     console.log(`${entries} entries, ${bytes} bytes.`, kinds)
     expect(isOne).toBe(true)
@@ -134,7 +134,7 @@ describe('two diverged replicas without logs', () => {
     expect(bytes).toBeLessThan(16 * 1024)
   })
 
-  test('also when one in three messages is lost, or every second answer', () => {
+  test('also when one in three messages is lost, or every second answer', slow, () => {
     expect(meeting([left, right], oneIn(3)).isOne).toBe(true)
     const lost = oneIn(2)
     expect(meeting([left, right], ({ message }) => message.kind === 'answer' && lost()).isOne).toBe(true)

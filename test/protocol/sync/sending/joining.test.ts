@@ -4,6 +4,7 @@ import { equal, type ListEdit, list, lwwMap, type TextEdit, text } from 'meldkit
 import { describe, expect, test } from 'vitest'
 import type { Writer } from '../../../../src/codec/format'
 import type { SyncState } from '../../../../src/protocol/sync/core/sync-state'
+import { slow } from '../../../support/depth'
 import { network } from '../support/by-hand'
 
 const Rows = lwwMap<number>()
@@ -38,7 +39,7 @@ function served(rows: number) {
 
 const names = Array.from({ length: 50 }, (_, i) => `client-${i}`)
 
-describe('50 clients that join', () => {
+describe('50 clients that join', slow, () => {
   test('share one snapshot, which is released once they have it', () => {
     const server = served(1000)
     for (const name of names) server.join(name)
@@ -71,7 +72,7 @@ describe('50 clients that join', () => {
   })
 })
 
-describe('10 clients that join a long text or list', () => {
+describe('10 clients that join a long text or list', slow, () => {
   const longs = [
     { name: 'text', type: text(), make: (edit: TextEdit) => edit.insert(0, 'some words '.repeat(70_000)) },
     { name: 'list', type: list<number>(), make: (edit: ListEdit<number>) => edit.push(...Array(11_000).keys()) },

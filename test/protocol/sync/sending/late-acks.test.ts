@@ -4,9 +4,10 @@ import { pnCounter, versionOf, view } from 'meldkit'
 import { countDots } from 'meldkit/clocks'
 import { expect, test } from 'vitest'
 import type { SyncState } from '../../../../src/protocol/sync/core/sync-state'
+import { slow } from '../../../support/depth'
 import { type Envelope, network } from '../support/by-hand'
 
-test('clients acknowledge the same message at different times', () => {
+test('clients acknowledge the same message at different times', slow, () => {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
   const clients = Array.from({ length: 5 }, (_, i) => `client-${i}`)
   for (const name of clients) {
@@ -70,7 +71,7 @@ function streaming(isOnlySource = true) {
 test.each([
   { whose: 'a server with a delta buffer', isOnlySource: true, least: 2, most: 3 },
   { whose: 'a released server, which resends after 5 s', isOnlySource: false, least: 5, most: 8 },
-])('a client of $whose acknowledges 20 s of typing $least to $most times, and its end within 1.5 s', each => {
+])('a client of $whose acknowledges 20 s of typing $least to $most times, and its end within 1.5 s', slow, each => {
   const net = streaming(each.isOnlySource)
   expect(net.stream(200, 100)).toBe(0)
   expect(net.acks()).toBeGreaterThanOrEqual(each.least)
@@ -80,13 +81,13 @@ test.each([
   expect(net.notes('server')).not.toContain('sent again')
 })
 
-test('a client acknowledges a fast stream before the server has to stop it', () => {
+test('a client acknowledges a fast stream before the server has to stop it', slow, () => {
   const net = streaming()
   expect(net.stream(500, 2)).toBe(0)
   expect(net.acks()).toBeLessThan(6)
 })
 
-test('a server waits for a postponed acknowledgement, but eventually resends', () => {
+test('a server waits for a postponed acknowledgement, but eventually resends', slow, () => {
   const net = streaming()
   const isAck = ({ message }: Envelope) => message.kind === 'ack'
   net.stream(190, 100, isAck)

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { type AnyChamp, champEntries } from '../../../../src/core/collections/champ'
 import { bufferInterval, bufferPush, emptyBuffer } from '../../../../src/protocol/sync/core/delta-buffer'
 import { itemProblem } from '../../../../src/protocol/sync/core/item-size'
+import { slow } from '../../../support/depth'
 
 const Notes = text()
 const reader = (peer: string) => ({ peer, life: 1, seen: replica(Notes, 'reader').seen })
@@ -30,7 +31,7 @@ function typed(edits: number, length: number) {
   return buffer
 }
 
-describe('long edits', () => {
+describe('long edits', slow, () => {
   test('are sent some at a time, and encoded once for all peers', () => {
     const { interval: first, buffer: after } = bufferInterval(Notes, typed(10, 50_000), 1, reader('bob'), 120_000)
     expect(first?.upTo).toBe(3)

@@ -2,6 +2,7 @@
 
 import { equal, list, lwwMap, lwwRegister, openStruct, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import { network } from '../support/by-hand'
 
 const Page = openStruct({ note: text(), steps: list<number>(), rows: lwwMap(), photo: lwwRegister('') })
@@ -56,7 +57,7 @@ const cases = [
 ] as const
 
 describe.each(cases)('a long change of $what at the $from', ({ what, from }) => {
-  test('does not hold up a small one', () => {
+  test('does not hold up a small one', slow, () => {
     const net = written(what, 'arrival', from)
     const has = () => view(Page, net.replica(net.to)).rows.has('small')
     let parts = 0
@@ -72,7 +73,7 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
     expect(equal(Page, net.replica('client'), net.replica('server'))).toBe(true)
   })
 
-  test('arrives before later changes in causal data', () => {
+  test('arrives before later changes in causal data', slow, () => {
     const net = written(what, 'causal', from)
     const before = net.replica(net.to)
     for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {

@@ -10,6 +10,7 @@ import { blockEnd, blockHash } from '../../../../src/runtime/connections/transfe
 import { keepMs } from '../../../../src/runtime/connections/transfers/kept-bytes'
 import { resumeBytesMax } from '../../../../src/runtime/connections/transfers/resume-budget'
 import { ByteWindow } from '../../../../src/runtime/connections/transfers/window'
+import { slow } from '../../../support/depth'
 import { type Line, linkPair, noise } from './link-pair'
 
 beforeAll(() => transfersCode.load())
@@ -46,7 +47,7 @@ describe('the window', () => {
     { down: 50, delayMs: 600 },
     { down: 50, jitterMs: 800 },
     { down: 100, up: 1 },
-  ])('fills the line %j, and a vote waits at most 600 ms and two round trips', line => {
+  ])('fills the line %j, and a vote waits at most 600 ms and two round trips', slow, line => {
     const { times, waitMs } = download(line)
     expect(times).toBeLessThan(1.2)
     expect(waitMs).toBeLessThan(600 + 2 * (2 * (line.delayMs ?? 20) + (line.jitterMs ?? 0)))
@@ -87,7 +88,7 @@ describe('the window', () => {
 })
 
 describe('lanes', () => {
-  test('every message arrives once, in the order of its lane', () => {
+  test('every message arrives once, in the order of its lane', slow, () => {
     const lanes = ['eventual', 'actions', 'weak']
     const step = fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 3000 }), fc.nat(100), fc.nat(9))
     fc.assert(
@@ -224,7 +225,7 @@ describe('resuming', () => {
     budget.release(other)
   }
 
-  test('a transfer of many messages finishes over many connections, and its progress never falls', () => {
+  test('a transfer of many messages finishes over many connections, and its progress never falls', slow, () => {
     const { server, client, timers, cut, connect } = linkPair({ up: 4, down: 4 })
     const messages = Array.from({ length: 20 }, (_, i) => noise(30_000, i))
     const done: number[] = []

@@ -32,6 +32,7 @@ import {
   why,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 
 const Steps = list<Json>()
 const Todo = struct({ title: lwwRegister(''), tags: addWinsSet<string>(), votes: pnCounter() })
@@ -150,7 +151,7 @@ describe('the view', () => {
     expect(old[1]?.title).toBe('b')
   })
 
-  test('reads one element without computing the rest', () => {
+  test('reads one element without computing the rest', slow, () => {
     let looks = 0
     const Counted = {
       ...lwwMap<number>(),
@@ -331,7 +332,7 @@ describe('reconcile', () => {
     expect(view(Todos, merge(Todos, todos, bob))[0]).toMatchObject({ title: 'A', votes: 1 })
   })
 
-  test('reorders a long list without a wrong match', () => {
+  test('reorders a long list without a wrong match', slow, () => {
     const rows = Array.from({ length: 500 }, (_, i) => ({ title: String((i * 7919) % 500) }))
     const [todos] = reconcile(Todos, replica(Todos, 'alice'), rows)
     const sorted = [...view(Todos, todos)].sort((a, b) => Number(a.title) - Number(b.title))

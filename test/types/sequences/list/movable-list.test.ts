@@ -24,6 +24,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 
 const Plan = movableList<string>()
 type Plan = Replica<MovableList<string>>
@@ -34,7 +35,7 @@ const copy = (of: Plan, id: string): Plan => merge(Plan, replica(Plan, id), of)
 const abcd = start('a', 'b', 'c', 'd')
 
 describe('one replica', () => {
-  test('edits like an array', () => {
+  test('edits like an array', slow, () => {
     const numbers = movableList<number>()
     let list = replica(numbers, 'alice')
     let model: number[] = []

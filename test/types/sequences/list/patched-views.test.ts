@@ -21,7 +21,7 @@ import {
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 
 type Below = (n: number) => number
 type Cell = { set(value: number): void }
@@ -50,7 +50,7 @@ test.each<[string, () => AnyCrdt, (edit: never, below: Below, kind: number) => v
   ['a movable list', () => movableList(lwwRegister(0)), editList],
   ['a movable list that keeps edited rows', () => movableList(lwwRegister(0), { onConflict: 'keep' }), editList],
   ['a tree', () => tree(lwwRegister(0)), editTree],
-])('%s, with deltas in any order, whole states, undo and compaction', (_, make, edit) => {
+])('%s, with deltas in any order, whole states, undo and compaction', slow, (_, make, edit) => {
   for (let seed = 1; seed <= byDepth(1, 10, 200); seed++) {
     let random = seed * 7919
     const below: Below = n => {

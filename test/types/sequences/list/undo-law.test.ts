@@ -100,7 +100,7 @@ const hiding = movableList(Row, { onConflict: 'delete' })
 test.each([
   ['list', list(Row)],
   ["movableList with onConflict 'delete'", hiding],
-])('%s: undo and redo switch changes off and on', (_, type) => {
+])('%s: undo and redo switch changes off and on', slow, (_, type) => {
   fc.assert(law(type), { numRuns: byDepth(8, 20, 1000), seed })
 })
 

@@ -161,7 +161,7 @@ test('compaction drops the marks of deleted lines', () => {
   expect(opsOf(compacted(emptied).state[1]).length).toBe(opsOf(full.state[1]).length)
 })
 
-test('malformed notes and patches never stop a reader or an editor', () => {
+test('malformed notes and patches never stop a reader or an editor', slow, () => {
   const name = fc.array(fc.constantFrom('', 'block', 'parents', 'attrs', 'standIn', '1@a', '__proto__'), {
     minLength: 2,
     maxLength: 5,

@@ -1,4 +1,5 @@
 // Undo and redo of rich texts through random edits, of one writer alone and with another one writing between.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { change, facetsOf, merge, type Replica, record, redo, replica, undo, undoHistory, view } from 'meldkit'

@@ -197,7 +197,7 @@ describe('the fast paths of a text', () => {
     expect(Math.min(...Object.values(all))).toBeGreaterThan(seeds.length)
   })
 
-  test('match the general code in one history with concurrent edits', () => {
+  test('match the general code in one history with concurrent edits', slow, () => {
     expect(history(Fast, 3).observed).toEqual(history(Plain, 3).observed)
   })
 

@@ -70,7 +70,7 @@ test('every version shows what naive Fugue shows, and all replicas end in the sa
   )
 })
 
-test('an insert lands at its index, and nothing else moves', () => {
+test('an insert lands at its index, and nothing else moves', slow, () => {
   fc.assert(
     fc.property(textHistories, fc.nat(12), fc.nat(3), (steps, place, count) => {
       for (const { value } of textWorld(steps, { unique: true }).newest) {
@@ -122,7 +122,7 @@ function isOneOrder(texts: readonly string[]): boolean {
   return taken === after.size
 }
 
-test('the difference of any two versions, applied to the text of one, gives that of the other', () => {
+test('the difference of any two versions, applied to the text of one, gives that of the other', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const versions = textWorld(steps).versions
@@ -155,7 +155,7 @@ function applied(text: string, changes: readonly TextChange[]): string {
   return made + text.slice(from)
 }
 
-test('at any version of the past, a text is as it was', () => {
+test('at any version of the past, a text is as it was', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const world = textWorld(steps)
@@ -186,7 +186,7 @@ test('any version vector gives a subsequence of the total order, which adds noth
   )
 })
 
-test('the same edits in one change or in several give the same text', () => {
+test('the same edits in one change or in several give the same text', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const [together, apart] = [false, true].map(isApart => textWorld(steps, { apart: isApart })) as [
@@ -201,7 +201,7 @@ test('the same edits in one change or in several give the same text', () => {
   )
 })
 
-test('a snapshot without history shows the same text, and merges as a part of it', () => {
+test('a snapshot without history shows the same text, and merges as a part of it', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const world = textWorld(steps)

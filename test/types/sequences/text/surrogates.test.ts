@@ -20,7 +20,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 
 const Text = text()
 type Text = typeof Text
@@ -143,7 +143,7 @@ function made(given: readonly Call[]) {
 }
 
 describe('no sequence of calls splits a surrogate pair', () => {
-  test('in versions, deltas and their merges', () => {
+  test('in versions, deltas and their merges', slow, () => {
     fc.assert(
       fc.property(calls, given => {
         const { versions, deltas, all } = made(given)
@@ -156,7 +156,7 @@ describe('no sequence of calls splits a surrogate pair', () => {
     )
   })
 
-  test('in past versions, diffs, and decoded bytes and JSON', () => {
+  test('in past versions, diffs, and decoded bytes and JSON', slow, () => {
     fc.assert(
       fc.property(calls, given => {
         const { versions, all } = made(given)
@@ -183,7 +183,7 @@ describe('no sequence of calls splits a surrogate pair', () => {
     }
   })
 
-  test('and replicas with the same changes have the same text', () => {
+  test('and replicas with the same changes have the same text', slow, () => {
     fc.assert(
       fc.property(calls, given => {
         const { deltas, all } = made(given)

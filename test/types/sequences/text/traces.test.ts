@@ -89,7 +89,7 @@ describe('a session of typing with slips, jumps and pastes', () => {
     expect(view(Text, decode(Text, encode(Text, writer)))).toBe(endContent)
   })
 
-  test('is the same for naive Fugue', () => {
+  test('is the same for naive Fugue', slow, () => {
     let naive: Sequence<string> = emptySequence
     for (const [i, [index, deleted, inserted]] of patches.slice(0, 500).entries())
       naive = withEdits(naive, naiveReplace(naive, index, deleted, inserted, { by: 'writer', counter: i * 100 }))

@@ -7,6 +7,7 @@ import { treeWith } from '../../../../src/types/sequences/tree/tree'
 import { compareOps, type Op } from '../../../../src/types/sequences/tree/tree-moves'
 import { positionBetween } from '../../../../src/types/sequences/tree/tree-position'
 import { isWithin, opsOf, parentIn, placedBy, replay } from '../../../../src/types/sequences/tree/tree-shape'
+import { slow } from '../../../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const nodes = ['1@a', '2@a', '3@a', '4@a', '5@a', '6@a', '7@a']
@@ -28,7 +29,7 @@ function naive(ops: readonly Op[]): Readonly<Record<string, unknown>> {
   return Object.fromEntries(nodes.map(node => [node, parents.get(node) ?? (parents.has(node) ? null : false)]))
 }
 
-test('adding and removing moves in any order and batch size equals a sorted replay', () => {
+test('adding and removing moves in any order and batch size equals a sorted replay', slow, () => {
   fc.assert(
     fc.property(moves, fc.nat(1000), fc.constantFrom(1, 2, 3, 7, 1000), (of, shuffle, length) => {
       const ops = opsFrom(of)
@@ -87,7 +88,7 @@ function twoSides(count: number): readonly [Version, Version] {
   return [moved(start, 7), moved(merge(Sparse, replica(Sparse, 'east'), start), 11)]
 }
 
-test('twice as many moves that arrive late cost little more than twice as much', () => {
+test('twice as many moves that arrive late cost little more than twice as much', slow, () => {
   const cost = (count: number): number => {
     const [west, east] = twoSides(count)
     view(Sparse, west)

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { change, merge, type NodeId, type Replica, type ReplicaId, replica, tree, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { comparePositions, type Position, positionBetween } from '../../../../src/types/sequences/tree/tree-position'
-import { byDepth } from '../../../support/depth'
+import { byDepth, slow } from '../../../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const names = ['west', 'central', 'east'] as const as unknown as readonly ReplicaId[]
@@ -62,31 +62,35 @@ describe('positions stay short', () => {
   })
 })
 
-test('consecutive insertions keep their position and do not interleave, among long positions of many writers', () => {
-  const place = fc.oneof(fc.constantFrom(0, 0.5, 1), share)
-  const turns = fc.array(fc.tuple(fc.nat(30), fc.constantFrom(0, 0.5, 1)), { minLength: 30, maxLength: 90 })
-  const row = fc.tuple(fc.nat(40), fc.array(fc.constantFrom(0, 0.5, 1), { minLength: 1, maxLength: 4 }))
-  const rows = fc.uniqueArray(row, { minLength: 4, selector: ([writer]) => writer })
-  fc.assert(
-    fc.property(turns, fc.nat(3), place, rows, (turns, vacant, at, rows) => {
-      const all = inserted(turns)
-      expect(all.toSorted(comparePositions)).toEqual(all)
-      const old = all.filter((_, i) => vacant === 0 || i % (vacant + 1) > 0)
-      const index = Math.round(at * old.length)
-      const made = rows.map(([writer, places]) => {
-        const own = [old[index - 1] ?? [], old[index]]
-        places.forEach((place, i) => {
-          const to = 1 + Math.round(place * i)
-          own.splice(to, 0, positionBetween(own[to - 1]!, own[to], nameOf(writer), 100 + i))
+test(
+  'consecutive insertions keep their position and do not interleave, among long positions of many writers',
+  slow,
+  () => {
+    const place = fc.oneof(fc.constantFrom(0, 0.5, 1), share)
+    const turns = fc.array(fc.tuple(fc.nat(30), fc.constantFrom(0, 0.5, 1)), { minLength: 30, maxLength: 90 })
+    const row = fc.tuple(fc.nat(40), fc.array(fc.constantFrom(0, 0.5, 1), { minLength: 1, maxLength: 4 }))
+    const rows = fc.uniqueArray(row, { minLength: 4, selector: ([writer]) => writer })
+    fc.assert(
+      fc.property(turns, fc.nat(3), place, rows, (turns, vacant, at, rows) => {
+        const all = inserted(turns)
+        expect(all.toSorted(comparePositions)).toEqual(all)
+        const old = all.filter((_, i) => vacant === 0 || i % (vacant + 1) > 0)
+        const index = Math.round(at * old.length)
+        const made = rows.map(([writer, places]) => {
+          const own = [old[index - 1] ?? [], old[index]]
+          places.forEach((place, i) => {
+            const to = 1 + Math.round(place * i)
+            own.splice(to, 0, positionBetween(own[to - 1]!, own[to], nameOf(writer), 100 + i))
+          })
+          return own.slice(1, -1) as Position[]
         })
-        return own.slice(1, -1) as Position[]
-      })
-      const together = made.toSorted(([a], [b]) => comparePositions(a!, b!)).flat()
-      expect([...made.flat(), ...old].sort(comparePositions)).toEqual(old.toSpliced(index, 0, ...together))
-    }),
-    { seed, numRuns: byDepth(300, 3000, 30_000) },
-  )
-})
+        const together = made.toSorted(([a], [b]) => comparePositions(a!, b!)).flat()
+        expect([...made.flat(), ...old].sort(comparePositions)).toEqual(old.toSpliced(index, 0, ...together))
+      }),
+      { seed, numRuns: byDepth(300, 3000, 30_000) },
+    )
+  },
+)
 
 const Rows = tree()
 type Version = Replica<typeof Rows>
@@ -108,7 +112,7 @@ function makeRow(version: Version, index: number, { places }: Row): readonly [Ve
   return [made, row]
 }
 
-test('concurrent series at one position do not interleave, in any order of insertion', () => {
+test('concurrent series at one position do not interleave, in any order of insertion', slow, () => {
   const row = fc.record({ places: fc.array(fc.constantFrom(0, 4, 4, 0, 2), { minLength: 1, maxLength: 4 }) })
   const history = fc.record({
     before: fc.array(fc.tuple(fc.nat(2), row, share), { maxLength: 4 }),
