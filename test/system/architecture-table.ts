@@ -65,7 +65,14 @@ const protocolFolders: Stack = {
   },
   'outbox/repair': {
     holds: 'recovery after a server has lost data',
-    offers: ['repair', 'take-fields', 'lost-entries', 'resume-authority', 'reset', 'take-over'],
+    offers: [
+      'server-receive',
+      'server-fill-entries',
+      'server-resume',
+      'client-reset',
+      'neighbor-take-fields',
+      'tab-take-over',
+    ],
   },
   'outbox/tabs': {
     holds: 'clients that sync through each other',

@@ -65,7 +65,7 @@ describe('the rules can fail', () => {
     ['a part from the kernel', 'protocol/a.ts', "import { b } from '../guarantees/weak/part'"],
     ['the outbox from the state', 'protocol/state/a.ts', "import type { B } from '../outbox/common/settings'"],
     ['the server from the client', 'protocol/outbox/client/a.ts', "import { b } from '../server/decide'"],
-    ['repair from the server', 'protocol/outbox/server/a.ts', "import { b } from '../repair/repair'"],
+    ['repair from the server', 'protocol/outbox/server/a.ts', "import { b } from '../repair/server-receive'"],
     ['clients from consensus', 'guarantees/strong/consensus/a.ts', "import { b } from '../clients/clients'"],
     ['a handle from a part', 'guarantees/weak/part.ts', "import { b } from './handle'"],
     ['a part from a declaration', 'schema/fields/weak.ts', "import { b } from '../../guarantees/weak/part'"],

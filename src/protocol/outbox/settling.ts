@@ -5,8 +5,8 @@
 import type { Settling } from './common/settings'
 import { settleAll } from './rejections/rebase-entry'
 import { dropEntry, settleOutbox } from './rejections/rebase-outbox'
-import { finishReset, repairOrReset, restartSync } from './repair/reset'
-import { compareTakenOver } from './repair/take-over'
+import { finishReset, repairOrReset, restartSync } from './repair/client-reset'
+import { compareTakenOver } from './repair/tab-take-over'
 
 export const settling: Settling = {
   settleOutbox,

@@ -1,8 +1,8 @@
 /**
  * Adds rows to a repair.
  *
- * A server gets them inside the repair (`outbox/repair/returned-rows.ts`). Another tab gets the sender's cache first,
- * and both take effect in one step. That keeps transactions whole.
+ * A server gets them inside the repair (`outbox/repair/server-take-rows.ts`). Another tab gets the sender's cache
+ * first, and both take effect in one step. That keeps transactions whole.
  */
 
 import { decode, encodeQuickly } from '../../replica/encode'

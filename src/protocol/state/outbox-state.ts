@@ -122,7 +122,7 @@ export interface ServerCoordination {
   readonly forAuthors?: { readonly untilMs: number; readonly senders: readonly string[] } | undefined
   /** The lost dots of the rows that a rule has kept a client from returning. */
   readonly refusedRows?: CausalContext | undefined
-  /** The record of `outbox/repair/row-versions.ts`. */
+  /** The record of `outbox/repair/server-row-versions.ts`. */
   readonly rowVersions?: Uint8Array | undefined
 }
 
@@ -194,7 +194,7 @@ export interface Reset {
   readonly isEmpty: boolean
 }
 
-/** The facts of a reset that outlast it (`outbox/repair/last-reset.ts`). */
+/** The facts of a reset that outlast it (`outbox/repair/client-last-reset.ts`). */
 interface LastReset {
   /** Once the reset has finished, only the refusals of rows. */
   readonly refusals: readonly Reason[]

@@ -200,7 +200,7 @@ export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>
  * Records what the authority has saved, and drops those entries.
  *
  * Invariant: a client keeps a change until the server has saved its content. That takes a `saved` report since the last
- * handshake, and a ledger in which no field of the change is missing. `outbox/repair/resume-authority.ts` asserts the
+ * handshake, and a ledger in which no field of the change is missing. `outbox/repair/server-resume.ts` asserts the
  * server's share.
  */
 export function dropSaved(context: StepContext, settings: ClassSettings, saved = emptyContext()): void {

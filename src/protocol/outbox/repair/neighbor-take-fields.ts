@@ -6,7 +6,7 @@ import { confirmedWithLedger, type Offer, withAllGains } from '../common/field-j
 import type { Inbound } from '../common/settings'
 import { forgetsRemoval, problemOf } from '../server/checks'
 import { refuseForged } from '../server/incoming'
-import { adoptRepair } from './adopt-repair'
+import { adoptRepair } from './install-state'
 
 /**
  * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then

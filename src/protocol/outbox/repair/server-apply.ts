@@ -15,12 +15,12 @@ import { markedDots, markersFor, markersOf } from '../common/agreement'
 import { type Confirmed, contextIn, type Offer } from '../common/field-join'
 import type { Inbound } from '../common/settings'
 import { refuseForged, typeOf } from '../server/incoming'
-import { adoptRepair } from './adopt-repair'
-import { type AllowedFields, otherVerdicts } from './allowed-fields'
-import type { ReceivedRepair } from './received-repair'
-import { takeReturnedRows } from './returned-rows'
-import { keepRowVersions } from './row-versions'
-import { onlyWhole } from './verdict'
+import { adoptRepair } from './install-state'
+import { type AllowedFields, otherVerdicts } from './server-allowed-fields'
+import type { ReceivedRepair } from './server-decode'
+import { keepRowVersions } from './server-row-versions'
+import { takeReturnedRows } from './server-take-rows'
+import { onlyWhole } from './server-verdict'
 
 /**
  * Installs the allowed fields and rows, and keeps the refusals for the sender's next `follow`. Returns the fields that

@@ -18,7 +18,7 @@ import type { Inbound } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
 import { forgetsRemoval, problemOf } from '../server/checks'
 import { typeOf } from '../server/incoming'
-import type { ReceivedRepair } from './received-repair'
+import type { ReceivedRepair } from './server-decode'
 
 export const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
 

@@ -18,11 +18,11 @@ import { guarded } from '../common/rollback'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { answerFollow, awaitsRepair, canAnswer } from '../server/answer-follow'
 import { lacksRuledMaps } from '../server/ruled-maps'
-import type { AllowedFields } from './allowed-fields'
-import { applyRepair } from './apply-repair'
-import { decodeRepair, type ReceivedRepair } from './received-repair'
-import { verdictOn } from './verdict'
-import { deferRepair, isWorthRetrying, pollMs, shortWaitMs, syncsWithAll, waitForRows } from './waiting-repairs'
+import type { AllowedFields } from './server-allowed-fields'
+import { applyRepair } from './server-apply'
+import { decodeRepair, type ReceivedRepair } from './server-decode'
+import { verdictOn } from './server-verdict'
+import { deferRepair, isWorthRetrying, pollMs, shortWaitMs, syncsWithAll, waitForRows } from './server-wait'
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {

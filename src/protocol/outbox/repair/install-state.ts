@@ -1,4 +1,6 @@
-/** Installs a confirmed state in which a client has restored lost changes (`repair.ts`), and informs the peers. */
+/**
+ * Installs a confirmed state in which a client has restored lost changes (`server-receive.ts`), and informs the peers.
+ */
 
 import {
   type CausalContext,

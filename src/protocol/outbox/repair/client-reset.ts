@@ -44,9 +44,9 @@ import { dropSaved, rebuildShown, startNewWriter } from '../client/shown'
 import { restarted } from '../common/link-sending'
 import type { Base, OutboxSettings } from '../common/settings'
 import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
-import { noteReset, withoutRepeatedRepair } from './last-reset'
-import { doubtfulAfter, lostByReset, reportLostRows, reportRefusals, withRefused } from './reset-losses'
-import { offerRepair } from './send-repair'
+import { noteReset, withoutRepeatedRepair } from './client-last-reset'
+import { offerRepair } from './client-repair'
+import { doubtfulAfter, lostByReset, reportLostRows, reportRefusals, withRefused } from './client-reset-losses'
 
 /**
  * Restarts a stalled sync, for example after one of several connections to a peer has closed. It also retries neighbors

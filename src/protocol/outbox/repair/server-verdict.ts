@@ -1,4 +1,4 @@
-/** Decides what a server does with a repair. Nothing here has an effect: `repair.ts` acts on the verdict. */
+/** Decides what a server does with a repair. Nothing here has an effect: `server-receive.ts` acts on the verdict. */
 
 import { contextLeq, contextsDisjoint } from '../../../clocks/causal-context'
 import { authoredDots } from '../../../clocks/initial-writer'
@@ -14,9 +14,9 @@ import { forgetsRemoval } from '../server/checks'
 import { typeOf } from '../server/incoming'
 import { isTrusted } from '../server/other-servers'
 import { otherVoters } from '../server/saved-reports'
-import { type AllowedFields, allowedFields, refusalOfAll } from './allowed-fields'
-import type { ReceivedRepair } from './received-repair'
-import { pollMs, serversDelayMs } from './waiting-repairs'
+import { type AllowedFields, allowedFields, refusalOfAll } from './server-allowed-fields'
+import type { ReceivedRepair } from './server-decode'
+import { pollMs, serversDelayMs } from './server-wait'
 
 export const onlyWhole = 'The server can take these changes only in all their fields.'
 const tooEarly = "Their time is too far ahead of this server's clock."

@@ -39,7 +39,7 @@ import { lacksFor } from '../server/answer-follow'
 import { permissionProblem, problemOf } from '../server/checks'
 import { typeOf } from '../server/incoming'
 import { hasEqualServers } from '../server/other-servers'
-import { type RowVersion, versionOfRow } from './row-versions'
+import { type RowVersion, versionOfRow } from './server-row-versions'
 
 type Cells = Champ<string, unknown>
 

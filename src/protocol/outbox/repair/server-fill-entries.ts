@@ -22,10 +22,10 @@ import { needsLost } from '../rejections/rebase-entry'
 import { lacksFor } from '../server/answer-follow'
 import { missingCause, problemOf, safeBlank, withValidStamps } from '../server/checks'
 import { requestResend, sendDrop, typeOf } from '../server/incoming'
-import { adoptRepair } from './adopt-repair'
-import { otherVerdicts } from './allowed-fields'
-import { withIncludedDots } from './row-versions'
-import { authorTimeoutMs } from './waiting-repairs'
+import { adoptRepair } from './install-state'
+import { otherVerdicts } from './server-allowed-fields'
+import { withIncludedDots } from './server-row-versions'
+import { authorTimeoutMs } from './server-wait'
 
 /**
  * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The

@@ -1,4 +1,4 @@
-/** A follower's side of a repair: it sends what its upstream lacks. `repair.ts` receives that. */
+/** A follower's side of a repair: it sends what its upstream lacks. `server-receive.ts` receives that. */
 
 import { sameContexts } from '../../../clocks/causal-context'
 import { loggedChanges } from '../../../replica/diff'

@@ -20,7 +20,7 @@ import type { Inbound } from '../common/settings'
 import { lacksFor } from '../server/answer-follow'
 import { permissionProblem, withValidStamps } from '../server/checks'
 import { decodeDelta, typeOf } from '../server/incoming'
-import { withIncludedDots } from './row-versions'
+import { withIncludedDots } from './server-row-versions'
 
 /** A repair, with the facts about it that hold whichever of its fields are taken. */
 export interface ReceivedRepair {
@@ -58,7 +58,7 @@ export function decodeRepair(inbound: Inbound, repair: Repair): ReceivedRepair {
   const delta = withValidStamps(inbound, before.replica, unstamped)
   const held = withIncludedDots(inbound, before, delta)
   // A sender without edit history still has the visible content. One with only some rows of a map returns those one by
-  // one (`returned-rows.ts`).
+  // one (`server-take-rows.ts`).
   const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
   const offer = offerOf(inbound, repair, held, delta, lacked)
   const news = subtractContexts(delta.seen, seen)
