@@ -68,8 +68,11 @@ const protocolFolders: Stack = {
     offers: [
       'server-receive',
       'server-fill-entries',
+      'server-await-author',
       'server-resume',
+      'client-repair',
       'client-reset',
+      'client-restart-sync',
       'neighbor-take-fields',
       'tab-take-over',
     ],

@@ -5,7 +5,9 @@
 import type { Settling } from './common/settings'
 import { settleAll } from './rejections/rebase-entry'
 import { dropEntry, settleOutbox } from './rejections/rebase-outbox'
-import { finishReset, repairOrReset, restartSync } from './repair/client-reset'
+import { repairOrReset } from './repair/client-repair'
+import { finishReset } from './repair/client-reset'
+import { restartSync } from './repair/client-restart-sync'
 import { compareTakenOver } from './repair/tab-take-over'
 
 export const settling: Settling = {

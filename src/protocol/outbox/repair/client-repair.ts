@@ -1,27 +1,54 @@
-/** A follower's side of a repair: it sends what its upstream lacks. `server-receive.ts` receives that. */
+/**
+ * A follower's side of a repair: it acts on an answer that is not `open`. It first sends what its upstream lacks, which
+ * `server-receive.ts` receives. If the two still differ, it resets (`client-reset.ts`). See "Repair and reset" in
+ * docs/internals/outbox.md, which also defines the terms.
+ */
 
 import { sameContexts } from '../../../clocks/causal-context'
 import { loggedChanges } from '../../../replica/diff'
 import { deltaOf } from '../../../replica/replica'
-import type { DataClass } from '../../base/data-class'
+import { classes, type DataClass } from '../../base/data-class'
 import { hasDots, hasMissing } from '../../base/ledger'
 import { note } from '../../kernel/effects'
-import { contactOf, followerOf, isServer, noteOnLink, setFollower, syncedOf } from '../../kernel/outbox-context'
+import {
+  byClass,
+  contactOf,
+  followerOf,
+  isServer,
+  noteOnLink,
+  setFollower,
+  syncedOf,
+} from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
 import { hasRetiredWriters } from '../../storage/old-editions'
-import type { Verdict } from '../../wire/outbox-messages'
-import { claimOf, sendRepair } from '../client/follow'
+import type { BodyOf, Verdict } from '../../wire/outbox-messages'
+import { claimOf, endLinks, follow, sendRepair } from '../client/follow'
 import type { OutboxSettings } from '../common/settings'
 import { hasTotalsOf } from '../rejections/overturned'
+import { withoutRepeatedRepair } from './client-last-reset'
+import { beginReset } from './client-reset'
 
-export function offerRepair(
+/** Does what the upstream asks for, and follows it again. */
+export function repairOrReset(
   context: StepContext,
   settings: OutboxSettings,
-  to: string,
-  of: DataClass,
-  theirs: Verdict,
+  from: string,
+  answered: BodyOf<'answer'>['verdicts'],
 ): void {
+  const verdicts = byClass(of => withoutRepeatedRepair(context, from, of, answered[of]))
+  endLinks(context, settings)
+  // No class resets while the other still has something to return.
+  const hasRepair = classes.some(of => verdicts[of].action === 'repair')
+  for (const of of classes) {
+    const verdict = verdicts[of]
+    if (verdict.action === 'repair') offerRepair(context, settings, from, of, verdict)
+    else if (verdict.action === 'reset' && !hasRepair) beginReset(context, from, of, verdict.reasons)
+  }
+  follow(context, settings, from, true)
+}
+
+function offerRepair(context: StepContext, settings: OutboxSettings, to: string, of: DataClass, theirs: Verdict): void {
   const { type } = settings[of]
   const replica = syncedOf(context, of)
   const { ledger } = claimOf(context, settings[of])

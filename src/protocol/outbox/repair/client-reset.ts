@@ -1,8 +1,4 @@
-/**
- * Recovers a follower whose sync has stalled, or whose confirmed state conflicts with its upstream's. It first offers
- * its state as a repair. If the two still differ, it resets: it fetches the upstream's state. See "Repair and reset" in
- * docs/internals/outbox.md, which also defines the terms.
- */
+/** Resets a follower whose confirmed state still conflicts after a repair: it fetches its upstream's state. */
 
 import {
   type CausalContext,
@@ -12,7 +8,7 @@ import {
   subtractContexts,
 } from '../../../clocks/causal-context'
 import { getOf } from '../../../clocks/replica-map'
-import { classes, type DataClass } from '../../base/data-class'
+import type { DataClass } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
 import { emptyLedger } from '../../base/ledger'
 import { markedMaps } from '../../base/row-markers'
@@ -20,13 +16,11 @@ import type { ClassSettings } from '../../kernel/class-settings'
 import { note } from '../../kernel/effects'
 import {
   baseOf,
-  byClass,
   followerOf,
   isFollowerPeer,
   markDirty,
   moveLink,
   setClass,
-  setContact,
   setDisk,
   setFollower,
   syncedOf,
@@ -37,51 +31,16 @@ import { write } from '../../replicated/class-data'
 import { setLacks } from '../../replicated/lacks'
 import type { Reset } from '../../state/outbox-state'
 import { replaced } from '../../storage/record-log'
-import type { BodyOf, Reason } from '../../wire/outbox-messages'
-import { endLinks, follow } from '../client/follow'
-import { arrange, isFollowing } from '../client/roles'
+import type { Reason } from '../../wire/outbox-messages'
+import { arrange } from '../client/roles'
 import { dropSaved, rebuildShown, startNewWriter } from '../client/shown'
 import { restarted } from '../common/link-sending'
 import type { Base, OutboxSettings } from '../common/settings'
 import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
-import { noteReset, withoutRepeatedRepair } from './client-last-reset'
-import { offerRepair } from './client-repair'
+import { noteReset } from './client-last-reset'
 import { doubtfulAfter, lostByReset, reportLostRows, reportRefusals, withRefused } from './client-reset-losses'
 
-/**
- * Restarts a stalled sync, for example after one of several connections to a peer has closed. It also retries neighbors
- * whose state was incompatible.
- */
-export function restartSync(context: StepContext, settings: OutboxSettings): void {
-  const { stall, upstream, contacts } = context.outbox
-  const isUndecided = classes.some(of => followerOf(context, of).hasPending)
-  if (upstream !== undefined && (isUndecided || !isFollowing(context) || stall.count > 1)) endLinks(context, settings)
-  else
-    for (const [name, { source }] of contacts)
-      if (source?.isOpen === false) setContact(context, name, { source: undefined })
-  arrange(context, settings)
-}
-
-/** Does what the upstream asks for, and follows it again. */
-export function repairOrReset(
-  context: StepContext,
-  settings: OutboxSettings,
-  from: string,
-  answered: BodyOf<'answer'>['verdicts'],
-): void {
-  const verdicts = byClass(of => withoutRepeatedRepair(context, from, of, answered[of]))
-  endLinks(context, settings)
-  // No class resets while the other still has something to return.
-  const hasRepair = classes.some(of => verdicts[of].action === 'repair')
-  for (const of of classes) {
-    const verdict = verdicts[of]
-    if (verdict.action === 'repair') offerRepair(context, settings, from, of, verdict)
-    else if (verdict.action === 'reset' && !hasRepair) beginReset(context, from, of, verdict.reasons)
-  }
-  follow(context, settings, from, true)
-}
-
-function beginReset(context: StepContext, from: string, of: DataClass, refusals: readonly Reason[]): void {
+export function beginReset(context: StepContext, from: string, of: DataClass, refusals: readonly Reason[]): void {
   if (followerOf(context, of).reset !== undefined) return
   const reset = { old: syncedOf(context, of), ledger: emptyLedger, lacks: noFields, refusals, isEmpty: false }
   setFollower(context, of, { reset })

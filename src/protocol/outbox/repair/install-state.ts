@@ -1,6 +1,4 @@
-/**
- * Installs a confirmed state in which a client has restored lost changes (`server-receive.ts`), and informs the peers.
- */
+/** Installs a repaired confirmed state in a server, an edge or a neighbor, and informs its peers. */
 
 import {
   type CausalContext,

@@ -1,3 +1,5 @@
+/** Lets a follower take the repair of a neighbor, for `outbox/tabs/merge-repair.ts`. */
+
 import { sameFields, unite } from '../../base/field-set'
 import { commonDots } from '../../base/ledger'
 import { lacksOf } from '../../state/partial-state'

@@ -31,7 +31,7 @@ import {
   repeatHolds,
   requestHolds,
 } from '../../../../src/protocol/outbox/peers/holds'
-import { stopAwaitingAuthors } from '../../../../src/protocol/outbox/repair/server-fill-entries'
+import { stopAwaitingAuthors } from '../../../../src/protocol/outbox/repair/server-await-author'
 import { mayVoid } from '../../../../src/protocol/outbox/server/checks'
 import { isTrusted } from '../../../../src/protocol/outbox/server/other-servers'
 import { addAwaited, reportSaved } from '../../../../src/protocol/outbox/server/saved-reports'
