@@ -23,7 +23,7 @@ import {
   knownBy,
   reachesServer,
 } from '../protocol/outbox/client/queries'
-import { isDecided } from '../protocol/outbox/client/shown'
+import { isDecided } from '../protocol/outbox/common/seen-dots'
 import { schemaStatus } from '../protocol/schema-versions/status'
 import { dotsOf } from '../protocol/state/entry'
 import type { NodeState } from '../protocol/state/node-state'

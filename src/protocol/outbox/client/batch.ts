@@ -10,8 +10,8 @@ import type { Page } from '../../state/pages'
 import { lacksOf } from '../../state/partial-state'
 import { bytesOf } from '../../sync/core/item-size'
 import { namesHeld } from '../../sync/core/leaf-fields'
+import { isDecided } from '../common/seen-dots'
 import type { Outbound } from '../common/settings'
-import { isDecided } from './shown'
 
 /** Whole pages, followed by single entries. */
 export interface Batch {

@@ -5,19 +5,17 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
-  highestOf,
   joinContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
 import { replicaId } from '../../../clocks/replica-id'
 import { logItems } from '../../../core/collections/log'
-import { ForkedReplicaError } from '../../../replica/chain'
 import { merge } from '../../../replica/merge'
-import { type Delta, deltaOf, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../../replica/replica'
+import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { hasField, historyOf } from '../../base/field-set'
-import { commonDots, hasDots, hasRewrite, type Ledger, missingAnywhere, missingIn } from '../../base/ledger'
+import { commonDots, hasDots, hasRewrite, missingAnywhere } from '../../base/ledger'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { newInstanceId } from '../../kernel/effects'
 import {
@@ -41,18 +39,10 @@ import { joinOf, openPage, withoutFirst } from '../../state/pages'
 import { lacksOf } from '../../state/partial-state'
 import { schemasOf } from '../../state/schema-state'
 import type { Stored } from '../../storage/outbox-records'
-import { namesHeld } from '../../sync/core/leaf-fields'
+import { isDecided, refuseFork, withoutDots } from '../common/seen-dots'
 
 export type OfClass = Pick<ClassSettings, 'of' | 'type'>
 type Reading = OfNode & Pick<NodeState, 'schema'>
-
-/** Returns true if a version has some changes in every field that they touch. */
-export function isDecided(type: AnyCrdt, seen: CausalContext, ledger: Ledger, delta: Delta<AnyCrdt>): boolean {
-  const dots = dotsOf(delta)
-  if (!contextLeq(dots, seen)) return false
-  if (contextsDisjoint(dots, missingAnywhere(ledger))) return true
-  return namesHeld(type, delta.state).every(field => contextsDisjoint(dots, missingIn(ledger, field)))
-}
 
 /** Undecided changes: one entry, or a whole page. */
 export interface Pending {
@@ -88,12 +78,6 @@ export function pendingDots(node: Reading, settings: OfClass): CausalContext {
   return dotsOfAll(pendingOf(node, settings))
 }
 
-/** Returns a version that has not seen some dots, so that changes which it lacks in some fields can be merged again. */
-export function withoutDots(version: Delta<AnyCrdt>, dots: CausalContext): Delta<AnyCrdt> {
-  if (contextsDisjoint(version.seen, dots)) return deltaOf(version)
-  return { ...deltaOf(version), seen: subtractContexts(version.seen, dots) }
-}
-
 /**
  * Computes what the application sees from confirmed state and the outbox. `joined` is their join, if the caller has it.
  */
@@ -110,9 +94,6 @@ export function rebuildShown(context: StepContext, settings: OfClass, joined?: D
     isExact: isExact || !hasPending,
   })
 }
-
-export const replicaWithout = (replica: Replica<AnyCrdt>, dots: CausalContext): Replica<AnyCrdt> =>
-  replicaOf(replica.id, withoutDots(replica, dots), emptyDeltaLog())
 
 /** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
 export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
@@ -188,12 +169,6 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
     if (isDrained) setReplica(context, settings, replicaOf(confirmed.id, next, confirmed.log))
   }
   if (decides) dropSaved(context, settings)
-}
-
-/** Throws if a delta has or refers to changes that the writer of a replica never made. */
-export function refuseFork({ id, seen }: Replica<AnyCrdt>, delta: Delta<AnyCrdt>): void {
-  const named = Math.max(highestOf(delta.seen, id), highestOf(delta.ahead, id))
-  if (named > 0 && named > highestOf(seen, id)) throw new ForkedReplicaError(id, highestOf(seen, id) + 1)
 }
 
 /**

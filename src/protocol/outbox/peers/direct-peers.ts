@@ -23,8 +23,9 @@ import type { StepContext } from '../../kernel/part'
 import { notifyMachines } from '../../replicated/part'
 import { copyFor, fieldsOf } from '../../state/partial-state'
 import { replaceConfirmed, stopSync } from '../client/follow'
+import { hiddenFrom } from '../common/hidden-fields'
 import type { OutboxSettings } from '../common/settings'
-import { closeSink, hiddenFrom } from '../server/answer-follow'
+import { closeSink } from '../server/answer-follow'
 
 /** Starts or ends the sync of a store without an outbox with a peer that has none either. */
 export function updateDirect(context: StepContext, settings: OutboxSettings, name: string): void {

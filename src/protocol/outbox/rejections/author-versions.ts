@@ -64,14 +64,6 @@ export interface Trail {
   readonly versions: ReplicaMap<OwnVersions>
 }
 
-/** Limits the cost: each author with separate versions needs another merge of all entries. */
-const ownVersionsMax = 8
-
-/** Returns true if a server should leave the rest of the rebasing to the sender. */
-export function isCostly(trail: Trail | undefined): boolean {
-  return trail !== undefined && countReplicas(trail.versions) >= ownVersionsMax
-}
-
 export function startTrail(base: Delta<AnyCrdt>): Trail {
   const none = emptyReplicaMap<never>()
   return { base, steps: none, changed: emptyContext(), seenBy: none, versions: none }

@@ -13,6 +13,7 @@ import {
   subtractContexts,
 } from '../../../clocks/causal-context'
 import type { ReplicaId } from '../../../clocks/replica-id'
+import { countReplicas } from '../../../clocks/replica-map'
 import { type Champ, champEntries, champGet } from '../../../core/collections/champ'
 import { merge } from '../../../replica/merge'
 import { type Delta, emptyDelta, makeDelta } from '../../../replica/replica'
@@ -23,8 +24,8 @@ import { hasProperties, isCreated, type Row } from '../../../types/row-marks'
 import { hasDots, hasMissing, type Ledger } from '../../base/ledger'
 import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
 import { fieldsAcross } from '../../sync/core/leaf-fields'
-import { isDecided, withoutDots } from '../client/shown'
 import { lostIn } from '../common/returned-dots'
+import { isDecided, withoutDots } from '../common/seen-dots'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
@@ -250,4 +251,12 @@ export function settleAll(
     pass = advanced(type, pass, entry, settled)
     return settled
   })
+}
+
+/** Limits the cost: each author with separate versions needs another merge of all entries. */
+const ownVersionsMax = 8
+
+/** Returns true if a server should leave the rest of the rebasing to the sender. */
+export function isCostly({ trail }: Pass): boolean {
+  return trail !== undefined && countReplicas(trail.versions) >= ownVersionsMax
 }

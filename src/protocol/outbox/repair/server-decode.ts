@@ -16,10 +16,10 @@ import { hasConflictingEdition, inEditionOf } from '../../storage/old-editions'
 import type { Repair } from '../../wire/outbox-messages'
 import { haveSameVerdicts } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
+import { lacksFor } from '../common/hidden-fields'
 import type { Inbound } from '../common/settings'
-import { lacksFor } from '../server/answer-follow'
-import { permissionProblem, withValidStamps } from '../server/checks'
-import { decodeDelta, typeOf } from '../server/incoming'
+import { withValidStamps } from '../server/checks'
+import { decodeDelta, permissionProblem, typeOf } from '../server/incoming'
 import { withIncludedDots } from './server-row-versions'
 
 /** A repair, with the facts about it that hold whichever of its fields are taken. */

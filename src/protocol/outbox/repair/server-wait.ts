@@ -26,8 +26,7 @@ import type { Repair } from '../../wire/outbox-messages'
 import { isFollowing } from '../client/roles'
 import type { Inbound } from '../common/settings'
 import { typeOf } from '../server/incoming'
-import { hasEqualServers } from '../server/other-servers'
-import { otherVoters } from '../server/saved-reports'
+import { hasEqualServers, otherVoters } from '../server/other-servers'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 export const authorTimeoutMs = 30_000

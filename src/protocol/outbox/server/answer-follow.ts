@@ -14,18 +14,7 @@ import {
 import { emptyReplicaMap } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
 import { classes, type DataClass } from '../../base/data-class'
-import {
-  covers,
-  type FieldSet,
-  fieldSet,
-  hasField,
-  historyOf,
-  isEmpty,
-  minus,
-  noFields,
-  sameFields,
-  unite,
-} from '../../base/field-set'
+import { covers, type FieldSet, hasField, historyOf, isEmpty, sameFields, unite } from '../../base/field-set'
 import {
   commonDots,
   emptyLedger,
@@ -37,7 +26,7 @@ import {
   missingIn,
   voidsOnlyIn,
 } from '../../base/ledger'
-import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../../base/row-markers'
+import { hasMarkedMaps, markedMaps, withMarkedMaps } from '../../base/row-markers'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { partFor } from '../../kernel/effects'
 import {
@@ -64,11 +53,12 @@ import { notifyMachines, receiveSyncMessage } from '../../replicated/part'
 import { newLink } from '../../state/link'
 import { newContact } from '../../state/outbox-state'
 import { standingDots } from '../../state/pages'
-import { fieldsOf, hiddenFor, lacksOf } from '../../state/partial-state'
+import { lacksOf } from '../../state/partial-state'
 import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
 import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
+import { hiddenFrom, lacksFor } from '../common/hidden-fields'
 import { lostAnywhere } from '../common/returned-dots'
 import type { OutboxSettings } from '../common/settings'
 import { lacksRuledMaps } from './ruled-maps'
@@ -204,22 +194,6 @@ function hasMore(theirs: Claim, ours: Claim, ignored: FieldSet): boolean {
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
     return !contextsDisjoint(fillable, theirs.seen)
   })
-}
-
-/** Returns the fields that a follower does not get from this store. */
-export function lacksFor(context: StepContext, settings: ClassSettings, name: string): FieldSet {
-  return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
-}
-
-/**
- * Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw
- * being deleted.
- */
-export function hiddenFrom(context: StepContext, settings: ClassSettings, name: string): FieldSet {
-  const hidden = hiddenFor(context, name)
-  if (hidden.length === 0) return noFields
-  const fields = withoutUser(minus(lacksFor(context, settings, name), lacksOf(context, settings)), settings.of)
-  return unite(fields, fieldSet(hidden.filter(field => field === historyOf(settings.of))))
 }
 
 /** Returns undefined if the two cannot sync, and the follower keeps its data. */

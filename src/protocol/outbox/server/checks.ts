@@ -31,12 +31,12 @@ import type { Entry } from '../../state/entry'
 import { latestStampIn } from '../../sync/core/change-filter'
 import { fieldsAcross, namesHeld } from '../../sync/core/leaf-fields'
 import type { Rejection } from '../../sync/core/sync'
-import { replicaWithout } from '../client/shown'
 import type { Confirmed } from '../common/field-join'
 import { lostIn } from '../common/returned-dots'
+import { replicaWithout } from '../common/seen-dots'
 import type { Inbound, Problem } from '../common/settings'
 import { needsLost, needsVoid } from '../rejections/rebase-entry'
-import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
+import { checkedDots, growthProblem, limitError, permissionProblem, typeOf } from './incoming'
 
 type Version = Replica<AnyCrdt>
 
@@ -120,11 +120,6 @@ export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ..
       return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
     }),
   )
-}
-
-/** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
-export function permissionProblem({ settings, from, of }: Inbound, data: readonly string[]): string | undefined {
-  return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
 }
 
 /**

@@ -15,9 +15,9 @@ import type { Reason } from '../../wire/outbox-messages'
 import { blocked, parked } from '../common/link-receiving'
 import type { Escalations, Inbound } from '../common/settings'
 import { isIn } from '../rejections/rebase-entry'
-import { mayVoid, permissionProblem } from './checks'
+import { mayVoid } from './checks'
 import { commit } from './commit'
-import { requestResend, sendDrop } from './incoming'
+import { permissionProblem, requestResend, sendDrop } from './incoming'
 import { type Decisions, decideNext, type Stop, startDecisions } from './verdicts'
 
 /** @param isHeld true if all other servers have granted holds for these entries. */

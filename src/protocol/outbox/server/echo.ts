@@ -12,8 +12,8 @@ import { notifySync } from '../../replicated/class-data'
 import { dotsOf } from '../../state/entry'
 import { bufferFirst, entriesFrom } from '../../sync/core/delta-buffer'
 import type { Peer, SyncState } from '../../sync/core/sync-state'
+import { lacksFor } from '../common/hidden-fields'
 import type { Inbound } from '../common/settings'
-import { lacksFor } from './answer-follow'
 
 /**
  * Asks a client to confirm some changes from its own copy. Call it just before merging them unchanged. Returns false

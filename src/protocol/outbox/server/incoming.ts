@@ -1,4 +1,7 @@
-/** Decodes the changes that a client submits, checks their size, and refuses forged ones. */
+/**
+ * Decodes the changes that a peer sends, and checks their size, their origin and the sender's permissions. It also has
+ * the two answers that block a sender.
+ */
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import { countReplicas } from '../../../clocks/replica-map'
@@ -18,7 +21,7 @@ import { limitsOf } from '../../sync/core/item-size'
 import { readBlobs } from '../../wire/blobs'
 import { outboxBody } from '../../wire/outbox-codec'
 import type { Body, BodyOf, Reason } from '../../wire/outbox-messages'
-import { refuseFork } from '../client/shown'
+import { refuseFork } from '../common/seen-dots'
 import type { Inbound, OutboxSettings } from '../common/settings'
 
 /** A long message arrives in chunks, so only the memory that it takes is limited. */
@@ -120,3 +123,8 @@ export const requestResend = (sender: Omit<Inbound, 'settings'>): void =>
 /** Refuses entries without recording a rejection, so that another sender can still get them accepted. */
 export const sendDrop = (sender: Inbound, reason: Reason): void =>
   blockSender(sender, { kind: 'drop', of: sender.of, reason })
+
+/** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
+export function permissionProblem({ settings, from, of }: Inbound, data: readonly string[]): string | undefined {
+  return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
+}

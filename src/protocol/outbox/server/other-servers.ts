@@ -1,11 +1,11 @@
 /** Finds the other servers that may decide about the same changes. A single server has none, and skips `peers/`. */
 
 import { classes, type DataClass } from '../../base/data-class'
+import { votersOf } from '../../base/members'
 import { contactOf, isEqualServer, peerNames } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { OutboxSettings } from '../common/settings'
-import { permissionProblem } from './checks'
-import { otherVoters } from './saved-reports'
+import { permissionProblem } from './incoming'
 
 /** Returns the connected servers that may send voids and holds. */
 export const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>
@@ -34,3 +34,6 @@ export const requiredOf = (context: StepContext, { options }: OutboxSettings): r
 
 /** Stands for the stream of a relay engine among the servers that are asked. No store has this name. */
 export const stream = ''
+
+export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
+  votersOf(members).filter(name => name !== self)

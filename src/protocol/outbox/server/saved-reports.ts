@@ -34,9 +34,7 @@ import type { SyncState } from '../../sync/core/sync-state'
 import type { BodyOf } from '../../wire/outbox-messages'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { limitError } from './incoming'
-
-export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
-  votersOf(members).filter(name => name !== self)
+import { otherVoters } from './other-servers'
 
 /** Returns the durable part of `dots`. With several members, it also lists the part that each has saved. */
 function savedAmong(

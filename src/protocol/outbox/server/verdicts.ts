@@ -24,10 +24,9 @@ import type { Checked } from '../../state/link'
 import { joinOf } from '../../state/pages'
 import { namesHeld } from '../../sync/core/leaf-fields'
 import type { Reason } from '../../wire/outbox-messages'
-import { isDecided } from '../client/shown'
+import { isDecided } from '../common/seen-dots'
 import type { Escalations, Inbound, Problem } from '../common/settings'
-import { isCostly } from '../rejections/author-versions'
-import { advanced, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
+import { advanced, isCostly, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
 import { mayVoid, problemOf, safeBlank, withValidStamps } from './checks'
 import { checkedDots, refuseForged, typeOf } from './incoming'
 import { hasEqualServers } from './other-servers'
@@ -116,10 +115,10 @@ export function decideNext(inbound: Inbound, decisions: Decisions): Verdict {
   const { context, of } = inbound
   const type = typeOf(inbound)
   const ledger = ledgerIn(context, of)
-  const { now, trail } = decisions.pass
+  const { now } = decisions.pass
   const entry = nextEntry(decisions)
   const dots = checkedDots(entry)
-  if (isCostly(trail) || (!entry.isVoid && !contextsDisjoint(dots, ledger.voids))) return { kind: 'unsettled' }
+  if (isCostly(decisions.pass) || (!entry.isVoid && !contextsDisjoint(dots, ledger.voids))) return { kind: 'unsettled' }
   if (contextsDisjoint(dots, now.seen)) return decideNew(inbound, decisions)
   if (isDecided(type, now.seen, ledger, entry.delta)) {
     // The merge adds nothing, but it detects a forked writer.
@@ -207,7 +206,7 @@ function rebaseRun(inbound: Inbound, decisions: Decisions, entries: readonly Ent
     const dots = dotsOf(entry.delta)
     const isNew =
       countReplicas(dots) === 1 && contextsDisjoint(dots, pass.now.seen) && contextsDisjoint(dots, ledger.voids)
-    if (entry.isVoid || !isNew || isCostly(pass.trail)) break
+    if (entry.isVoid || !isNew || isCostly(pass)) break
     const form = rebased(type, pass, entry)
     if (form.kind === 'void') {
       if (steps.length === 0) return { kind: 'failed', reason: form.reason }

@@ -16,10 +16,10 @@ import {
   setServers,
 } from '../../../../src/protocol/kernel/outbox-context'
 import { assumedHello } from '../../../../src/protocol/outbox/client/roles'
-import { refuseFork } from '../../../../src/protocol/outbox/client/shown'
 import { postInOrder, submitTo } from '../../../../src/protocol/outbox/client/submit'
 import { uploading } from '../../../../src/protocol/outbox/client/uploading'
 import { parked } from '../../../../src/protocol/outbox/common/link-receiving'
+import { refuseFork } from '../../../../src/protocol/outbox/common/seen-dots'
 import type { Inbound } from '../../../../src/protocol/outbox/common/settings'
 import { refuseIfResetNeeded } from '../../../../src/protocol/outbox/earlier-releases'
 import {
