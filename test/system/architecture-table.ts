@@ -41,22 +41,29 @@ const protocolFolders: Stack = {
   'storage/stepwise': { holds: 'loading large records in slices' },
   'schema-versions': { holds: 'the schema versions of a storage and of peers' },
   replicated: { holds: 'confirmed eventual and causal data' },
-  'outbox/common': { holds: 'what all roles share' },
-  'outbox/client': { holds: 'submitting pending changes, and following a server' },
-  'outbox/rejections': { holds: 'rebasing pending changes after a rejection' },
+  'outbox/common': { holds: 'what several roles share' },
+  'outbox/client': {
+    holds: 'submitting pending changes, and following a server',
+    offers: [
+      // The handlers of events.
+      ...['submit', 'receive', 'stall', 'carry-over', 'uploading'],
+      // A follower's role, links and versions, which the folders above also change.
+      ...['roles', 'follow', 'shown'],
+      // What a store asks about its pending changes.
+      ...['queries', 'unsaved'],
+    ],
+  },
+  'outbox/rejections': {
+    holds: 'rebasing pending changes after a rejection',
+    offers: ['rebase-outbox', 'rebase-entry', 'overturned'],
+  },
   'outbox/server': {
     holds: 'verdicts on submitted changes',
     offers: [
       // The handlers of events.
-      'receive-submit',
-      'commit',
-      'answer-follow',
-      'saved-reports',
-      // The checks that also apply to repairs, equal servers and neighbors.
-      'incoming',
+      ...['receive-submit', 'commit', 'answer-follow', 'saved-reports'],
+      // The checks that also apply to repairs, equal servers and edges.
       'checks',
-      'other-servers',
-      'ruled-maps',
     ],
   },
   'outbox/peers': {

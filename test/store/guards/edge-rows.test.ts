@@ -3,7 +3,7 @@
 import { causal, eventual, lwwMap } from 'meldkit'
 import { type RoomRules, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import * as ruledMaps from '../../../src/protocol/outbox/server/ruled-maps'
+import * as ruledMaps from '../../../src/protocol/outbox/common/ruled-maps'
 import { type Story, story } from '../../protocol/outbox/stories'
 import type { OpenOptions } from '../../support/world/world'
 

@@ -40,10 +40,10 @@ import type { StepContext } from '../../kernel/part'
 import { dotsOf, type Entry } from '../../state/entry'
 import type { HoldRound } from '../../state/outbox-state'
 import type { Held, Hold } from '../../wire/outbox-messages'
+import { limitError } from '../common/incoming'
 import { awaitingHolds } from '../common/link-receiving'
+import { equalsOf, requiredOf, stream } from '../common/other-servers'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { limitError } from '../server/incoming'
-import { equalsOf, requiredOf, stream } from '../server/other-servers'
 
 /** The timeout for servers that are not members, which may have left for good. Members have no timeout. */
 const holdTimeoutMs = 2000

@@ -5,9 +5,9 @@ import { commonDots } from '../../base/ledger'
 import { lacksOf } from '../../state/partial-state'
 import { withoutHidden } from '../common/agreement'
 import { confirmedWithLedger, type Offer, withAllGains } from '../common/field-join'
+import { refuseForged } from '../common/incoming'
 import type { Inbound } from '../common/settings'
 import { forgetsRemoval, problemOf } from '../server/checks'
-import { refuseForged } from '../server/incoming'
 import { adoptRepair } from './install-state'
 
 /**

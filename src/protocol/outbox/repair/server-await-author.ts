@@ -9,11 +9,11 @@ import { findContact, ledgerIn, moveLink, serversOf, setServers, startTimer } fr
 import type { StepContext } from '../../kernel/part'
 import { asked } from '../../state/link'
 import { lacksFor } from '../common/hidden-fields'
+import { requestResend } from '../common/incoming'
 import { isBusy } from '../common/link-receiving'
 import { lostIn } from '../common/returned-dots'
 import type { Inbound, Problem } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
-import { requestResend } from '../server/incoming'
 import { authorTimeoutMs } from './server-wait'
 
 /**

@@ -11,10 +11,10 @@ import { syncedOf } from '../../kernel/outbox-context'
 import { latestStampIn } from '../../sync/core/change-filter'
 import { type FieldParts, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
 import type { Confirmed } from '../common/field-join'
+import { typeOf } from '../common/incoming'
 import type { Inbound, Problem } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
 import { problemOf } from '../server/checks'
-import { typeOf } from '../server/incoming'
 import type { Cells, Comparison, NewerRow } from './server-compare-rows'
 
 export type Refusal = Required<Pick<Problem, 'reason' | 'reads'>>

@@ -17,9 +17,9 @@ import type { Repair } from '../../wire/outbox-messages'
 import { haveSameVerdicts } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
 import { lacksFor } from '../common/hidden-fields'
+import { decodeDelta, permissionProblem, typeOf } from '../common/incoming'
 import type { Inbound } from '../common/settings'
 import { withValidStamps } from '../server/checks'
-import { decodeDelta, permissionProblem, typeOf } from '../server/incoming'
 import { withIncludedDots } from './server-row-versions'
 
 /** A repair, with the facts about it that hold whichever of its fields are taken. */

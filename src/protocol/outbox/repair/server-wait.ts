@@ -24,9 +24,9 @@ import type { DeferredRepair } from '../../state/link'
 import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Repair } from '../../wire/outbox-messages'
 import { isFollowing } from '../client/roles'
+import { typeOf } from '../common/incoming'
+import { hasEqualServers, otherVoters } from '../common/other-servers'
 import type { Inbound } from '../common/settings'
-import { typeOf } from '../server/incoming'
-import { hasEqualServers, otherVoters } from '../server/other-servers'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 export const authorTimeoutMs = 30_000

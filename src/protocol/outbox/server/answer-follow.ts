@@ -60,8 +60,8 @@ import { isFollowing } from '../client/roles'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
 import { hiddenFrom, lacksFor } from '../common/hidden-fields'
 import { lostAnywhere } from '../common/returned-dots'
+import { lacksRuledMaps } from '../common/ruled-maps'
 import type { OutboxSettings } from '../common/settings'
-import { lacksRuledMaps } from './ruled-maps'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {

@@ -32,11 +32,11 @@ import { latestStampIn } from '../../sync/core/change-filter'
 import { fieldsAcross, namesHeld } from '../../sync/core/leaf-fields'
 import type { Rejection } from '../../sync/core/sync'
 import type { Confirmed } from '../common/field-join'
+import { checkedDots, growthProblem, limitError, permissionProblem, typeOf } from '../common/incoming'
 import { lostIn } from '../common/returned-dots'
 import { replicaWithout } from '../common/seen-dots'
 import type { Inbound, Problem } from '../common/settings'
 import { needsLost, needsVoid } from '../rejections/rebase-entry'
-import { checkedDots, growthProblem, limitError, permissionProblem, typeOf } from './incoming'
 
 type Version = Replica<AnyCrdt>
 

@@ -12,12 +12,12 @@ import { hasDots } from '../../base/ledger'
 import { moveLink } from '../../kernel/outbox-context'
 import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
 import type { Reason } from '../../wire/outbox-messages'
+import { permissionProblem, requestResend, sendDrop } from '../common/incoming'
 import { blocked, parked } from '../common/link-receiving'
 import type { Escalations, Inbound } from '../common/settings'
 import { isIn } from '../rejections/rebase-entry'
 import { mayVoid } from './checks'
 import { commit } from './commit'
-import { permissionProblem, requestResend, sendDrop } from './incoming'
 import { type Decisions, decideNext, type Stop, startDecisions } from './verdicts'
 
 /** @param isHeld true if all other servers have granted holds for these entries. */

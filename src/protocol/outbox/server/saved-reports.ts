@@ -32,9 +32,9 @@ import type { StepContext } from '../../kernel/part'
 import { syncWith } from '../../state/partial-state'
 import type { SyncState } from '../../sync/core/sync-state'
 import type { BodyOf } from '../../wire/outbox-messages'
+import { limitError } from '../common/incoming'
+import { otherVoters } from '../common/other-servers'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { limitError } from './incoming'
-import { otherVoters } from './other-servers'
 
 /** Returns the durable part of `dots`. With several members, it also lists the part that each has saved. */
 function savedAmong(

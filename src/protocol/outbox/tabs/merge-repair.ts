@@ -12,8 +12,8 @@ import { keepOwn } from '../../replicated/class-data'
 import type { Repair } from '../../wire/outbox-messages'
 import { adoptLedger, claimOf } from '../client/follow'
 import { canCombine, haveSameHistory, joinLedgers, waitsForMissing } from '../common/agreement'
+import { decodeDelta, growthProblem, refuseForged, typeOf } from '../common/incoming'
 import type { Inbound } from '../common/settings'
-import { decodeDelta, growthProblem, refuseForged, typeOf } from '../server/incoming'
 
 /**
  * Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority.

@@ -37,11 +37,11 @@ import { type Outbox, withEntry } from '../../state/pages'
 import type { Reason, Submit } from '../../wire/outbox-messages'
 import { withoutHidden } from '../common/agreement'
 import { lacksFor } from '../common/hidden-fields'
+import { growthProblem, limitError, refuseForged, submittedEntries, typeOf } from '../common/incoming'
 import { blocked, fellBehind, opened, takesSubmit } from '../common/link-receiving'
+import { changesRuledMap, lacksRuledMaps } from '../common/ruled-maps'
 import { isDecided } from '../common/seen-dots'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { growthProblem, limitError, refuseForged, submittedEntries, typeOf } from '../server/incoming'
-import { changesRuledMap, lacksRuledMaps } from '../server/ruled-maps'
 import { needsDecided } from './send-entries'
 
 type Shown = ReturnType<typeof confirmedOf>

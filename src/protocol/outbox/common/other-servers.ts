@@ -4,8 +4,8 @@ import { classes, type DataClass } from '../../base/data-class'
 import { votersOf } from '../../base/members'
 import { contactOf, isEqualServer, peerNames } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import type { OutboxSettings } from '../common/settings'
 import { permissionProblem } from './incoming'
+import type { OutboxSettings } from './settings'
 
 /** Returns the connected servers that may send voids and holds. */
 export const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>

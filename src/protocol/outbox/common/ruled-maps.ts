@@ -11,7 +11,7 @@ import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
 import type { Entry } from '../../state/entry'
 import { namesHeld } from '../../sync/core/leaf-fields'
-import type { Inbound, OutboxSettings } from '../common/settings'
+import type { Inbound, OutboxSettings } from './settings'
 
 /** Returns true if an edge has yet to load a map with row rules, or its parent. */
 export function lacksRuledMaps(context: StepContext, { options }: OutboxSettings, of: DataClass): boolean {

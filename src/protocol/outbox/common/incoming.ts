@@ -21,8 +21,8 @@ import { limitsOf } from '../../sync/core/item-size'
 import { readBlobs } from '../../wire/blobs'
 import { outboxBody } from '../../wire/outbox-codec'
 import type { Body, BodyOf, Reason } from '../../wire/outbox-messages'
-import { refuseFork } from '../common/seen-dots'
-import type { Inbound, OutboxSettings } from '../common/settings'
+import { refuseFork } from './seen-dots'
+import type { Inbound, OutboxSettings } from './settings'
 
 /** A long message arrives in chunks, so only the memory that it takes is limited. */
 export function limitsFor({ context, settings, from, of }: Inbound): Limits {
