@@ -40,7 +40,7 @@ import { lacksOf } from '../../state/partial-state'
 import { schemasOf } from '../../state/schema-state'
 import { editionOf } from '../../storage/old-editions'
 import { replaced, rewritten } from '../../storage/record-log'
-import type { OutboxSettings } from '../common/settings'
+import type { OutboxSettings, TakenOver } from '../common/settings'
 import { awaitsServer } from './queries'
 import { rebuildShown, setReplica } from './shown'
 
@@ -63,8 +63,12 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
     isEmptyLedger(ledgerIn(previous, of)) &&
     sameFields(lacksOf(context, settings[of]), lacksOf(previous, settings[of])) &&
     editionOf(stored.seen) === editionOf(memory.seen)
-  const [first, second, winner] = isPlain
-    ? [ours.outbox, theirs.outbox]
+  const {
+    stored: first,
+    memory: second,
+    winner,
+  }: TakenOver = isPlain
+    ? { stored: ours.outbox, memory: theirs.outbox }
     : settings.settling().compareTakenOver(context, settings, of, previous)
   const append = (to: Outbox, from: Outbox): Outbox =>
     allEntries(type, from, schemasOf(context)).reduce(

@@ -196,10 +196,17 @@ export interface Settling {
     privateMaps: readonly string[],
   ): readonly Entry[]
   /** Reconciles a storage that a tab takes over with the tab's state in memory. */
-  readonly compareTakenOver: Step<
-    [of: DataClass, previous: NodeState],
-    readonly [Outbox, Outbox, Replica<AnyCrdt> | undefined]
-  >
+  readonly compareTakenOver: Step<[of: DataClass, previous: NodeState], TakenOver>
+}
+
+/** The two sides of a takeover, once they have the same ledger. */
+export interface TakenOver {
+  /** The outbox of the storage. */
+  readonly stored: Outbox
+  /** The outbox of the tab. */
+  readonly memory: Outbox
+  /** The confirmed state to keep. It is set only if the two cannot be merged. */
+  readonly winner?: Replica<AnyCrdt> | undefined
 }
 
 /** The reason why a server does not allow a change. */

@@ -1,8 +1,7 @@
 /** Compares a tab's state with the storage that it takes over, if their ledgers or hidden fields may conflict. */
 
 import { contextLeq } from '../../../clocks/causal-context'
-import { deltaOf, type Replica } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
+import { deltaOf } from '../../../replica/replica'
 import type { DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { hasDots } from '../../base/ledger'
@@ -14,7 +13,7 @@ import type { Outbox } from '../../state/pages'
 import { haveSameEdition } from '../../storage/old-editions'
 import { claimOf } from '../client/follow'
 import { agree, joinLedgers } from '../common/agreement'
-import type { Base, OutboxSettings } from '../common/settings'
+import type { Base, OutboxSettings, TakenOver } from '../common/settings'
 import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
 
 /**
@@ -26,7 +25,7 @@ export function compareTakenOver(
   settings: OutboxSettings,
   of: DataClass,
   previous: NodeState,
-): readonly [stored: Outbox, memory: Outbox, winner: Replica<AnyCrdt> | undefined] {
+): TakenOver {
   const stored = { ...claimOf(context, settings[of]), version: baseOf(context, of) }
   const base = currentBase(previous, settings[of])
   const memory = { ...base, seen: base.version.seen }
@@ -50,8 +49,9 @@ export function compareTakenOver(
     settleAfterReset(context, settings, of, base, { ...winner, ledger })
     return followerOf(context, of).outbox
   }
-  const second = settled(theirs.outbox, memory)
-  const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
+  const fromMemory = settled(theirs.outbox, memory)
+  const fromStorage = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
   setLacks(context, settings, of, winner.lacks)
-  return [first, second, canMerge ? undefined : confirmedOf(winner === memory ? previous : context, of)]
+  const kept = canMerge ? undefined : confirmedOf(winner === memory ? previous : context, of)
+  return { stored: fromStorage, memory: fromMemory, winner: kept }
 }

@@ -350,7 +350,7 @@ test.each([
     setClass(memory.context, of, { ledger: rejecting(1) })
     setFollower(memory.context, of, { reported: dots(1), unverified: imports === 'neither' ? none : dots(1) })
     if (imports === 'both') setFollower(stored.context, of, { unverified: dots(2) })
-    expect(compareTakenOver(stored.context, stored.settings, of, memory.state)[2]).toBe(
+    expect(compareTakenOver(stored.context, stored.settings, of, memory.state).winner).toBe(
       syncedOf(both[winner].context, of),
     )
     expect([ledgerIn(stored.context, of).voids, stored.follower().reported]).toEqual([
