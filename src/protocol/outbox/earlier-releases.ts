@@ -8,7 +8,7 @@ import { show } from '../../core/base/error'
 import { disconnect, warn } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { Contact } from '../state/outbox-state'
-import { editionOf } from '../storage/old-editions'
+import { hasRetiredWriters } from '../storage/old-editions'
 import type { ClassMessage } from '../wire/node-message'
 
 /** Disconnects a client whose handshake shows that it would need a reset. Returns true if it has done so. */
@@ -33,6 +33,6 @@ export function meetEarlierAsFollower(context: StepContext, peer: string, { hell
 /** Returns why a client would have to replace its data. */
 function resetReason({ outbox }: StepContext, { to: of, sync }: ClassMessage): string | undefined {
   if (sync.kind !== 'hello') return undefined
-  if (editionOf(sync.seen) !== '') return 'has data with retired writers'
+  if (hasRetiredWriters(sync.seen)) return 'has data with retired writers'
   return contextsDisjoint(sync.seen, outbox[of].repaired) ? undefined : 'has changes that the server has lost in part'
 }

@@ -29,6 +29,10 @@ export const hasRetiredWriters = (seen: CausalContext): boolean => editionOf(see
 
 export const haveSameEdition = (a: CausalContext, b: CausalContext): boolean => editionOf(a) === editionOf(b)
 
+/** Returns true if two versions are of different editions. An empty version belongs to every edition. */
+export const areEditionsApart = (a: CausalContext, b: CausalContext): boolean =>
+  hasDots(a) && hasDots(b) && !haveSameEdition(a, b)
+
 /**
  * Returns true if `ours` has retired writers, and `theirs` is of another edition. Merging the changes of those writers
  * again would count them twice.

@@ -28,7 +28,7 @@ import {
   voidsOnlyIn,
 } from '../../base/ledger'
 import { withoutMarkers } from '../../base/row-markers'
-import { editionOf } from '../../storage/old-editions'
+import { haveSameEdition } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
 
 // Two servers may rewrite the same dots differently, and no merge would notice. So a rewrite leaves a marker, which is
@@ -139,11 +139,7 @@ export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (s
 /** Returns true if two versions agree about their common changes, apart from content that one of them has lost. */
 export function haveSameHistory(a: Version, b: Version): boolean {
   // Compaction can retire old writer ids. States from before and after that cannot be merged.
-  return (
-    haveSameDecisions(a, b) &&
-    editionOf(a.seen) === editionOf(b.seen) &&
-    haveSameDisputes(a.ledger.voids, b.ledger.voids)
-  )
+  return haveSameDecisions(a, b) && haveSameEdition(a.seen, b.seen) && haveSameDisputes(a.ledger.voids, b.ledger.voids)
 }
 
 /**

@@ -21,7 +21,7 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { notifyMachines } from '../../replicated/part'
-import { editionOf } from '../../storage/old-editions'
+import { areEditionsApart } from '../../storage/old-editions'
 import type { Body, BodyOf, Claim, Notice, Repair } from '../../wire/outbox-messages'
 import { claimOf, claimsOf, sendRepair, stopSync } from '../client/follow'
 import { submitAll } from '../client/submit'
@@ -99,8 +99,8 @@ function compare(
   const isEqual = isTrusted(context, settings, from)
   const differing = classes.filter(of => !canMerge(claimOf(context, settings[of]), claims[of]))
   const agrees = differing.length === 0
-  const editions = classes.map(of => [syncedOf(context, of).seen, claims[of].seen].filter(hasDots).map(editionOf))
-  const isApart = editions.some(both => new Set(both).size > 1) || (!agrees && !isEqual)
+  const hasOtherEdition = classes.some(of => areEditionsApart(syncedOf(context, of).seen, claims[of].seen))
+  const isApart = hasOtherEdition || (!agrees && !isEqual)
   if (isDirect && !isAsking && agrees) return
   stopSync(context, settings, from)
   setContact(context, from, { isDirect: !isApart && agrees })
