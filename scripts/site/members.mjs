@@ -17,7 +17,7 @@ export function commonFirst(members) {
   )
 }
 
-const signaturesOf = member => member.signatures ?? member.type?.declaration?.signatures ?? []
+export const signaturesOf = member => member.signatures ?? member.type?.declaration?.signatures ?? []
 
 /** Returns the reflection that has a member's comment. For a function, that may be its signature. */
 export const describedBy = member => [member, ...signaturesOf(member)].find(({ comment }) => comment)

@@ -2,7 +2,7 @@
 // TypeDoc's `@expand` cannot do this, since it follows neither a base type's arguments nor a conditional type.
 
 import { JSX, ReflectionKind } from 'typedoc'
-import { memberList } from './members.mjs'
+import { memberList, signaturesOf } from './members.mjs'
 import { exportNamed, isCommon } from './reference.mjs'
 
 const element = JSX.createElement
@@ -62,8 +62,7 @@ function declarationsOf(type) {
 
 /** Applications only pass adapters on, and never call their methods. */
 const isUsedDirectly = ({ name, children = [] }) =>
-  !/(Storage|Transport|Backend)$/.test(name) &&
-  children.some(({ signatures, type }) => signatures ?? type?.declaration?.signatures)
+  !/(Storage|Transport|Backend)$/.test(name) && children.some(member => signaturesOf(member).length > 0)
 
 function dataTypeLists(dataTypes) {
   return dataTypes.flatMap(dataType => {
