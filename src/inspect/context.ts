@@ -24,17 +24,32 @@ export function onBatch({ watchers }: Context, listener: () => void): () => void
 
 /** Calls `listener` once the store has closed. Returns an unsubscribe function. */
 export function onClosed(context: Context, listener: () => void): () => void {
-  const listeners = closeListenersOf(context).add(listener)
+  const listeners = closeHooksOf(context).listeners.add(listener)
   return () => void listeners.delete(listener)
 }
 
-const closeListenersOf = /* @__PURE__ */ memoByIdentity((context: Context) => {
-  const listeners = new Set<() => void>()
+/** Makes each call of `close` wait for the promise that `prepare` returns, if any. A store has one such function. */
+export function beforeClose(context: Context, prepare: () => Promise<void> | undefined): void {
+  closeHooksOf(context).prepare = prepare
+}
+
+interface CloseHooks {
+  prepare?: () => Promise<void> | undefined
+  readonly listeners: Set<() => void>
+}
+
+/** Wraps `close` on first use. */
+const closeHooksOf = /* @__PURE__ */ memoByIdentity((context: Context) => {
+  const hooks: CloseHooks = { listeners: new Set() }
   const close = context.close.bind(context)
-  context.close = () =>
+  const closeAndNotify = (): Promise<void> =>
     close().finally(() => {
-      for (const listener of listeners) quietly(listener)()
-      listeners.clear()
+      for (const listener of hooks.listeners) quietly(listener)()
+      hooks.listeners.clear()
     })
-  return listeners
+  context.close = () => {
+    const preparing = hooks.prepare?.()
+    return preparing ? preparing.then(closeAndNotify) : closeAndNotify()
+  }
+  return hooks
 })

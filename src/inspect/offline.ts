@@ -7,7 +7,7 @@ import { invariant, show } from '../core/base/error'
 import { ok } from '../core/base/outcome'
 import { awaitsServer } from '../protocol/outbox/client/queries'
 import type { Transport } from '../runtime/adapter'
-import { type Context, contextOf, onClosed } from './context'
+import { beforeClose, type Context, contextOf, onClosed } from './context'
 import { pendingCallsIn } from './pending'
 import type { InspectedStore } from './types'
 
@@ -140,14 +140,13 @@ function addSwitch(context: Context): void {
   const own: Switch = { peers, beforeUnload, isOffline: false, flippedMs: 0, done: Promise.resolve() }
   switches.set(context, own)
   onClosed(context, () => globalThis.removeEventListener?.('beforeunload', beforeUnload))
-  const close = context.close.bind(context)
   let handing: Promise<void> | undefined
-  context.close = () => {
+  beforeClose(context, () => {
     // A store that has just been switched back on may not have reconnected yet.
     const isCutOff = own.isOffline || context.clock.monotonicMs() - own.flippedMs < handOverMs
     if (isCutOff && !context.isClosed && hasUnsavedWork(context)) handing ??= handOver(context)
-    return handing ? handing.then(close) : close()
-  }
+    return handing
+  })
 }
 
 async function handOver(context: Context): Promise<void> {
