@@ -49,7 +49,7 @@ const protocolFolders: Stack = {
       ...['submit', 'receive', 'stall', 'carry-over', 'uploading'],
       // A follower's role, links and versions, which the folders above also change.
       ...['roles', 'follow', 'shown'],
-      // What a store asks about its pending changes.
+      // The queries of a store about its pending changes.
       ...['queries', 'unsaved'],
     ],
   },

@@ -1,4 +1,6 @@
-/** A server's side of a repair: it decodes the message, finds a verdict, and acts on it. `client-repair.ts` sends it. */
+/**
+ * A server's side of a repair: it decodes the message, finds a verdict, and acts on it. `client-repair.ts` sends it.
+ */
 
 import { show } from '../../../core/base/error'
 import { classes } from '../../base/data-class'
