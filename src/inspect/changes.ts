@@ -11,12 +11,13 @@ import { fieldAt, shownOf as shownSlots, type WithWeak } from '../guarantees/wea
 import { classes, type DataClass } from '../protocol/base/data-class'
 import { filterWriters, hasDots } from '../protocol/base/ledger'
 import { shownOf } from '../protocol/kernel/outbox-context'
+import { hasSomeRows } from '../protocol/state/partial-state'
 import { type Field, fieldsWith, type LocalField, shownFields } from '../runtime/plan'
 import { fieldView, shownState } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import type { Context } from './context'
 import { attempt, type Difference, eachChange, isSame, plain, type Side, valuesText } from './differences'
-import { followedValue, handlesOf, isPartial } from './fields'
+import { followedValue, handlesOf } from './fields'
 import { counted, isKeyed, pathText } from './preview'
 import type { LogEvent } from './types'
 
@@ -83,7 +84,7 @@ function localSource(context: Context, of: DataClass): Source {
         seen: now.seen,
         news,
         isUndone,
-        isPartial: hasOtherFields || isPartial(context, field),
+        isPartial: hasOtherFields || hasSomeRows(context.state(), field.of, field.name),
         self: now.id,
       }
       // A confirmation or a restart replaces the state by an equal one.

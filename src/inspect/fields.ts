@@ -11,8 +11,8 @@ import { shownIn } from '../guarantees/eventual/handle'
 import { type Followed, followedIn, type LiveValue } from '../guarantees/live/handle'
 import { runtimeOf } from '../guarantees/runtimes'
 import type { LoadedRows } from '../guarantees/strong/handles/kept-rows'
-import { rowsMarker } from '../protocol/base/row-markers'
 import { awaitsServer } from '../protocol/outbox/client/queries'
+import { hasSomeRows } from '../protocol/state/partial-state'
 import { type Field, type LocalField, shownFields } from '../runtime/plan'
 import type { StoreStatus } from '../runtime/status'
 import { shownType } from '../types/contract'
@@ -33,10 +33,6 @@ export const handlesOf: (context: Context) => (field: Field) => Handle = /* @__P
   (context: Context) =>
     memoByIdentity((field: Field) => runtimeOf(field.datum.guarantee).handle(context, field) as Handle),
 )
-
-/** Returns true if the store holds only some rows of a map. */
-export const isPartial = (context: Context, { of, name }: LocalField): boolean =>
-  context.state().partial.lacks.includes(rowsMarker(of, name))
 
 export function fieldsIn(context: Context, status: StoreStatus): readonly InspectedField[] {
   return shownFields(context.plan.fields).map(field => {
@@ -83,7 +79,7 @@ function localReading(context: Context, field: LocalField, status: StoreStatus):
     freshness: isConnected(context, status) ? (isSynced ? 'synced' : 'unsynced') : 'local',
     detail: sentences(
       status.storage.kind === 'memory' ? 'In memory.' : isSaved ? 'Saved.' : 'Not saved yet.',
-      isPartial(context, field) && 'Only loaded rows.',
+      hasSomeRows(context.state(), field.of, field.name) && 'Only loaded rows.',
       needsUpgrade && 'Needs a newer program.',
     ),
   }

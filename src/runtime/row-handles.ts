@@ -7,7 +7,7 @@ import { InvariantError, invariant, show } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
 import { didYouMean } from '../core/base/nearest-name'
-import { markersFor, rowsMarker } from '../protocol/base/row-markers'
+import { markersFor } from '../protocol/base/row-markers'
 import { baseOf } from '../protocol/kernel/outbox-context'
 import type { Part } from '../protocol/kernel/part'
 import { awaitsData } from '../protocol/outbox/client/queries'
@@ -22,6 +22,7 @@ import { shapeOf } from '../protocol/selection/properties'
 import type { WindowQuery } from '../protocol/selection/query-types'
 import { type AnyRows, type HeldRows, shownRowsOf } from '../protocol/selection/shown-rows'
 import type { NodeOptions } from '../protocol/state/node-state'
+import { hasSomeRows } from '../protocol/state/partial-state'
 import { behindView } from '../types/champ-view'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StoreContext } from './context'
@@ -189,8 +190,7 @@ type Loading = Pick<HeldRows, 'isComplete' | 'cut'> & { readonly reason?: string
 function loadingOf(context: StoreContext, { name, of }: LocalField, filter: Filter): Loading {
   const state = context.state<Partial<WithRows>>()
   // A map that does not load on demand is complete once any data has arrived from the server.
-  if (!state.partial.lacks.includes(rowsMarker(of, name)))
-    return { isComplete: !awaitsData(state, of) || context.firstSync().isDone }
+  if (!hasSomeRows(state, of, name)) return { isComplete: !awaitsData(state, of) || context.firstSync().isDone }
   const { rows } = state
   const loaded = rows?.[of].loaded ?? noFilters
   if (isCovered(filter, loaded)) return { isComplete: true, cut: loaded.get(filter.id)?.cut }

@@ -6,6 +6,7 @@ import { declaredField } from '../../types/struct'
 import type { DataClass } from '../base/data-class'
 import { type FieldSet, fieldSet, hasField, historyOf, isHidden, noFields, parseList, unite } from '../base/field-set'
 import { membersKey } from '../base/members'
+import { rowsMarker } from '../base/row-markers'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/core/sync'
 import { none } from '../sync/core/sync-state'
 import type { ClassState } from './class-state'
@@ -114,6 +115,11 @@ export function fieldsOf(node: Pick<OfNode, 'partial'>, { of, type }: OfClass, l
 /** The fields of a class that this node lacks. */
 export function lacksOf(node: Pick<OfNode, 'partial'>, settings: OfClass): FieldSet {
   return fieldsOf(node, settings, node.partial.lacks)
+}
+
+/** Returns true if this node holds only some rows of a map. */
+export function hasSomeRows(node: Pick<OfNode, 'partial'>, of: DataClass, map: string): boolean {
+  return node.partial.lacks.includes(rowsMarker(of, map))
 }
 
 /** The fields of registers whose name is not that of a field. */

@@ -5,11 +5,11 @@
 
 import { contextLeq } from '../../../clocks/causal-context'
 import type { DataClass } from '../../base/data-class'
-import { rowsMarker } from '../../base/row-markers'
 import { confirmedOf, followerOf, isFollower } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
 import type { Entry } from '../../state/entry'
+import { hasSomeRows } from '../../state/partial-state'
 import { namesHeld } from '../../sync/core/leaf-fields'
 import type { Inbound, OutboxSettings } from './settings'
 
@@ -27,7 +27,7 @@ export function changesRuledMap({ settings, of }: Inbound, { delta }: Entry): bo
 function isLoaded(context: StepContext, of: DataClass, map: string): boolean {
   const rows = rowsHooks(context)
   // Its storage may be from a run without these rules, or its server may send single rows.
-  if (context.partial.lacks.includes(rowsMarker(of, map))) return rows?.hasAllRows(context, of, map) === true
+  if (hasSomeRows(context, of, map)) return rows?.hasAllRows(context, of, map) === true
   const { isUpstreamEmpty, unverified } = followerOf(context, of)
   // The first download takes effect in one step, so any change or patch from a server shows that it has arrived.
   const hasChanges = !contextLeq(confirmedOf(context, of).seen, unverified)
