@@ -43,9 +43,6 @@ export type RunTimer = readonly [part: string, kind: 'run', attempt: number, nam
 /** The default limit of running and waiting operations, for each guarantee. */
 export const operationsMaxDefault = 1000
 
-/** Returns the monotonic time of the current step. */
-export const timeOf = (context: StepContext): number => context.moment.monotonicMs
-
 /** Returns true if a store votes in the current epoch. */
 export const isVoter = (node: Pick<NodeState, 'members'>, name: string): boolean =>
   votersOf(node.members).includes(name)

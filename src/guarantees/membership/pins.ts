@@ -5,10 +5,10 @@
  */
 
 import { knowsTransfers } from '../../protocol/base/traffic'
-import { setTimer } from '../../protocol/kernel/effects'
+import { nowMs, setTimer } from '../../protocol/kernel/effects'
 import type { StepContext } from '../../protocol/kernel/part'
 import { isLineBusy } from './in-transit'
-import { connectionOf, timeOf } from './operations'
+import { connectionOf } from './operations'
 
 interface Pin<Value> {
   readonly peer: string
@@ -56,15 +56,15 @@ export function addPin<Value>(
   const bytes = others.reduce((sum, each) => sum + each.bytes, pin.bytes)
   if (view === undefined || !knowsTransfers(connection) || others.length >= pinsMax || bytes > bytesMax) return others
   if (pins.length === 0) setTimer(context, [part, 'pins'], sweepMs)
-  return [...others, { ...pin, view, usedMs: timeOf(context) }]
+  return [...others, { ...pin, view, usedMs: nowMs(context) }]
 }
 
 /** Handles the timer, and returns the pins that have not expired. */
 export function sweepPins<Value>(context: StepContext, part: string, pins: Pins<Value>): Pins<Value> {
-  const nowMs = timeOf(context)
+  const now = nowMs(context)
   const left = pins
-    .map(pin => (isLineBusy(context, pin.peer) ? { ...pin, usedMs: nowMs } : pin))
-    .filter(({ usedMs }) => nowMs - usedMs < expiryMs)
+    .map(pin => (isLineBusy(context, pin.peer) ? { ...pin, usedMs: now } : pin))
+    .filter(({ usedMs }) => now - usedMs < expiryMs)
   if (left.length > 0) setTimer(context, [part, 'pins'], sweepMs)
   return left
 }

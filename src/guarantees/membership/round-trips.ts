@@ -7,12 +7,13 @@
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { votersOf } from '../../protocol/base/members'
+import { nowMs } from '../../protocol/kernel/effects'
 import type { StepContext } from '../../protocol/kernel/part'
 import type { NodeState, PeerTiming, TimedAsk } from '../../protocol/state/node-state'
 import type { AskName } from '../../protocol/wire/node-message'
 import { majorityOf } from '../../quorum/systems/standard'
 import { closeRequest, isLineBusy } from './in-transit'
-import { connectionOf, isVoter, setVoting, timeOf } from './operations'
+import { connectionOf, isVoter, setVoting } from './operations'
 
 /** A request or other work whose caller may have a deadline. `askMembers` sets it. */
 export interface Timed {
@@ -73,26 +74,26 @@ export function recordDisconnected(context: StepContext, peer: string): void {
 
 /** Records that a request is sent or resent now. */
 export function recordRequest(context: StepContext, peer: string, { attempt, call }: AskName): void {
-  const nowMs = timeOf(context)
+  const now = nowMs(context)
   const { samplesMs, asks: before, sent, answered, window } = timingOf(context, peer)
   const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
   const at = asks.findIndex(ask => ask.attempt === attempt && ask.call === call)
   const number = at < 0 ? sent + 1 : sent
   if (at < 0) {
     // The oldest requests stay in the list. Otherwise those to a busy peer would all be evicted before it answers.
-    if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
+    if (asks.length >= asksMax) asks.splice(now - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
     asks.push({
       number,
       load: number - answered,
       attempt,
       call,
-      sentMs: nowMs,
+      sentMs: now,
       mostMs: 2 * answerWaitMs(context, [peer]),
     })
   }
   // On a reliable connection the answer belongs to the first copy. Otherwise it is ambiguous (Karn's rule).
   else if (!isReached(context, peer)) asks[at] = { ...(asks[at] as TimedAsk), sentMs: undefined, mostMs: 0 }
-  setTiming(context, peer, { samplesMs, asks, sent: number, answered, sentMs: nowMs, window })
+  setTiming(context, peer, { samplesMs, asks, sent: number, answered, sentMs: now, window })
 }
 
 /** Records an answer, and returns its request if that was timed. Earlier unanswered requests are no longer timed. */
@@ -105,7 +106,7 @@ export function recordAnswer(context: StepContext, peer: string, { attempt, call
   const limitMs = isLineBusy(context, peer) ? Math.max(busySampleMsMax, roundTripMs(context, peer)) : sampleMsMax
   const withSample = (ms: number) => [...samplesMs.slice(1 - samplesMax), Math.min(ms, mostMs, limitMs)]
   setTiming(context, peer, {
-    samplesMs: sentMs === undefined ? samplesMs : withSample(timeOf(context) - sentMs),
+    samplesMs: sentMs === undefined ? samplesMs : withSample(nowMs(context) - sentMs),
     asks: asks.slice(asks.indexOf(asked) + 1),
     sent: timing.sent,
     answered: asked.number,

@@ -6,12 +6,12 @@
  */
 
 import { afterRound, newPace } from '../../core/base/admission'
-import { note, send } from '../../protocol/kernel/effects'
+import { note, nowMs, send } from '../../protocol/kernel/effects'
 import type { StepContext } from '../../protocol/kernel/part'
 import type { PeerTiming, SendWindow } from '../../protocol/state/node-state'
 import type { AskName, NodeMessage } from '../../protocol/wire/node-message'
 import { isInTransit, openRequest } from './in-transit'
-import { connectionOf, timeOf } from './operations'
+import { connectionOf } from './operations'
 import { answerWaitMs, recordAnswer, recordRequest, setTiming, timingOf } from './round-trips'
 
 type Request = NodeMessage & { readonly name: AskName }
@@ -40,7 +40,7 @@ export function sendInWindow(context: StepContext, member: string, topic: string
     (request.to === 'strong' && isInTransit(context, member, topic)) ||
     (isFull(timing) &&
       connectionOf(context, member) !== undefined &&
-      timeOf(context) - timing.sentMs < answerWaitMs(context, [member], 0, probeMs))
+      nowMs(context) - timing.sentMs < answerWaitMs(context, [member], 0, probeMs))
   if (mustWait) {
     const { pace, held } = windowOf(timing)
     setTiming(context, member, { ...timing, window: { pace, held: new Map(held).set(topic, request) } })
@@ -73,7 +73,7 @@ export function receiveInWindow(context: StepContext, peer: string, name: AskNam
   if (asked?.sentMs === undefined) return
   const timing = timingOf(context, peer)
   const { pace, held } = windowOf(timing)
-  const round = { tookMs: timeOf(context) - asked.sentMs, load: asked.load, allowedMs }
+  const round = { tookMs: nowMs(context) - asked.sentMs, load: asked.load, allowedMs }
   setTiming(context, peer, { ...timing, window: { pace: afterRound(pace, round), held } })
 }
 

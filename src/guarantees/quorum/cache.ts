@@ -11,12 +11,13 @@ import { memoByIdentity } from '../../core/base/memo'
 import { champSet } from '../../core/collections/champ'
 import { votersOf } from '../../protocol/base/members'
 import { knowsTransfers } from '../../protocol/base/traffic'
+import { nowMs } from '../../protocol/kernel/effects'
 import { schemasOf } from '../../protocol/state/schema-state'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { firstPieceMs, isInTransit } from '../membership/in-transit'
-import { connectionOf, isVoter, timeOf } from '../membership/operations'
+import { connectionOf, isVoter } from '../membership/operations'
 import { appended, isOvergrown, logOf, ownTail, RowLog } from '../row-log/row-log'
 import { isBytesOrLog, type RegisterValue } from '../strong/register/register-value'
 import { type Copy, ifReadable } from './copy'
@@ -150,11 +151,11 @@ export function knownFor(context: QuorumContext, key: string, field: QuorumField
   const cache = cacheOf(context, key, field)
   const known = basesOf(cache, member).map(({ hash }) => hash)
   if (cache.members.size > 0 || !knowsTransfers(connectionOf(context, member))) return known
-  const nowMs = timeOf(context)
-  const { name = member, aliveMs: beforeMs = nowMs } = cache.source ?? {}
-  const aliveMs = isInTransit(context, name, `read ${key}`) ? nowMs : beforeMs
+  const now = nowMs(context)
+  const { name = member, aliveMs: beforeMs = now } = cache.source ?? {}
+  const aliveMs = isInTransit(context, name, `read ${key}`) ? now : beforeMs
   put(context, key, { ...cache, source: { name, aliveMs } })
-  return name === member || nowMs - aliveMs >= firstPieceMs ? known : shortOnly
+  return name === member || now - aliveMs >= firstPieceMs ? known : shortOnly
 }
 
 /** Adds an acknowledged change to the cache, if the field has one, so that members need not send it back. */

@@ -7,7 +7,7 @@
 
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import type { Members } from '../../protocol/base/members'
-import { note, reply, setTimer } from '../../protocol/kernel/effects'
+import { note, nowMs, reply, setTimer } from '../../protocol/kernel/effects'
 import type { NodeReply, RequestEvent } from '../../protocol/kernel/node-event'
 import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAsk } from '../../quorum/protocols/quorum-ask'
@@ -32,7 +32,6 @@ import {
   removed,
   runOf,
   setVoting,
-  timeOf,
   withoutRun,
   withRemovalReason,
   withRun,
@@ -186,15 +185,15 @@ export function sendWaitingReads(context: QuorumContext, data: QuorumFields, mem
 /** Postpones the end of a round that waits for a transfer. The store ends a call at its own deadline. */
 export function extendRound(context: QuorumContext, { key, attempt, work, state }: QuorumRun): void {
   if (!state.slots.some(slot => slot.state === 'open' && awaitsTransfer(context, slot.at, key))) return
-  const nowMs = timeOf(context)
+  const now = nowMs(context)
   const endMs = giveUpAtMs(
     context,
     state.slots.map(({ at }) => at),
     1,
-    nowMs,
+    now,
     work.kind === 'quorum' ? work : {},
   )
-  setTimer(context, ['quorum', 'run', attempt, 'deadline'], Math.min(Math.ceil(endMs - nowMs), Number.MAX_SAFE_INTEGER))
+  setTimer(context, ['quorum', 'run', attempt, 'deadline'], Math.min(Math.ceil(endMs - now), Number.MAX_SAFE_INTEGER))
 }
 
 /** Returns true if a slow member may miss requests. With smaller quorums, reads rely on writes reaching all members. */
@@ -381,12 +380,12 @@ function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: Quor
   const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
   const isRead = !isTransfer && !isChange(work)
   const hasReader = isRead || (work.kind === 'quorum' && work.calls?.some(call => call.recipe === undefined))
-  const nowMs = timeOf(context)
+  const startMs = nowMs(context)
   const needed = sizeAmong(isRead ? declared.read : declared.write, members)
-  const endMs = giveUpAtMs(context, system.members, needed, nowMs, work.kind === 'quorum' ? work : {})
+  const endMs = giveUpAtMs(context, system.members, needed, startMs, work.kind === 'quorum' ? work : {})
   return quorumPlan({
     configuration: configuration(system, epoch),
-    deadlineMs: Math.min(Math.ceil(endMs - nowMs), Number.MAX_SAFE_INTEGER),
+    deadlineMs: Math.min(Math.ceil(endMs - startMs), Number.MAX_SAFE_INTEGER),
     againMs: answerWaitMs(context, system.members),
     repair: isTransfer ? 'awaited' : hasReader ? declared.repair : 'none',
   })

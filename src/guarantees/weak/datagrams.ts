@@ -9,13 +9,13 @@ import { utf8Length } from '../../codec/utf8'
 import { memoByIdentity } from '../../core/base/memo'
 import { champDelete, champEach, champGet, champSet } from '../../core/collections/champ'
 import { datagramBytesMax } from '../../protocol/base/traffic'
+import { nowMs } from '../../protocol/kernel/effects'
 import { contentBytes, type WeakNews } from './codec'
 import {
   fieldAt,
   indexOf,
   never,
   newsOf,
-  nowIn,
   timingAt,
   type Update,
   updateField,
@@ -37,7 +37,7 @@ const burstMax = 24
 
 /** Marks the updates that may travel as datagrams, and schedules their repetition. */
 export function markDatagrams(context: WeakContext, updates: readonly Update[]): readonly Update[] {
-  const nowMs = nowIn(context)
+  const now = nowMs(context)
   return updates.map(update => {
     const { writer, content } = update.slot
     const at = indexOf(context, update.datum)
@@ -51,8 +51,8 @@ export function markDatagrams(context: WeakContext, updates: readonly Update[]):
     }
     // Even if all datagrams are lost, the entry must not expire.
     const safeMs = Math.ceil(timingAt(context, at).expireMs / 4)
-    const period = Math.floor(nowMs / Math.min(periodMsMax, safeMs))
-    const next = { period, restMs: nowMs + Math.min(restMsMax, safeMs), isOrdered: period !== last?.period }
+    const period = Math.floor(now / Math.min(periodMsMax, safeMs))
+    const next = { period, restMs: now + Math.min(restMsMax, safeMs), isOrdered: period !== last?.period }
     updateField(context, at, { moving: champSet(moving, writer, next), restMs: Math.min(restMs, next.restMs) })
     return { ...update, datagram: { bytes, isOrdered: next.isOrdered } }
   })
@@ -69,7 +69,7 @@ export function takeRested(context: WeakContext, untilMs: number): readonly Upda
       if (restMs > untilMs) firstMs = Math.min(firstMs, restMs)
       else {
         moving = champDelete(moving, writer)
-        if (!isOrdered) rested.push(...updateOf(context, at, writer, nowIn(context)))
+        if (!isOrdered) rested.push(...updateOf(context, at, writer, nowMs(context)))
       }
     })
     updateField(context, at, { moving, restMs: firstMs })

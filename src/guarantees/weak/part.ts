@@ -8,7 +8,7 @@
 import { failed, type OperationId, ok } from '../../core/base/outcome'
 import { champDelete, champEach, champGet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
-import { reply, setTimer } from '../../protocol/kernel/effects'
+import { nowMs, reply, setTimer } from '../../protocol/kernel/effects'
 import type { Part } from '../../protocol/kernel/part'
 import type { NodeState } from '../../protocol/state/node-state'
 import { peersOf, syncWith } from '../../protocol/state/partial-state'
@@ -37,7 +37,6 @@ import {
   hasLanes,
   indexOf,
   never,
-  nowIn,
   ownSlot,
   ownValue,
   peerOf,
@@ -92,9 +91,9 @@ export function weakPart(
       if (!isIdle(context)) meetSynced(context, peer)
     },
     disconnected: lose,
-    handOver(state, nowMs) {
+    handOver(state, now) {
       // Peers resend the fields that this schema does not declare.
-      const news = liveNews(state, nowMs, field => data.some(({ name }) => name === field))
+      const news = liveNews(state, now, field => data.some(({ name }) => name === field))
       return news.length === 0 ? [] : [{ kind: 'hear', news }]
     },
     resume: state =>
@@ -132,7 +131,7 @@ function requestWeak(
     // The page may close before any timer fires.
     sendNews(context)
     sendRested(context, never)
-    const news = liveNews(context, nowIn(context), (_, writer) => writer === context.self)
+    const news = liveNews(context, nowMs(context), (_, writer) => writer === context.self)
     champEach(context.weak.peers, (peer, name) => {
       if (champGet(context.weak.backlogs, name)) writeNow(context, name, peer, { news })
     })
@@ -158,7 +157,7 @@ function checkDownstream(context: WeakContext, name: string): void {
   const peer = peerOf(context, name) as WeakPeer
   if (peer.isDownstream === isDownstream(context, name)) return
   updatePeer(context, name, peer, { isDownstream: !peer.isDownstream })
-  write(context, name, peer, { news: liveNews(context, nowIn(context), (_, __, slot) => slot.isPrivate === true) })
+  write(context, name, peer, { news: liveNews(context, nowMs(context), (_, __, slot) => slot.isPrivate === true) })
 }
 
 /** Starts to exchange values with a server whose sync handshake is late. Any message makes it send its own. */
@@ -181,7 +180,7 @@ function meet(context: WeakContext, name: string, session: SyncSession): void {
   if (!isSame) loseWriter(context, name)
   foundBy(context, name)
   const { number } = context.weak
-  write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowIn(context)) })
+  write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowMs(context)) })
   // This node now takes the peer's values only from the peer, so that must know it even without a sync handshake.
   const mayNotKnow = hasLanes(context, name) && (session === 0 || connectionOf(context, name)?.role === undefined)
   if (mayNotKnow && context.weak.number === number) writeNow(context, name, peer, {})
@@ -220,14 +219,14 @@ function countSleep(context: WeakContext, before: NodeState): void {
 
 /** Sends heartbeats, expires old slots and flushes pending updates. */
 function tickWeak(context: WeakContext): void {
-  const nowMs = nowIn(context)
+  const now = nowMs(context)
   updateWeak(context, { wakeMs: never })
   repeat(context)
   for (const at of context.weak.fields.keys()) expireSlots(context, at)
   dropEmptyFields(context)
   removeLost(context)
   proveAlive(context)
-  if (context.weak.sendMs <= nowMs) sendNews(context)
-  sendRested(context, nowMs)
+  if (context.weak.sendMs <= now) sendNews(context)
+  sendRested(context, now)
   wake(context)
 }

@@ -10,7 +10,7 @@ import { valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champEntries } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { isHidden } from '../../protocol/base/field-set'
-import { note } from '../../protocol/kernel/effects'
+import { note, nowMs } from '../../protocol/kernel/effects'
 import { hiddenFor, syncWith } from '../../protocol/state/partial-state'
 import { connectionOf } from '../membership/operations'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
@@ -24,7 +24,6 @@ import {
   isLater,
   keepSlot,
   never,
-  nowIn,
   type Origin,
   overtaking,
   ownSlot,
@@ -54,7 +53,7 @@ const urgentBeats = 0x400
 
 /** Starts the grace period of a writer that has disconnected or restarted. */
 export function loseWriter(context: WeakContext, writer: string): void {
-  const lostMs = nowIn(context) + reconnectMs
+  const lostMs = nowMs(context) + reconnectMs
   context.weak.fields.forEach(({ isRepeated }, at) => {
     const slot = slotOf(context, at, writer)
     // Applies only to values that heartbeats keep alive, and that came directly from their writer.
@@ -68,7 +67,7 @@ export function loseWriter(context: WeakContext, writer: string): void {
 export function missedBy(context: WeakContext, peer: string): void {
   const { data, missing, missingMs } = context.weak
   if (data.every(({ repeatMs }) => repeatMs === never)) return
-  const dueMs = Math.min(missingMs, nowIn(context) + reconnectMs / 2)
+  const dueMs = Math.min(missingMs, nowMs(context) + reconnectMs / 2)
   updateWeak(context, { missing: new Set([...missing, peer]), missingMs: dueMs })
 }
 
@@ -84,8 +83,8 @@ export function foundBy(context: WeakContext, peer: string): void {
  * prove nothing, because two peers that both lost the writer could echo it to each other.
  */
 export function proveAlive(context: WeakContext): void {
-  const nowMs = nowIn(context)
-  if (nowMs < context.weak.missingMs) return
+  const now = nowMs(context)
+  if (now < context.weak.missingMs) return
   updateWeak(context, { missing: new Set(), missingMs: never })
   context.weak.data.forEach(({ repeatMs }, at) => {
     const own = ownSlot(context, at)
@@ -95,13 +94,13 @@ export function proveAlive(context: WeakContext): void {
 
 /** Removes the values of writers whose grace period has ended. */
 export function removeLost(context: WeakContext): void {
-  const nowMs = nowIn(context)
-  if (nowMs < context.weak.lostMs) return
+  const now = nowMs(context)
+  if (now < context.weak.lostMs) return
   let firstMs = never
   context.weak.data.forEach(({ slots }, at) => {
     champEach(slots, (slot, writer) => {
       const { stamp, untilMs, lostMs = never, isPrivate } = slot
-      if (lostMs > nowMs) {
+      if (lostMs > now) {
         firstMs = Math.min(firstMs, lostMs)
         return
       }
@@ -162,12 +161,12 @@ export function receiveWeak(
   for (const field of new Set(resets)) hideEarlier(context, sender, field, news)
   const reply = receiveNews(context, sender, news, message.timings)
   if (need.length > 0) {
-    const nowMs = nowIn(context)
+    const now = nowMs(context)
     // A slot that came from this peer, or whose writer is disconnected here too, does not prove that the writer is
     // alive.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
       ![writer, slot.from].includes(from) && need.includes(writer) && slot.lostMs === undefined
-    reply.news.push(...liveNews(context, nowMs, isNeeded))
+    reply.news.push(...liveNews(context, now, isNeeded))
   }
   answer(context, from, reply)
 }
@@ -179,7 +178,7 @@ function receiveDatagram(context: WeakContext, sender: Sender, news: readonly We
     for (const incoming of at < 0 ? [] : slots) {
       const { writer, stamp } = incoming
       const known = slotOf(context, at, writer)
-      const isShown = known?.content !== undefined && known.untilMs > nowIn(context)
+      const isShown = known?.content !== undefined && known.untilMs > nowMs(context)
       if (!isShown || !isLater(incoming, known) || isOvertaken(sender, known)) note(context, 'late datagram ignored')
       else if (maySpeakFor(context, sender, writer) && !isTooFar(context, stamp))
         acceptSlot(context, sender, at, incoming, known)
@@ -252,7 +251,7 @@ export function receiveNews(
 function receiveSlot(context: WeakContext, sender: Sender, at: number, incoming: WireSlot, reply: Reply): void {
   const { from } = sender
   const { writer } = incoming
-  const nowMs = nowIn(context)
+  const now = nowMs(context)
   if (isTooFar(context, incoming.stamp)) {
     note(context, 'weak stamp too far ahead')
     return
@@ -273,7 +272,7 @@ function receiveSlot(context: WeakContext, sender: Sender, at: number, incoming:
     if (writer === context.self && known?.from === writer) publish(context, at, known.content, incoming.stamp)
     else acceptSlot(context, sender, at, incoming, known)
   } else if (writer !== context.self) {
-    if (isLater(known, incoming)) reply.news.push({ datum: name, slots: [toWireSlot(writer, known, expireMs, nowMs)] })
+    if (isLater(known, incoming)) reply.news.push({ datum: name, slots: [toWireSlot(writer, known, expireMs, now)] })
     else receiveAgain(context, sender, at, incoming, known)
   }
 }
@@ -306,13 +305,13 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
   const { from, origin, changeFilter } = sender
   const field = timingAt(context, at)
   const { name, expireMs } = field
-  const nowMs = nowIn(context)
+  const now = nowMs(context)
   const { writer, stamp, beat, ageMs, isPrivate } = incoming
   if (isPrivate && !decidesAbout(context, sender, writer)) return
-  const untilMs = nowMs + expireMs - ageMs
-  if (untilMs + expireMs <= nowMs) return
+  const untilMs = now + expireMs - ageMs
+  if (untilMs + expireMs <= now) return
   // Peers that declare the field may use a longer expiry, and would mistake an expired copy for a removal.
-  if (field.isCarried && untilMs <= nowMs && incoming.content !== undefined) return
+  if (field.isCarried && untilMs <= now && incoming.content !== undefined) return
   const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: incoming.content } } as const
   if (from !== nobody && changeFilter({ ...change, before: () => known?.content }) !== undefined) {
     note(context, 'weak slot forbidden')
@@ -322,7 +321,7 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
     note(context, 'weak field full')
     return
   }
-  const isOver = untilMs <= nowMs
+  const isOver = untilMs <= now
   // Equal content keeps its identity.
   const content = isOver ? undefined : valuesEqual(known?.content, incoming.content) ? known?.content : incoming.content
 

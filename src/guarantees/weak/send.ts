@@ -11,7 +11,7 @@ import { type Json, valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { isHidden } from '../../protocol/base/field-set'
 import { stampTime } from '../../protocol/base/steady-clock'
-import { send, setTimer } from '../../protocol/kernel/effects'
+import { nowMs, send, setTimer } from '../../protocol/kernel/effects'
 import type { Mutable } from '../../protocol/kernel/part'
 import { hiddenFor, syncWith } from '../../protocol/state/partial-state'
 import { contentBytes, type WeakMessage, type WeakNews, type WireSlot } from './codec'
@@ -22,7 +22,6 @@ import {
   indexOf,
   never,
   newsOf,
-  nowIn,
   type OfNode,
   ownSlot,
   peerOf,
@@ -56,7 +55,7 @@ const aheadMsMax = 315_360_000_000
  * Timestamps are derived from the slots, which expire. So a clock that was ahead has no lasting effect.
  */
 export function publish(context: WeakContext, at: number, content: Json | undefined, afterStamp = 0): void {
-  const { monotonicMs: nowMs, random } = context.moment
+  const { monotonicMs: now, random } = context.moment
   const { expireMs, isRepeated } = timingAt(context, at)
   const isHeld = isRepeated && content !== undefined
   const stamp = nextStamp(context, at, afterStamp)
@@ -64,27 +63,27 @@ export function publish(context: WeakContext, at: number, content: Json | undefi
   const same = valuesEqual(own?.content, content) ? own?.content : content
   // A value that is republished only to outrank an old copy keeps its expiry time.
   const isOld = afterStamp > 0 && own !== undefined && content !== undefined
-  const untilMs = isHeld ? never : isOld ? own.untilMs : nowMs + expireMs
+  const untilMs = isHeld ? never : isOld ? own.untilMs : now + expireMs
   // Breaks the tie if a clock always starts at the same time, so that two runs use the same timestamp.
   const beat = random % 0x100000
   shareSlot(context, at, context.self, { stamp, beat, content: same, untilMs, from: context.self })
-  updateField(context, at, { repeatMs: isHeld ? nowMs + pauseMs(expireMs, random) : never })
+  updateField(context, at, { repeatMs: isHeld ? now + pauseMs(expireMs, random) : never })
 }
 
 /** Sends the due heartbeats. Those that are nearly due share the message. */
 export function repeat(context: WeakContext): void {
-  const { monotonicMs: nowMs, random } = context.moment
-  if (context.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
+  const { monotonicMs: now, random } = context.moment
+  if (context.weak.data.every(({ repeatMs }) => now < repeatMs)) return
   context.weak.fields.forEach(({ expireMs }, at) => {
     const own = ownSlot(context, at)
-    if (own === undefined || nowMs + expireMs / 12 < fieldAt(context, at).repeatMs) return
+    if (own === undefined || now + expireMs / 12 < fieldAt(context, at).repeatMs) return
     // The clock was far ahead and has been corrected. Peers rejected the old timestamp.
     if (isTooFar(context, own.stamp)) {
       publish(context, at, own.content)
       return
     }
     shareSlot(context, at, context.self, { ...own, beat: own.beat + 1 }, 0)
-    updateField(context, at, { repeatMs: nowMs + pauseMs(expireMs, random) })
+    updateField(context, at, { repeatMs: now + pauseMs(expireMs, random) })
   })
 }
 
@@ -131,9 +130,9 @@ type SlotFilter = (field: string, writer: string, slot: WeakSlot) => boolean
  * Returns the unexpired slots, for a new peer, a cache or the next node instance. It includes tombstones, so that
  * receivers stop showing removed values.
  */
-export function liveNews(node: OfNode, nowMs: number, isWanted: SlotFilter = () => true): readonly WeakNews[] {
+export function liveNews(node: OfNode, now: number, isWanted: SlotFilter = () => true): readonly WeakNews[] {
   return newsOf(
-    collect(node, nowMs, 'slots', (field, writer, slot) => slot.untilMs > nowMs && isWanted(field, writer, slot)),
+    collect(node, now, 'slots', (field, writer, slot) => slot.untilMs > now && isWanted(field, writer, slot)),
   )
 }
 
@@ -162,7 +161,7 @@ export function write(context: WeakContext, to: string, peer: WeakPeer, payload:
 function findSlot(context: WeakContext, field: string, writer: string): WireSlot | undefined {
   const at = indexOf(context, field)
   const slot = at < 0 ? undefined : slotOf(context, at, writer)
-  return slot && toWireSlot(writer, slot, timingAt(context, at).expireMs, nowIn(context))
+  return slot && toWireSlot(writer, slot, timingAt(context, at).expireMs, nowMs(context))
 }
 
 /** A slot that waits already keeps its position, so a busy writer delays no other. */
@@ -243,8 +242,8 @@ function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[]
 
 /** Sends the pending updates. */
 export function sendNews(context: WeakContext): void {
-  const nowMs = nowIn(context)
-  const fresh = collect(context, nowMs, 'news', () => true)
+  const now = nowMs(context)
+  const fresh = collect(context, now, 'news', () => true)
   const withDatagrams = new Set<string>()
   champEach(context.weak.peers, (peer, name) => {
     if (!context.traffic.hasDatagrams?.(name)) return
@@ -254,7 +253,7 @@ export function sendNews(context: WeakContext): void {
   const updates = withDatagrams.size > 0 ? markDatagrams(context, fresh) : fresh
   updateWeak(context, {
     data: context.weak.data.map(field => ({ ...field, news: emptyChamp() })),
-    sentMs: nowMs,
+    sentMs: now,
     sendMs: never,
   })
   const all = newsOf(updates)
@@ -289,12 +288,12 @@ function shareOf(context: WeakContext, name: string, { spared }: WeakPeer, all: 
 }
 
 /** Returns the wanted slots among all `slots`, or among the unsent `news`. */
-function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Update[] {
+function collect(node: OfNode, now: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Update[] {
   const found: Update[] = []
   node.weak.fields.forEach(({ name }, at) => {
     champEach<string, unknown>(fieldAt(node, at)[among], (_, writer) => {
       const slot = slotOf(node, at, writer)
-      if (slot !== undefined && isWanted(name, writer, slot)) found.push(...updateOf(node, at, writer, nowMs))
+      if (slot !== undefined && isWanted(name, writer, slot)) found.push(...updateOf(node, at, writer, now))
     })
   })
   return found
@@ -307,5 +306,5 @@ export function wake(context: WeakContext): void {
   const dueMs = data.reduce((first, field) => Math.min(first, field.changeMs, field.repeatMs, field.restMs), firstMs)
   if (dueMs >= wakeMs) return
   updateWeak(context, { wakeMs: dueMs })
-  setTimer(context, ['weak'], Math.max(0, dueMs - nowIn(context)))
+  setTimer(context, ['weak'], Math.max(0, dueMs - nowMs(context)))
 }

@@ -17,6 +17,7 @@ import {
   sortedEntries,
 } from '../../core/collections/champ'
 import { knowsTransfers } from '../../protocol/base/traffic'
+import { nowMs } from '../../protocol/kernel/effects'
 import type { StepContext } from '../../protocol/kernel/part'
 import type { NodeState } from '../../protocol/state/node-state'
 import { type KnownVersion, versionOfPeer } from '../../protocol/state/schema-state'
@@ -223,8 +224,8 @@ export function keepSlot(context: WithWeak, at: number, writer: string, slot: We
 export function shareSlot(context: WeakContext, at: number, writer: string, slot: WeakSlot, delayMs?: number): void {
   const { slots, news, changeMs } = fieldAt(context, at)
   const { expireMs, gatherMs } = timingAt(context, at)
-  const nowMs = nowIn(context)
-  const sendMs = delayMs === undefined ? Math.max(nowMs, context.weak.sentMs + gatherMs) : nowMs + delayMs
+  const now = nowMs(context)
+  const sendMs = delayMs === undefined ? Math.max(now, context.weak.sentMs + gatherMs) : now + delayMs
   const before = champGet(slots, writer)
   const isChange = before?.content !== undefined && before.stamp !== slot.stamp
   updateField(context, at, {
@@ -234,8 +235,6 @@ export function shareSlot(context: WeakContext, at: number, writer: string, slot
   })
   if (sendMs < context.weak.sendMs) updateWeak(context, { sendMs })
 }
-
-export const nowIn = ({ moment }: WeakContext): number => moment.monotonicMs
 
 export function isLater(a: SlotVersion, b: SlotVersion): boolean {
   return a.stamp === b.stamp ? a.beat > b.beat : a.stamp > b.stamp
@@ -247,9 +246,9 @@ export function isLater(a: SlotVersion, b: SlotVersion): boolean {
  */
 export const overtaking = ({ beat }: SlotVersion): number => Math.min(beat + 0x100000, Number.MAX_SAFE_INTEGER)
 
-export function toWireSlot(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): WireSlot {
+export function toWireSlot(writer: string, slot: WeakSlot, expireMs: number, now: number): WireSlot {
   const { stamp, beat, content, untilMs, isPrivate } = slot
-  const ageMs = untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs)
+  const ageMs = untilMs === never ? 0 : Math.max(0, now + expireMs - untilMs)
   return isPrivate ? { writer, stamp, beat, ageMs, content, isPrivate } : { writer, stamp, beat, ageMs, content }
 }
 
@@ -263,12 +262,12 @@ export interface Update {
 }
 
 /** Returns the update with a writer's current slot, or none. */
-export function updateOf(node: OfNode, at: number, writer: string, nowMs: number): readonly Update[] {
+export function updateOf(node: OfNode, at: number, writer: string, now: number): readonly Update[] {
   const slot = slotOf(node, at, writer)
   const { name, expireMs } = timingAt(node, at)
   // A node does not forward copies of its own old values, because peers would treat them as current.
   if (slot === undefined || (writer === node.self && slot.from !== writer)) return []
-  return [{ datum: name, slot: toWireSlot(writer, slot, expireMs, nowMs), from: slot.from }]
+  return [{ datum: name, slot: toWireSlot(writer, slot, expireMs, now), from: slot.from }]
 }
 
 export function newsOf(updates: readonly Omit<Update, 'from'>[]): readonly WeakNews[] {
@@ -296,14 +295,14 @@ export function ageField(context: WithWeak, at: number, ms: number): void {
 export function expireSlots(context: WeakContext, at: number): void {
   const field = fieldAt(context, at)
   const { expireMs } = timingAt(context, at)
-  const nowMs = nowIn(context)
-  if (nowMs < field.changeMs) return
+  const now = nowMs(context)
+  if (now < field.changeMs) return
   let { slots } = field
   let changeMs = never
   champEach(field.slots, (slot, writer) => {
     const { stamp, beat, untilMs, from, isPrivate } = slot
-    const left = untilMs > nowMs ? slot : { stamp, beat, content: undefined, untilMs, from, isPrivate }
-    if (changeOf(left, expireMs) <= nowMs) {
+    const left = untilMs > now ? slot : { stamp, beat, content: undefined, untilMs, from, isPrivate }
+    if (changeOf(left, expireMs) <= now) {
       slots = champDelete(slots, writer)
       return
     }
@@ -312,7 +311,7 @@ export function expireSlots(context: WeakContext, at: number): void {
   })
   updateField(context, at, { slots, changeMs })
   // A reader's own value may have expired, which changes what it can read.
-  if (slots !== field.slots && context.weak.views.size > 0) updateWeak(context, { sendMs: nowMs })
+  if (slots !== field.slots && context.weak.views.size > 0) updateWeak(context, { sendMs: now })
 }
 
 export interface WithWeak {
@@ -336,11 +335,11 @@ export interface Shown {
 }
 
 /** Filters by the reader's time, so expired values are hidden even if the timer is late. O(n log n) for n writers. */
-export function shownOf(field: FieldState, nowMs: number): Shown {
+export function shownOf(field: FieldState, now: number): Shown {
   const slots: ShownSlot[] = []
   let first = never
   for (const [writer, { stamp, content, untilMs }] of sortedEntries(field.slots)) {
-    if (content === undefined || untilMs <= nowMs) continue
+    if (content === undefined || untilMs <= now) continue
     slots.push({ writer, stamp, content })
     first = Math.min(first, untilMs)
   }

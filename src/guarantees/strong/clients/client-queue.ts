@@ -10,13 +10,13 @@
 import { admit, afterUnevenRound } from '../../../core/base/admission'
 import { findLast } from '../../../core/collections/arrays'
 import { type Members, membersKey } from '../../../protocol/base/members'
-import { note, send, setTimer } from '../../../protocol/kernel/effects'
+import { note, nowMs, send, setTimer } from '../../../protocol/kernel/effects'
 import { isSameAsk } from '../../../protocol/wire/formats'
 import type { AskName } from '../../../protocol/wire/node-message'
 import { ballotOf } from '../../../quorum/protocols/acceptor'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import { isLineBusy } from '../../membership/in-transit'
-import { capSize, timeOf } from '../../membership/operations'
+import { capSize } from '../../membership/operations'
 import { roundTripMs } from '../../membership/round-trips'
 import { answerVoteRequest } from '../consensus/acceptor'
 import { isExpiring, refuseOverloaded } from '../consensus/deadlines'
@@ -178,7 +178,7 @@ function followLeader(
   const leader = isRound ? leaderAfterRound(context, key, from) : before
   if (leader !== before) setQueue(context, key, { leader })
   if (!hasQueue(context, key)) return
-  const lastMs = timeOf(context)
+  const lastMs = nowMs(context)
   const { other, newest, base } = queueOf(context, key)
   const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
   // A running round detects the new state by itself.
@@ -190,7 +190,7 @@ function followLeader(
 
 /** Returns how long to leave the register to the leading member. The member with the oldest request waits least. */
 function waitMs(context: StrongContext, { other, waiting, readers, early, made }: ClientQueue): number {
-  const now = timeOf(context)
+  const now = nowMs(context)
   const [reader] = readers
   if (reader && waiting.length + early.length + made.length === 0 && readers.every(asksAll))
     return Math.max(0, reader.sinceMs + offerMs - now)
@@ -202,7 +202,7 @@ function waitMs(context: StrongContext, { other, waiting, readers, early, made }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
 function yieldToLeader(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
-  const now = timeOf(context)
+  const now = nowMs(context)
   note(context, 'another member leads')
   resetQueueState(context, key, undefined)
   setQueue(context, key, {
@@ -218,7 +218,7 @@ function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | unde
   const isSilent = (client: QueuedClient) => {
     const known = queue.slow.get(client.from)
     if (known === undefined || known.tookMs !== undefined) return false
-    return timeOf(context) - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
+    return nowMs(context) - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
   }
   return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
@@ -248,7 +248,7 @@ export function recordTurnTime(context: StrongContext, key: string, from: string
   const late = slow.get(from)
   const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
   if (sinceMs === undefined) return
-  const tookMs = timeOf(context) - sinceMs
+  const tookMs = nowMs(context) - sinceMs
   if (isTurn) setQueue(context, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
   if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
 }
@@ -267,7 +267,7 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
 /** Refuses the writers at the front that have too little time left for a turn. */
 function refuseLate(context: StrongContext, key: string): void {
   const { pace, waiting } = queueOf(context, key)
-  refuseWaiting(context, key, admit(pace, waiting, 1, timeOf(context)).refused)
+  refuseWaiting(context, key, admit(pace, waiting, 1, nowMs(context)).refused)
 }
 
 function refuseWaiting(context: StrongContext, key: string, refused: readonly QueuedClient[]): void {
@@ -280,7 +280,7 @@ function refuseWaiting(context: StrongContext, key: string, refused: readonly Qu
 /** Records how long a writer needs: an average turn, and the time until its change was agreed on. */
 function measureWrite(context: StrongContext, key: string, { sinceMs }: QueuedClient): void {
   const { pace, tookMs: turnMs } = queueOf(context, key)
-  const tookMs = turnMs + timeOf(context) - sinceMs
+  const tookMs = turnMs + nowMs(context) - sinceMs
   setQueue(context, key, { pace: afterUnevenRound(pace, { tookMs, load: 1, allowedMs: tookMs }) })
 }
 
@@ -296,7 +296,7 @@ export function advance(context: StrongContext, key: string, isDue = false): voi
   if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < changesMax) {
     setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
-      holder: { ...first, sinceMs: timeOf(context) },
+      holder: { ...first, sinceMs: nowMs(context) },
     })
     sendState(context, key, first, queue.newest)
     queue = queueOf(context, key)
@@ -365,7 +365,7 @@ export function followOwn(context: StrongContext, { run, outcome }: Ended): void
 
 /** Ends an overdue turn, and sends heartbeats to the waiting clients. */
 export function checkQueue(context: StrongContext, key: string): void {
-  const now = timeOf(context)
+  const now = nowMs(context)
   const queue = queueOf(context, key)
   const { holder, seen, tickMs } = queue
   const busyMs = holder && isLineBusy(context, senderOf(holder)) ? now : queue.busyMs

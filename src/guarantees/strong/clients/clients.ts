@@ -8,8 +8,9 @@
 
 import type { ChangeFilter } from '../../../protocol/base/change-filter'
 import { membersKey } from '../../../protocol/base/members'
+import { nowMs } from '../../../protocol/kernel/effects'
 import { applyOnce, type CasRow, type CasState } from '../../../quorum/protocols/cas-state'
-import { hasVote, isVoter, reconcileEpochs, timeOf } from '../../membership/operations'
+import { hasVote, isVoter, reconcileEpochs } from '../../membership/operations'
 import { deadlineOf } from '../consensus/deadlines'
 import type { RegisterValue } from '../register/register-value'
 import { trimRows } from '../register/results'
@@ -78,7 +79,7 @@ function serveClient(context: StrongContext, settings: StrongSettings, from: str
     name,
     isRead,
     asksAll,
-    sinceMs: timeOf(context),
+    sinceMs: nowMs(context),
     deadlineAtMs: deadlineOf(context, message),
   }
   if (isDuplicate(context, key, client)) return

@@ -8,12 +8,12 @@
 
 import type { ChangeFilter } from '../../../protocol/base/change-filter'
 import { votersOf } from '../../../protocol/base/members'
-import { note, send, setTimer } from '../../../protocol/kernel/effects'
+import { note, nowMs, send, setTimer } from '../../../protocol/kernel/effects'
 import { isReachable } from '../../../protocol/sync/core/queries'
 import { noBallot } from '../../../quorum/protocols/acceptor'
 import { emptyCasState } from '../../../quorum/protocols/cas-state'
 import { isLineBusy } from '../../membership/in-transit'
-import { capSize, deny, timeOf } from '../../membership/operations'
+import { capSize, deny } from '../../membership/operations'
 import { answerWaitMs } from '../../membership/round-trips'
 import { sendNow } from '../../membership/send-window'
 import { deadlineOf, withDeadline } from '../consensus/deadlines'
@@ -63,7 +63,7 @@ export function routeRequest(context: StrongContext, { name }: ProxyRequest): st
   const { members, self, strong } = context
   const id = relayOf(name)
   const before = strong.relays.get(id)
-  const now = timeOf(context)
+  const now = nowMs(context)
   const avoided = new Map(strong.avoided)
   if (before !== undefined && isSilent(context, before)) {
     note(context, 'client served here, since another member is silent')
@@ -83,7 +83,7 @@ export function routeRequest(context: StrongContext, { name }: ProxyRequest): st
 }
 
 const isSilent = (context: StrongContext, { isAnswered, to, sinceMs }: Relay): boolean =>
-  !isAnswered && !isLineBusy(context, to) && timeOf(context) - sinceMs >= answerWaitMs(context, [to], 0, silentMs)
+  !isAnswered && !isLineBusy(context, to) && nowMs(context) - sinceMs >= answerWaitMs(context, [to], 0, silentMs)
 
 /** Forwards a client's request to a member, unless the change filter has it answered here. */
 export function forwardRequest(
@@ -103,7 +103,7 @@ export function forwardRequest(
     // A client that must reread keeps its relay, so that its next request joins the shared queue.
     const isRead = message.ask.ballot.counter === 0
     const isAnswered = verdict.kind === 'reread'
-    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: timeOf(context), looks: 0, given: before?.given })
+    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: nowMs(context), looks: 0, given: before?.given })
     capSize(relays, relaysMax)
   }
   setStrong(context, { relays })
@@ -139,14 +139,14 @@ export function checkRelays(context: StrongContext): void {
     const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
     // A relay survives one check. If this process was stalled, the answer may already be waiting.
-    if (looks < checksMax || isLineBusy(context, to) || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
+    if (looks < checksMax || isLineBusy(context, to) || nowMs(context) - sinceMs < answerWaitMs(context, [to])) {
       // The client does not know the latency to the other member, so it needs a heartbeat.
       if (looks % (queuedNoticeMs / checkMs) === checksMax) signal(context, from, 'queued', name)
       relays.set(id, { ...relay, looks: looks + 1 })
       continue
     }
     relays.delete(id)
-    avoided.set(to, timeOf(context) + avoidMs(context, to))
+    avoided.set(to, nowMs(context) + avoidMs(context, to))
     requestReread(context, from, name)
   }
   setStrong(context, { relays, avoided, isRelayTimed: false })

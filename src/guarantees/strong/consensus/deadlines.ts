@@ -5,10 +5,10 @@
 
 import { overloaded, type Timing } from '../../../core/base/admission'
 import { show } from '../../../core/base/error'
-import { note } from '../../../protocol/kernel/effects'
+import { note, nowMs } from '../../../protocol/kernel/effects'
 import type { StepContext } from '../../../protocol/kernel/part'
 import type { AskName, QueuedAtStorage } from '../../../protocol/wire/node-message'
-import { connectionOf, deny, timeOf } from '../../membership/operations'
+import { connectionOf, deny } from '../../membership/operations'
 import { roundTripMs, type Timed } from '../../membership/round-trips'
 import type { StrongMessage } from '../wire/messages'
 
@@ -23,7 +23,7 @@ export function withDeadline<Request extends StrongMessage>(
   const { level = 0, roundTripMs: handshakeMs = 0 } = connectionOf(context, member) ?? {}
   // Answers include the member's queue, and the handshake includes `authorize`.
   const travelMs = Math.min(handshakeMs, roundTripMs(context, member))
-  const leftMs = Math.max(0, Math.floor(answerByMs - timeOf(context) - travelMs))
+  const leftMs = Math.max(0, Math.floor(answerByMs - nowMs(context) - travelMs))
   return { ...request, leftMs: level >= 5 ? leftMs : undefined }
 }
 
@@ -31,15 +31,15 @@ export function withDeadline<Request extends StrongMessage>(
 export const deadlineOf = (
   context: StepContext,
   { leftMs = Infinity }: { readonly leftMs?: number | undefined },
-): number => timeOf(context) + leftMs
+): number => nowMs(context) + leftMs
 
 /** How often a member looks for waiting requests that are about to expire. */
 export const sweepMs = 50
 
 /** Returns true if a waiting request would expire before the next look. A refusal now still reaches its caller. */
 export function isExpiring(context: StepContext, { sinceMs, deadlineAtMs }: Timing): boolean {
-  const leftMs = deadlineAtMs - timeOf(context)
-  return leftMs <= Math.min(sweepMs, timeOf(context) - sinceMs)
+  const leftMs = deadlineAtMs - nowMs(context)
+  return leftMs <= Math.min(sweepMs, nowMs(context) - sinceMs)
 }
 
 /** Returns true if a client's new operation would miss its deadline behind the writes of other rooms. */

@@ -14,11 +14,12 @@
 
 import { orderedMap } from '../../../core/collections/ordered-map'
 import { votersOf } from '../../../protocol/base/members'
+import { nowMs } from '../../../protocol/kernel/effects'
 import { isReachable } from '../../../protocol/sync/core/queries'
 import { ballotOf } from '../../../quorum/protocols/acceptor'
 import type { CasHint } from '../../../quorum/protocols/cas-operation'
 import type { CasState } from '../../../quorum/protocols/cas-state'
-import { connectionOf, hasVote, isVoter, timeOf } from '../../membership/operations'
+import { connectionOf, hasVote, isVoter } from '../../membership/operations'
 import { majorityTripMs, reachedAmong } from '../../membership/round-trips'
 import type { RegisterValue } from '../register/register-value'
 import {
@@ -54,7 +55,7 @@ export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * ma
  */
 export function isLeading(context: StrongContext, key: string, name: string): boolean {
   const { other } = queueOf(context, key)
-  return other?.name === name && timeOf(context) - other.lastMs < leadMs(context)
+  return other?.name === name && nowMs(context) - other.lastMs < leadMs(context)
 }
 
 /**
@@ -67,14 +68,14 @@ export function leaderAfterRound(context: StrongContext, key: string, from: stri
   if (members.next !== undefined || voters.indexOf(from) > voters.indexOf(self)) return undefined
   // The round may serve only this member. Extending the lead then would make it follow forever.
   if (strong.running.some(run => run.key === key && isLed(context, run))) return queueOf(context, key).leader
-  return { name: from, untilMs: timeOf(context) + slowTurnMsMax }
+  return { name: from, untilMs: nowMs(context) + slowTurnMsMax }
 }
 
 /** Returns the member that is to carry out an operation of this member; undefined if it proposes itself. */
 export function leaderFor(context: StrongContext, key: string, work: StrongWork): string | undefined {
   const { members, self, eventual } = context
   const { leader } = queueOf(context, key)
-  if (leader === undefined || leader.untilMs <= timeOf(context)) return undefined
+  if (leader === undefined || leader.untilMs <= nowMs(context)) return undefined
   // Operations on maps and sets skip the leader's queue. Their clients take no turns, and the queue would send the
   // whole map.
   if (!isFieldRequest(work) || work.rows !== undefined || members.next !== undefined) return undefined

@@ -5,10 +5,11 @@
 
 import { votersOf } from '../../../protocol/base/members'
 import { knowsTransfers } from '../../../protocol/base/traffic'
+import { nowMs } from '../../../protocol/kernel/effects'
 import { casStateWith } from '../../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../../quorum/systems/standard'
 import { firstPieceMs, isLineBusy, isUnanswered } from '../../membership/in-transit'
-import { connectionOf, timeOf, withRun } from '../../membership/operations'
+import { connectionOf, withRun } from '../../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../../membership/round-trips'
 import {
   acceptorOf,
@@ -35,7 +36,7 @@ const missesMin = 2
 const holdBackTrips = 4
 
 export function newRetryState(context: StrongContext): RetryState {
-  return { misses: 0, aliveMs: timeOf(context) }
+  return { misses: 0, aliveMs: nowMs(context) }
 }
 
 /** Returns true if an operation is retried until it is answered. */
@@ -92,9 +93,9 @@ function retryOrGiveUp(context: StrongContext, run: RunningOperation): TimerVerd
 
 /** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
 export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
-  const nowMs = timeOf(context)
-  if (missedLaps(run) >= missesMin && nowMs >= endMs(context, run)) return 'No majority of the members answered.'
-  if (retriesForever(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
+  const now = nowMs(context)
+  if (missedLaps(run) >= missesMin && now >= endMs(context, run)) return 'No majority of the members answered.'
+  if (retriesForever(run.work) || now < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
   return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
 }
 
@@ -107,7 +108,7 @@ export function attemptMs(context: StrongContext, run: RunningOperation): number
       ? answerWaitMs(context, votersOf(context.members), misses)
       : answerWaitMs(context, [route.proxy], missedLaps(run), proxyMsMin)
   const mayEnd = misses + 1 >= missesMin * lapOf(run)
-  const leftMs = mayEnd ? endMs(context, run) - timeOf(context) : 0
+  const leftMs = mayEnd ? endMs(context, run) - nowMs(context) : 0
   return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
 }
 
@@ -119,7 +120,7 @@ export function queuedMs(context: StrongContext, member: string): number {
 /** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
 export function afterProgress(context: StrongContext, run: RunningOperation): RunningOperation {
   const { misses, aliveMs } = run.retries
-  return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context) }
+  return misses === 0 && aliveMs === nowMs(context) ? run : { ...run, retries: newRetryState(context) }
 }
 
 /**
@@ -143,7 +144,7 @@ function stillWaiting(context: StrongContext, run: RunningOperation): RunningOpe
   if (awaitsTransfer(context, run)) return afterProgress(context, run)
   const next = afterTimeout(context, run)
   const hasOtherRoute = proxyOf(next) !== proxyOf(run) || isLed(context, run)
-  if (hasOtherRoute || run.state.phase !== 'prepare' || timeOf(context) - run.retries.aliveMs >= firstPieceMs)
+  if (hasOtherRoute || run.state.phase !== 'prepare' || nowMs(context) - run.retries.aliveMs >= firstPieceMs)
     return undefined
   return awaitedMembers(context, run).some(name => knowsTransfers(connectionOf(context, name))) ? next : undefined
 }
@@ -187,7 +188,7 @@ export function stopHoldingBack(context: StrongContext, key: string): void {
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)
-  const leftMs = run.retries.aliveMs + holdBackTrips * tripMs - timeOf(context)
+  const leftMs = run.retries.aliveMs + holdBackTrips * tripMs - nowMs(context)
   return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
 }
 

@@ -16,9 +16,9 @@
 
 import { failed, type Outcome, unknown } from '../../../core/base/outcome'
 import { votersOf } from '../../../protocol/base/members'
-import { cancelTimer, reply, setTimer } from '../../../protocol/kernel/effects'
+import { cancelTimer, nowMs, reply, setTimer } from '../../../protocol/kernel/effects'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
-import { hasVote, runOf, timeOf, withoutRun, withRun } from '../../membership/operations'
+import { hasVote, runOf, withoutRun, withRun } from '../../membership/operations'
 import { answerWaitMs, reachedAmong } from '../../membership/round-trips'
 import { sendNow } from '../../membership/send-window'
 import { LogTail } from '../../row-log/row-log'
@@ -77,14 +77,14 @@ export function begin(context: StrongContext, settings: StrongSettings, call: Wa
     finish(context, settings, call, late.outcome)
     return
   }
-  const nowMs = timeOf(context)
+  const now = nowMs(context)
   const progress: CallProgress = {
     id,
     request,
     attempt,
     open,
-    since: call.since ?? (nowMs - aliveMs < placeMs ? place : undefined),
-    startMs: nowMs,
+    since: call.since ?? (now - aliveMs < placeMs ? place : undefined),
+    startMs: now,
     ask: undefined,
     ...firstGuess(context, request),
     made: nothing,
@@ -93,7 +93,7 @@ export function begin(context: StrongContext, settings: StrongSettings, call: Wa
     fetches: 0,
     refusedBy: [],
     reason: undefined,
-    aliveMs: nowMs,
+    aliveMs: now,
     misses: 0,
   }
   askNext(context, settings, progress, undefined)
@@ -107,7 +107,7 @@ export function askNext(
   wanted: string | undefined,
 ): void {
   const { id: operation, attempt, request, since } = call
-  const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), timeOf(context))
+  const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), nowMs(context))
   const turnMs = call.answers === 0 ? 0 : answerWaitMs(context, wanted === undefined ? [] : [wanted])
   const isBlind = call.answers === 0 && call.whole === nothing
   const canWrite = run !== undefined && since !== undefined && !(isBlind && hasLongPatch(run.entries))

@@ -8,10 +8,10 @@
 
 import { type OperationId, type Outcome, ok, unknown } from '../../../core/base/outcome'
 import { votersOf } from '../../../protocol/base/members'
-import { reply, setTimer } from '../../../protocol/kernel/effects'
+import { nowMs, reply, setTimer } from '../../../protocol/kernel/effects'
 import type { NodeReply, RequestEvent } from '../../../protocol/kernel/node-event'
 import { isLineBusy } from '../../membership/in-transit'
-import { admissionProblem, countRun, isVoter, newAttempt, runOf, timeOf } from '../../membership/operations'
+import { admissionProblem, countRun, isVoter, newAttempt, runOf } from '../../membership/operations'
 import { giveUpAtMs, isReached } from '../../membership/round-trips'
 import { receiveInWindow } from '../../membership/send-window'
 import { versionsKnownTo, withShortLogs } from '../register/field-data'
@@ -142,10 +142,10 @@ export function receiveForCall(
     if (message.kind === 'rows answer') keepLateAnswer(context, settings, message)
     return
   }
-  const nowMs = timeOf(context)
+  const now = nowMs(context)
   switch (message.kind) {
     case 'queued':
-      if (from === call.to) wait(context, settings, { ...call, aliveMs: nowMs, queuedMs: nowMs, misses: 0 })
+      if (from === call.to) wait(context, settings, { ...call, aliveMs: now, queuedMs: now, misses: 0 })
       return
     case 'denied':
       finish(context, settings, call, failureOf(withCopyAnswered(call), message.reason))
@@ -178,7 +178,7 @@ function receiveAnswer(
     receiveRefusal(context, settings, verdict.is === 'open' ? before : withCopyAnswered(before), from, verdict.reason)
     return
   }
-  const call = { ...withCopyAnswered(before), aliveMs: timeOf(context) }
+  const call = { ...withCopyAnswered(before), aliveMs: nowMs(context) }
   setCopy(context, key, { place, aliveMs: call.aliveMs })
   switch (verdict.is) {
     case 'done':
@@ -266,7 +266,7 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
   const before = runOf(callsOf(context), attempt)
   if (before === undefined || before.state === 'waiting') return
   if (isLineBusy(context, before.to)) {
-    wait(context, settings, { ...before, aliveMs: timeOf(context) })
+    wait(context, settings, { ...before, aliveMs: nowMs(context) })
     return
   }
   const call = setCall(context, { ...before, misses: before.misses + 1 })
@@ -282,8 +282,7 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
 }
 
 const isOverdue = (context: StrongContext, { request, aliveMs }: StartedCall): boolean =>
-  request.otherwise !== 'queue' &&
-  timeOf(context) >= giveUpAtMs(context, votersOf(context.members), 1, aliveMs, request)
+  request.otherwise !== 'queue' && nowMs(context) >= giveUpAtMs(context, votersOf(context.members), 1, aliveMs, request)
 
 /** A connection has opened or closed, or the members have changed. Operations without a member ask one soon. */
 export function findMembers(context: StrongContext, peer?: string): void {
@@ -291,7 +290,7 @@ export function findMembers(context: StrongContext, peer?: string): void {
   const isUsable = (member: string): boolean => member !== peer && isVoter(context, member) && !needsProposer(context)
   for (const call of callsOf(context)) {
     if (call.state === 'waiting' || (call.state === 'asking' && isUsable(call.to))) continue
-    setCall(context, { ...paused(call), misses: 0, aliveMs: hasNewMember ? timeOf(context) : call.aliveMs })
+    setCall(context, { ...paused(call), misses: 0, aliveMs: hasNewMember ? nowMs(context) : call.aliveMs })
     // Not in this step: a new connection takes messages only after it.
     setTimer(context, timerOf(call), 0)
   }

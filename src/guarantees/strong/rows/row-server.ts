@@ -9,12 +9,12 @@
 import { admit, afterUnevenRound, allowedMs, newPace } from '../../../core/base/admission'
 import { isHidden } from '../../../protocol/base/field-set'
 import { votersOf } from '../../../protocol/base/members'
-import { send, setTimer } from '../../../protocol/kernel/effects'
+import { nowMs, send, setTimer } from '../../../protocol/kernel/effects'
 import { hiddenFor } from '../../../protocol/state/partial-state'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import { majorityOf } from '../../../quorum/systems/standard'
 import { isLineBusy } from '../../membership/in-transit'
-import { deny, hasVote, timeOf } from '../../membership/operations'
+import { deny, hasVote } from '../../membership/operations'
 import { sendMembers } from '../../membership/part'
 import { reachedAmong } from '../../membership/round-trips'
 import { isReadOnly } from '../clients/permissions'
@@ -115,7 +115,7 @@ function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: 
     uses,
     write: ask.write,
     from,
-    sinceMs: timeOf(context),
+    sinceMs: nowMs(context),
     deadlineAtMs: deadlineOf(context, ask),
   }
   const isCopy = (each: RowRequest): boolean => repeats(from, name, each)
@@ -144,7 +144,7 @@ const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean 
 
 /** A turn on single rows also covers the time that they travel. One on a whole map would hold up every writer. */
 const isLasting = (context: StrongContext, { from, uses, untilMs }: Turn): boolean =>
-  untilMs > timeOf(context) || (isLineBusy(context, from) && uses.every(({ keys }) => keys !== undefined))
+  untilMs > nowMs(context) || (isLineBusy(context, from) && uses.every(({ keys }) => keys !== undefined))
 
 /** Starts a round for the waiting requests, unless one is running. */
 function startBatch(context: StrongContext & WithRowGuard, settings: StrongSettings, key: string): void {
@@ -153,7 +153,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   scheduleCheck(context, key)
   if (queue.batch.length > 0) return
   const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
-  const startMs = timeOf(context)
+  const startMs = nowMs(context)
   const ready = queue.waiting.filter(({ pausedUntilMs = startMs }) => pausedUntilMs <= startMs)
   const first = ready.filter(hasTurn)
   const turns = queue.turns.filter(turn => isLasting(context, turn) && !first.some(each => each.from === turn.from))
@@ -225,15 +225,15 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     else {
       const data = rowGuard ? rowGuard.dataFor(context, served, request, value) : dataFor(served, uses, value)
       if (data === undefined) {
-        again.push({ ...request, pausedUntilMs: timeOf(context) + checkMs })
+        again.push({ ...request, pausedUntilMs: nowMs(context) + checkMs })
         continue
       }
-      if (wantsTurn) turns = [...turns, { from, attempt: name.attempt, uses, untilMs: timeOf(context) + turnMs }]
+      if (wantsTurn) turns = [...turns, { from, attempt: name.attempt, uses, untilMs: nowMs(context) + turnMs }]
       answer(context, request, data, places, version)
     }
   }
   const load = Math.max(1, batch.filter(each => each.write).length)
-  const round = { tookMs: timeOf(context) - startMs, load, allowedMs: Math.max(roundMsMin, allowedMs(batch)) }
+  const round = { tookMs: nowMs(context) - startMs, load, allowedMs: Math.max(roundMsMin, allowedMs(batch)) }
   const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)
   setQueue(context, key, {
     waiting: [...again.filter(isWanted), ...waiting],
@@ -300,10 +300,10 @@ function checkRows(context: StrongContext, settings: StrongSettings, key: string
     run => run.key === key && Math.max(run.retries.misses, run.state.attempts - run.state.conflicts) > 2,
   )
   const lacksMajority = settings.isReliable && reachedAmong(context, voters).length < majorityOf(voters.length)
-  if (isStuck || lacksMajority || timeOf(context) - noticeMs < checkMs - sweepMs) return
-  setQueue(context, key, { noticeMs: timeOf(context) })
+  if (isStuck || lacksMajority || nowMs(context) - noticeMs < checkMs - sweepMs) return
+  setQueue(context, key, { noticeMs: nowMs(context) })
   for (const { from, name, sinceMs } of [...waiting, ...batch])
-    if (timeOf(context) - sinceMs >= checkMs / 2) signal(context, from, 'queued', name)
+    if (nowMs(context) - sinceMs >= checkMs / 2) signal(context, from, 'queued', name)
 }
 
 /**

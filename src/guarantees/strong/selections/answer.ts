@@ -1,8 +1,9 @@
 /** Answers a client's reads with selections. */
 
+import { nowMs } from '../../../protocol/kernel/effects'
 import { cutText, filterOf } from '../../../protocol/selection/filter'
 import { prepareFilter } from '../../../protocol/selection/selection'
-import { connectionOf, deny, timeOf } from '../../membership/operations'
+import { connectionOf, deny } from '../../membership/operations'
 import { addPin, pinnedBytesMin, pinnedFor } from '../../membership/pins'
 import { withState } from '../../row-log/patch'
 import { LogTail } from '../../row-log/row-log'
@@ -93,7 +94,7 @@ function prepare(context: SelectionContext, request: RowRequest, use: FieldUse):
   const { key, from, sinceMs } = request
   const { name, keys, digest } = use
   const { filters, selections } = clientOf(context, key, from)
-  const canWait = timeOf(context) - sinceMs < waitMsMax
+  const canWait = nowMs(context) - sinceMs < waitMsMax
   if (!selections.has(name)) {
     const { selector, version } = context.selected.get(key) as SelectedRegister
     const field = mapOf(name)

@@ -1,10 +1,10 @@
 /** Lets a client keep the rows that it holds already: after a reconnect, at another member, or with another limit. */
 
 import { knowsTransfers } from '../../../protocol/base/traffic'
-import { send } from '../../../protocol/kernel/effects'
+import { nowMs, send } from '../../../protocol/kernel/effects'
 import { lastValueOf } from '../../live/last-values'
 import { isLineBusy } from '../../membership/in-transit'
-import { connectionOf, timeOf } from '../../membership/operations'
+import { connectionOf } from '../../membership/operations'
 import { answerWaitMs } from '../../membership/round-trips'
 import {
   decoded,
@@ -69,15 +69,14 @@ export function findHeldRows(
   const own = selections.get(name)
   if (own === undefined || id === 0 || own.id === id) return 'done'
   const { rows, comparison, selection } = own
-  if (comparison?.id === id)
-    return timeOf(context) < comparison.untilMs || isLineBusy(context, from) ? 'asking' : 'done'
+  if (comparison?.id === id) return nowMs(context) < comparison.untilMs || isLineBusy(context, from) ? 'asking' : 'done'
   const { info } = selection.set
   const isHeld = (other: SelectedRows): boolean => other.id === id && other.selection.set.info === info
   const known = [...selections.values()].find(isHeld)
   if (known !== undefined) setSelection(context, key, from, name, { ...own, id, sent: known.sent })
   if (known !== undefined || rows.size < comparedRowsMin || !knowsTransfers(connectionOf(context, from))) return 'done'
   const hashed = bucketHashes(info.shownType, rows, request.name.attempt)
-  const untilMs = timeOf(context) + compareMs + answerWaitMs(context, [from])
+  const untilMs = nowMs(context) + compareMs + answerWaitMs(context, [from])
   const layout = layoutHash(info.shownType)
   setSelection(context, key, from, name, { ...own, comparison: { ...hashed, id, rows, untilMs } })
   send<SelectionMessage>(context, from, { to: selectionsPart, kind: 'compare', key, name, id, layout, ...hashed })
