@@ -56,125 +56,147 @@ interface KeptRows {
 
 export const keptRowsOf: (context: StoreContext) => KeptRows = /* @__PURE__ */ memoByIdentity(makeKeptRows)
 
-function makeKeptRows(context: StoreContext): KeptRows {
-  const maps = new Map<string, LoadedMap>()
-  const subscriptions = new Set<{ readonly filter: Filter }>()
+interface KeptState {
+  readonly context: StoreContext
+  readonly maps: Map<string, LoadedMap>
+  readonly subscriptions: Set<{ readonly filter: Filter }>
   /** By the names of the selections. */
-  const all = new Map<string, Held>()
-  let refusals = new Map<string, string>()
-  let hadOldMember = false
-  /** Each pending window asks for this after every event. */
-  let cached: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
-  const sourceOf = (filter: Filter): Filter => (hadOldMember ? basicOf(filter) : filter)
+  readonly held: Map<string, Held>
+  /** By the ids of the filters. */
+  refusals: ReadonlyMap<string, string>
+  hadOldMember: boolean
+  /** The cache of `longestLike`, which each pending window calls after every event. */
+  longest: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
+}
 
-  function loadedNames(): readonly string[] {
-    return [...all].flatMap(([name, { isLoaded }]) => (isLoaded ? name : []))
+function makeKeptRows(context: StoreContext): KeptRows {
+  const kept: KeptState = {
+    context,
+    maps: new Map(),
+    subscriptions: new Set(),
+    held: new Map(),
+    refusals: new Map(),
+    hadOldMember: false,
+    longest: undefined,
   }
-
-  function ownFilters(): RowsState['own'] {
-    return context.state<WithRows>().rows.own
-  }
-
-  /** Without a connection, the answer stays as it was. */
-  function hasOldMember(): boolean {
-    const state = context.state()
-    const connections = votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
-    return connections.length === 0 ? hadOldMember : !connections.every(knowsTransfers)
-  }
-
-  function addSubscribers(filter: Filter, count: 1 | -1): void {
-    const request: RowsRequest = { kind: 'rows', counts: [[filter, count]] }
-    if (!context.isClosed) context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
-  }
-
-  /** Returns the filters to load by name, in order of precedence. A new filter displaces only unused ones. */
-  function demanded(): Map<string, Filter> {
-    const used = Array.from(subscriptions, ({ filter }) => sourceOf(filter))
-    const running = used.filter(filter => all.has(selectionName(filter)))
-    const demand = new Map([...running, ...used].map(filter => [selectionName(filter), filter]))
-    const kept = [...ownFilters().values()].filter(({ filter }) => maps.has(filter.field))
-    const longest = longestByList(loadedNames())
-    for (const { filter } of kept.reverse()) {
-      const source = sourceOf(filter)
-      const name = selectionName(source)
-      // Each "load more" leaves a window behind that the next one contains.
-      if (!demand.has(name) && !(limitIn(longest.get(listIn(name)) ?? '') > limitIn(name))) demand.set(name, source)
-    }
-    return demand
-  }
-
-  /** Starts and stops live values. Returns true if it has done either. */
-  function update(): boolean {
-    if (context.isClosed) return false
-    hadOldMember = hasOldMember()
-    cached = undefined
-    const demand = demanded()
-    const byRegister = new Map<string, Filter[]>()
-    for (const filter of demand.values()) getOrAdd(byRegister, mapOf(filter).key, () => []).push(filter)
-    refusals = new Map([...byRegister.values()].flatMap(filters => [...refusalsInRegister(filters)]))
-    for (const [name, { id }] of demand) if (refusals.has(id)) demand.delete(name)
-    const ended = [...all].filter(([name]) => !demand.has(name))
-    const added = [...demand].filter(([name]) => !all.has(name))
-    if (ended.length + added.length === 0) return false
-    // The store may have started another node since the last call.
-    const request: SelectRequest = { to: selectionsPart, kind: 'select' }
-    context.currentNode().shell.request(request)
-    // These come first, because members apply the same limits.
-    for (const [name, { stop }] of ended) {
-      all.delete(name)
-      stop()
-    }
-    for (const [name, filter] of added) hold(name, filter)
-    return true
-  }
-
-  function updateAndNotify(): void {
-    if (update()) soon(() => context.watchers.notify())
-  }
-
-  function mapOf({ field }: Filter): LoadedMap {
-    return maps.get(field) as LoadedMap
-  }
-
-  function hold(name: string, filter: Filter): void {
-    const live = mapOf(filter).make(name, filter)
-    const stop = live.subscribe(({ kind, reason }) => {
-      if (held.isLoaded || kind === 'pending' || reason !== undefined) return
-      held.isLoaded = true
-      if (filter.limit !== undefined) updateAndNotify()
-    })
-    const held: Held = { live, stop, isLoaded: false }
-    all.set(name, held)
-  }
-
-  context.watchers.watch(ownFilters).subscribe(updateAndNotify)
-  context.watchers.watch(hasOldMember).subscribe(updateAndNotify)
+  const onChange = (): void => updateAndNotify(kept)
+  context.watchers.watch(() => ownFilters(context)).subscribe(onChange)
+  context.watchers.watch(() => hasOldMember(kept)).subscribe(onChange)
   return {
     addMap(map) {
-      maps.set(map.name, map)
-      update()
+      kept.maps.set(map.name, map)
+      update(kept)
     },
-    subscribe(map, filter) {
-      const subscription = { filter }
-      maps.set(map.name, map)
-      subscriptions.add(subscription)
-      update()
-      addSubscribers(filter, 1)
-      return () => {
-        subscriptions.delete(subscription)
-        addSubscribers(filter, -1)
-      }
-    },
-    sourceOf,
-    heldValue: name => all.get(name)?.live.value,
-    refusalOf: ({ id }) => refusals.get(id),
-    longestLike(name) {
-      const { lastValues } = context.state<WithLastValues>()
-      if (cached?.lastValues !== lastValues)
-        cached = { lastValues, byList: longestByList([...loadedNames(), ...lastValues.keys()]) }
-      return cached.byList.get(listIn(name))
-    },
+    subscribe: (map, filter) => subscribe(kept, map, filter),
+    sourceOf: filter => sourceOf(kept, filter),
+    heldValue: name => kept.held.get(name)?.live.value,
+    refusalOf: ({ id }) => kept.refusals.get(id),
+    longestLike: name => longestLike(kept, name),
   }
+}
+
+function subscribe(kept: KeptState, map: LoadedMap, filter: Filter): () => void {
+  const subscription = { filter }
+  kept.maps.set(map.name, map)
+  kept.subscriptions.add(subscription)
+  update(kept)
+  addSubscribers(kept.context, filter, 1)
+  return () => {
+    kept.subscriptions.delete(subscription)
+    addSubscribers(kept.context, filter, -1)
+  }
+}
+
+function addSubscribers(context: StoreContext, filter: Filter, count: 1 | -1): void {
+  const request: RowsRequest = { kind: 'rows', counts: [[filter, count]] }
+  if (!context.isClosed) context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
+}
+
+function updateAndNotify(kept: KeptState): void {
+  if (update(kept)) soon(() => kept.context.watchers.notify())
+}
+
+/** Starts and stops live values. Returns true if it has done either. */
+function update(kept: KeptState): boolean {
+  const { context, held } = kept
+  if (context.isClosed) return false
+  kept.hadOldMember = hasOldMember(kept)
+  kept.longest = undefined
+  const demand = demanded(kept)
+  kept.refusals = refusalsAmong(kept, demand.values())
+  for (const [name, { id }] of demand) if (kept.refusals.has(id)) demand.delete(name)
+  const ended = [...held].filter(([name]) => !demand.has(name))
+  const added = [...demand].filter(([name]) => !held.has(name))
+  if (ended.length + added.length === 0) return false
+  // The store may have started another node since the last call.
+  const request: SelectRequest = { to: selectionsPart, kind: 'select' }
+  context.currentNode().shell.request(request)
+  // These come first, because members apply the same limits.
+  for (const [name, { stop }] of ended) {
+    held.delete(name)
+    stop()
+  }
+  for (const [name, filter] of added) hold(kept, name, filter)
+  return true
+}
+
+/** Returns the filters to load by name, in order of precedence. A new filter displaces only unused ones. */
+function demanded(kept: KeptState): Map<string, Filter> {
+  const used = Array.from(kept.subscriptions, ({ filter }) => sourceOf(kept, filter))
+  const running = used.filter(filter => kept.held.has(selectionName(filter)))
+  const demand = new Map([...running, ...used].map(filter => [selectionName(filter), filter]))
+  const own = [...ownFilters(kept.context).values()].filter(({ filter }) => kept.maps.has(filter.field))
+  const longest = longestByList(loadedNames(kept))
+  for (const { filter } of own.reverse()) {
+    const source = sourceOf(kept, filter)
+    const name = selectionName(source)
+    // Each "load more" leaves a window behind that the next one contains.
+    const isContained = limitIn(longest.get(listIn(name)) ?? '') > limitIn(name)
+    if (!demand.has(name) && !isContained) demand.set(name, source)
+  }
+  return demand
+}
+
+/** Returns the reasons why some filters exceed the limits of their register, by their ids. */
+function refusalsAmong(kept: KeptState, filters: Iterable<Filter>): ReadonlyMap<string, string> {
+  const byRegister = new Map<string, Filter[]>()
+  for (const filter of filters) getOrAdd(byRegister, mapOf(kept, filter).key, () => []).push(filter)
+  return new Map([...byRegister.values()].flatMap(each => [...refusalsInRegister(each)]))
+}
+
+function hold(kept: KeptState, name: string, filter: Filter): void {
+  const live = mapOf(kept, filter).make(name, filter)
+  const stop = live.subscribe(({ kind, reason }) => {
+    if (held.isLoaded || kind === 'pending' || reason !== undefined) return
+    held.isLoaded = true
+    if (filter.limit !== undefined) updateAndNotify(kept)
+  })
+  const held: Held = { live, stop, isLoaded: false }
+  kept.held.set(name, held)
+}
+
+function longestLike(kept: KeptState, name: string): string | undefined {
+  const { lastValues } = kept.context.state<WithLastValues>()
+  if (kept.longest?.lastValues !== lastValues)
+    kept.longest = { lastValues, byList: longestByList([...loadedNames(kept), ...lastValues.keys()]) }
+  return kept.longest.byList.get(listIn(name))
+}
+
+/** Without a connection, the answer stays as it was. */
+function hasOldMember({ context, hadOldMember }: KeptState): boolean {
+  const state = context.state()
+  const connections = votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
+  return connections.length === 0 ? hadOldMember : !connections.every(knowsTransfers)
+}
+
+const sourceOf = ({ hadOldMember }: KeptState, filter: Filter): Filter => (hadOldMember ? basicOf(filter) : filter)
+
+const mapOf = ({ maps }: KeptState, { field }: Filter): LoadedMap => maps.get(field) as LoadedMap
+
+const ownFilters = (context: StoreContext): RowsState['own'] => context.state<WithRows>().rows.own
+
+function loadedNames({ held }: KeptState): readonly string[] {
+  return [...held].flatMap(([name, { isLoaded }]) => (isLoaded ? name : []))
 }
 
 /** The rows that a store has for a filter. While `kind` is `pending`, they may be those of a shorter window. */

@@ -1,10 +1,10 @@
 /** Starts the operations of strong fields on the members or the engine, for one call or for several. */
 
 import { memoByIdentity } from '../../../core/base/memo'
-import { failed, type OperationId, ok, unknown } from '../../../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, unknown } from '../../../core/base/outcome'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
 import { askMembers, checksEachChange, startOnNode } from '../../../runtime/ask-members'
-import type { Attempt, Protocol, Reply, Started } from '../../../runtime/calls/round'
+import type { Attempt, Combined, Protocol, Reply, Share, Started } from '../../../runtime/calls/round'
 import { type SharedCall, sharedCallOf } from '../../../runtime/calls/shared-ids'
 import type { StoreContext } from '../../../runtime/context'
 import { type Field, fieldsWith, type Plan } from '../../../runtime/plan'
@@ -79,133 +79,157 @@ export function ask(
 
 const strongProtocol: (context: StoreContext) => Protocol<FieldRequest> = /* @__PURE__ */ memoByIdentity(protocolOf)
 
-function protocolOf(context: StoreContext): Protocol<FieldRequest> {
+/** The state that a store keeps between its rounds. */
+interface Rounds {
+  readonly context: StoreContext
   /** The position of each register in its last reply. */
-  const places = new Map<string, number>()
-  const unresolved = new Map<OperationId, Unresolved>()
+  readonly places: Map<string, number>
+  readonly unresolved: Map<OperationId, Unresolved>
+}
 
-  function run(request: FieldRequest, attempt: Attempt): Started {
-    const kind = { isRead: request.kind === 'read', isQueued: request.otherwise === 'queue' }
-    const started = context.strong?.start(request, attempt) ?? startOnNode(context, request, attempt, kind)
-    started.outcome
-      .then(reply => reply.kind === 'ok' && 'place' in reply.value && places.set(request.key, reply.value.place))
-      .catch(context.onError)
-    return started
-  }
-
-  /**
-   * Retries one call of a shared operation. That operation is settled first, so the call either has its result from
-   * there, or can only be applied under its own id.
-   */
-  function resume(request: FieldRequest, attempt: Attempt, { shared, index, alone }: SharedCall): Started {
-    const operation = attempt.operation as OperationId
-    let current: Started | undefined
-    let stopped: Reply | undefined
-    async function step(next: FieldRequest, id: OperationId | undefined): Promise<Reply> {
-      if (stopped !== undefined) return stopped
-      current = run(next, { ...attempt, operation: id, isRetry: id !== undefined })
-      return current.outcome
-    }
-    async function steps(): Promise<Reply> {
-      const record = unresolved.get(shared)?.agreed ?? (await settle(request, shared, step))
-      if (typeof record === 'string') return failed(record)
-      const [number, since, ...results] = record
-      const result = index < results.length && results[index]
-      if (result === false) return step({ ...request, since }, alone)
-      if (result !== true) return ok({ kind: 'updated', result, version: 0 })
-      const remembered = unresolved.get(shared)?.runs[number]?.replies[index]
-      return remembered === undefined ? failed(resultDropped) : ok(remembered)
-    }
-    return {
-      operation,
-      outcome: steps().then(reply => (reply.kind === 'ok' ? reply : unknown(operation, reply.reason))),
-      stop(reason) {
-        stopped = unknown(operation, reason)
-        current?.stop(reason)
-        return stopped
-      },
-    }
-  }
-
-  /**
-   * Resolves to the stored result of a shared operation, or to the reason why it is not known. It retries the operation
-   * without any calls, so the original can no longer take effect afterwards.
-   */
-  async function settle(
-    request: FieldRequest,
-    shared: OperationId,
-    step: (request: FieldRequest, id: OperationId | undefined) => Promise<Reply>,
-  ): Promise<SharedRecord | string> {
-    const known = unresolved.get(shared) ?? { since: 0, runs: [] }
-    const keeping = (result: unknown): FieldRequest => ({
-      ...request,
-      kind: 'update',
-      change: data => ({ data, result }),
-    })
-    // This finds the register's position. A read would load a whole map.
-    const located = await step(keeping(null), undefined)
-    if (located.kind !== 'ok') return located.reason
-    // Members do not record the empty change of a client that may not write. Only a result that outlasts its own
-    // attempt is certainly stored.
-    const mark = -1 - context.random()
-    for (const own of [mark, mark - 1]) {
-      const reply = await step({ ...keeping([own, places.get(request.key) ?? 0]), since: known.since }, shared)
-      if (reply.kind !== 'ok') return reply.reason
-      const agreed = recordIn(reply.value, known.runs)
-      if (agreed === undefined) return recordDropped
-      if (agreed[0] === own) continue
-      capSize(unresolved.set(shared, { ...known, agreed }), unresolvedMax)
-      return agreed
-    }
-    return 'This store may not change the field. Retry on a store that may.'
-  }
-
+function protocolOf(context: StoreContext): Protocol<FieldRequest> {
+  const rounds: Rounds = { context, places: new Map(), unresolved: new Map() }
   return {
     start(request, attempt) {
       const call = request.kind === 'update' && attempt.operation && sharedCallOf(attempt.operation)
-      return call ? resume(request, attempt, call) : run(request, attempt)
+      return call ? resume(rounds, request, attempt, call) : run(rounds, request, attempt)
     },
     isSameRead: hasSameRows,
-    canCombine(first, next) {
-      if (context.strong !== undefined || hasVote(context.state())) return true
-      if (checksEachChange(context)) return false
-      // A client's read, or a second field, would make its changes depend on the whole map.
-      const isOfRows = next.kind === 'update' && hasSameRows(first, next)
-      return first.kind === 'update' && (first.rows === undefined || isOfRows)
-    },
-    combine(shares, attempt) {
-      const requests = shares.map(share => share.request)
-      const first = requests[0] as FieldRequest
-      const steps = shares.map(({ request, enter }) => ({
-        change: request.kind === 'update' ? request.change : undefined,
-        enter,
-      }))
-      const known: Unresolved = { since: places.get(first.key) ?? 0, runs: [] }
-      capSize(unresolved.set(attempt.operation, known), unresolvedMax)
-      const change: RegisterChange = (...found) => {
-        const { data, ...made } = runShared(steps, [known.runs.length, known.since], ...found)
-        known.runs.push(made)
-        return { data, result: made.record, isCombined: true }
-      }
-      const rows = first.rows && {
-        ...first.rows,
-        fields: [...new Set(requests.flatMap(each => each.rows?.fields ?? []))],
-      }
-      return {
-        ...run({ ...first, kind: 'update', change, rows, since: known.since }, attempt),
-        bytesIn: () => known.runs.at(-1)?.bytes ?? 0,
-        split(reply, isComplete) {
-          if (isComplete) unresolved.delete(attempt.operation)
-          const record = recordIn(reply, known.runs)
-          if (record === undefined)
-            return shares.map(({ id, request }) => (request.kind === 'read' ? undefined : unknown(id, recordDropped)))
-          // If a retry on another store has settled the operation, it has no run of this one.
-          const applied = known.runs[record[0]]?.replies
-          return shares.map((_, index) => applied?.[index] && ok(applied[index]))
-        },
-      }
+    canCombine: (first, next) => canCombine(context, first, next),
+    combine: (shares, attempt) => combine(rounds, shares, attempt),
+  }
+}
+
+function run({ context, places }: Rounds, request: FieldRequest, attempt: Attempt): Started {
+  const kind = { isRead: request.kind === 'read', isQueued: request.otherwise === 'queue' }
+  const started = context.strong?.start(request, attempt) ?? startOnNode(context, request, attempt, kind)
+  started.outcome
+    .then(reply => reply.kind === 'ok' && 'place' in reply.value && places.set(request.key, reply.value.place))
+    .catch(context.onError)
+  return started
+}
+
+function canCombine(context: StoreContext, first: FieldRequest, next: FieldRequest): boolean {
+  if (context.strong !== undefined || hasVote(context.state())) return true
+  if (checksEachChange(context)) return false
+  // A client's read, or a second field, would make its changes depend on the whole map.
+  const isOfRows = next.kind === 'update' && hasSameRows(first, next)
+  return first.kind === 'update' && (first.rows === undefined || isOfRows)
+}
+
+/** Runs several calls as one shared operation. */
+function combine(
+  rounds: Rounds,
+  shares: readonly Share<FieldRequest>[],
+  attempt: Attempt & { readonly operation: OperationId },
+): Combined {
+  const { places, unresolved } = rounds
+  const requests = shares.map(share => share.request)
+  const first = requests[0] as FieldRequest
+  const steps = shares.map(({ request, enter }) => ({
+    change: request.kind === 'update' ? request.change : undefined,
+    enter,
+  }))
+  const known: Unresolved = { since: places.get(first.key) ?? 0, runs: [] }
+  capSize(unresolved.set(attempt.operation, known), unresolvedMax)
+  const change: RegisterChange = (...found) => {
+    const { data, ...made } = runShared(steps, [known.runs.length, known.since], ...found)
+    known.runs.push(made)
+    return { data, result: made.record, isCombined: true }
+  }
+  const rows = first.rows && {
+    ...first.rows,
+    fields: [...new Set(requests.flatMap(each => each.rows?.fields ?? []))],
+  }
+  return {
+    ...run(rounds, { ...first, kind: 'update', change, rows, since: known.since }, attempt),
+    bytesIn: () => known.runs.at(-1)?.bytes ?? 0,
+    split(reply, isComplete) {
+      if (isComplete) unresolved.delete(attempt.operation)
+      const record = recordIn(reply, known.runs)
+      if (record === undefined)
+        return shares.map(({ id, request }) => (request.kind === 'read' ? undefined : unknown(id, recordDropped)))
+      // If a retry on another store has settled the operation, it has no run of this one.
+      const applied = known.runs[record[0]]?.replies
+      return shares.map((_, index) => applied?.[index] && ok(applied[index]))
     },
   }
+}
+
+/** Runs one operation of a retry. Without `id`, it is a new operation. */
+type RetryStep = (request: FieldRequest, id: OperationId | undefined) => Promise<Reply>
+
+/** Retries one call of a shared operation. That takes several operations, and stopping it ends the current one. */
+function resume(rounds: Rounds, request: FieldRequest, attempt: Attempt, call: SharedCall): Started {
+  const operation = attempt.operation as OperationId
+  let current: Started | undefined
+  let stopped: Reply | undefined
+  const step: RetryStep = async (next, id) => {
+    if (stopped !== undefined) return stopped
+    current = run(rounds, next, { ...attempt, operation: id, isRetry: id !== undefined })
+    return current.outcome
+  }
+  const retried = retryCall(rounds, request, call, step)
+  return {
+    operation,
+    outcome: retried.then(reply => (reply.kind === 'ok' ? reply : unknown(operation, reply.reason))),
+    stop(reason) {
+      stopped = unknown(operation, reason)
+      current?.stop(reason)
+      return stopped
+    },
+  }
+}
+
+/**
+ * Settles the shared operation first, so the call either has its result from there, or can only be applied under its
+ * own id.
+ */
+async function retryCall(rounds: Rounds, request: FieldRequest, call: SharedCall, step: RetryStep): Promise<Reply> {
+  const { shared, index, alone } = call
+  const agreed = rounds.unresolved.get(shared)?.agreed
+  const settled = agreed === undefined ? await settle(rounds, request, shared, step) : ok(agreed)
+  if (settled.kind !== 'ok') return settled
+  const [number, since, ...results] = settled.value
+  const result = index < results.length && results[index]
+  if (result === false) return step({ ...request, since }, alone)
+  if (result !== true) return ok({ kind: 'updated', result, version: 0 })
+  const remembered = rounds.unresolved.get(shared)?.runs[number]?.replies[index]
+  return remembered === undefined ? failed(resultDropped) : ok(remembered)
+}
+
+/**
+ * Resolves to the stored result of a shared operation, or fails with the reason why it is not known. It retries the
+ * operation without any calls, so the original can no longer take effect afterwards.
+ */
+async function settle(
+  { context, places, unresolved }: Rounds,
+  request: FieldRequest,
+  shared: OperationId,
+  step: RetryStep,
+): Promise<Outcome<SharedRecord>> {
+  const known = unresolved.get(shared) ?? { since: 0, runs: [] }
+  const keeping = (result: unknown): FieldRequest => ({
+    ...request,
+    kind: 'update',
+    change: data => ({ data, result }),
+  })
+  // This finds the register's position. A read would load a whole map.
+  const located = await step(keeping(null), undefined)
+  if (located.kind !== 'ok') return failed(located.reason)
+  // Members do not record the empty change of a client that may not write. Only a result that outlasts its own
+  // attempt is certainly stored.
+  const mark = -1 - context.random()
+  for (const own of [mark, mark - 1]) {
+    const reply = await step({ ...keeping([own, places.get(request.key) ?? 0]), since: known.since }, shared)
+    if (reply.kind !== 'ok') return failed(reply.reason)
+    const agreed = recordIn(reply.value, known.runs)
+    if (agreed === undefined) return failed(recordDropped)
+    if (agreed[0] === own) continue
+    capSize(unresolved.set(shared, { ...known, agreed }), unresolvedMax)
+    return ok(agreed)
+  }
+  return failed('This store may not change the field. Retry on a store that may.')
 }
 
 /** Returns undefined if the register has kept only the digest of a result that none of `runs` has. */
