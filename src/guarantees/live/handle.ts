@@ -1,4 +1,4 @@
-/** The live value of a strong or quorum field. It is read again after each sign that it may be outdated. */
+/** The live value of a strong or quorum field. `handle-reads.ts` keeps it up to date. */
 
 import { traced, tracedAsync } from '../../codec/caller-stack'
 import { DecodeError } from '../../codec/format'
@@ -9,14 +9,20 @@ import { isAlone } from '../../protocol/base/members'
 import type { StoreContext } from '../../runtime/context'
 import type { Field } from '../../runtime/plan'
 import type { AskOptions } from '../../runtime/receipt'
-import { repeating } from '../../runtime/timers'
-import { timedOut } from '../../runtime/waiters'
 import type { Subscribe } from '../../runtime/watchers'
 import type { RegisterValue } from '../strong/register/register-value'
-import { type Source, sourceOf } from './handle-sources'
+import {
+  endRead,
+  isStopped,
+  markOf,
+  newReads,
+  problemOf,
+  type Read,
+  type Reads,
+  startReads,
+  stopReads,
+} from './handle-reads'
 import { type KeepRequest, lastValueOf, stampOf, type WithLastValues } from './last-values'
-import type { WithLive } from './part'
-import { expectsValue } from './tab-values'
 
 /** A field's value as entries that can be saved. */
 export interface Saveable<V> {
@@ -42,9 +48,6 @@ function savedValue<V>(data: RegisterValue | undefined, { show }: Saveable<V>): 
     throw error
   }
 }
-
-// Members or an engine send a notice when the data may have changed. Silence proves nothing, so a quiet source is
-// pinged. If it does not answer, the value becomes stale within ten seconds.
 
 /** The last known value of a strong or quorum field. It is up to date only if `kind` is `current`. */
 export type LiveValue<V> =
@@ -82,8 +85,6 @@ export interface LiveHandle<V> {
 /** A handle without its live value. */
 export type Methods<Handle> = Omit<Handle, keyof LiveHandle<unknown>>
 
-type Read<V> = (options: AskOptions) => Promise<Outcome<V>>
-
 /** Call it when a read begins. It returns the function that decodes and saves the entries of that read. */
 type BeginRead<V> = () => (data: RegisterValue) => V
 
@@ -104,14 +105,6 @@ export const followedIn: (context: StoreContext) => Set<Followed> = /* @__PURE__
 )
 
 const noSubscribers = 'The field has no subscribers.'
-const firstNoticeMs = 1000
-/** The pause between two reads while changes keep coming. It doubles with each failure. */
-const pauseMs = 50
-const pauseMsMax = 5000
-/** How many pauses a read waits for another tab's value. With that, the server sends only the difference. */
-const tabPausesMax = 40
-/** How often the deadline of a read doubles after failures. */
-const doublingsMax = 4
 
 const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending' })
 
@@ -184,28 +177,6 @@ function staleCopy<V>(last: LiveValue<V>, reason: string): LiveValue<V> {
   return last.kind === 'pending' ? last : { kind: 'stale', value: last.value, reason }
 }
 
-/** The limit of a read whose data keeps arriving. */
-const transferMsMax = 24 * 60 * 60 * 1000
-
-/** Reads, and gives up after `idleMs` without a transfer. */
-async function readPatiently<V>(
-  { clock }: StoreContext,
-  { isBusy }: Source,
-  read: Read<V>,
-  idleMs: number,
-): Promise<Outcome<V>> {
-  if (isBusy === undefined) return read({ deadline: idleMs })
-  const control = new AbortController()
-  let idleChecks = 0
-  const stop = repeating(clock, idleMs / 4, () => {
-    idleChecks = isBusy() ? 0 : idleChecks + 1
-    if (idleChecks === 4) control.abort()
-  })
-  const outcome = await read({ deadline: transferMsMax, signal: control.signal }).finally(stop)
-  if (outcome.kind === 'ok') return outcome
-  return { ...outcome, reason: outcome.reason.replace(/The signal was aborted[^.]*\./, timedOut(idleMs)) }
-}
-
 interface Follower<V> {
   readonly value: () => LiveValue<V>
   /** Returns why a known value cannot be brought up to date. */
@@ -222,113 +193,42 @@ function follow<V>(
   first: LiveValue<V>,
   shown: () => LiveValue<V>,
 ): Follower<V> {
-  const { clock, watchers } = context
-  const source = sourceOf(context, field)
-  let last: { readonly value: V } | undefined = first.kind === 'pending' ? undefined : first
-  /** The value of `source.mark()` when the last read began, if that read succeeded. */
-  let readAt: string | undefined
-  let triedAt: string | undefined
-  let failure: string | undefined
-  let pageEvents = 0
-  let failures = 0
-  let endedMs = -Infinity
-  let isReading = false
-  let tabPauses = 0
-  let cancel = (): void => {}
-  const mark = (): string => `${context.isClosed} ${pageEvents} ${source.mark()}`
-
   const read: Read<V> = async options => {
     const receive = beginRead()
     return mapOutcome(await readEntries(options), receive)
   }
-
-  function readAfter(ms: number): void {
-    cancel()
-    // The first attempt keeps the process alive, but retries do not.
-    cancel = clock.after(Math.max(0, ms), () => void refresh(), failures === 0)
-  }
-
-  async function refresh(): Promise<void> {
-    if (expectsValue(context.state<WithLive>(), field.name) && tabPauses++ < tabPausesMax) return readAfter(pauseMs)
-    const at = mark()
-    isReading = true
-    // The deadline grows after failures, because a connected source may be slower than measured, as with a slow disk.
-    const deadline = source.readMs() * 2 ** (source.problem() === undefined ? Math.min(failures, doublingsMax) : 0)
-    const outcome = await readPatiently(context, source, read, deadline).catch((error: Error) => failed(error.message))
-    isReading = false
-    if (ends.length === 0) return
-    endRead(at, outcome)
-    watchers.notify()
-  }
-
-  function endRead(at: string, outcome: Outcome<V>): void {
-    cancel()
-    triedAt = at
-    endedMs = clock.monotonicMs()
-    if (outcome.kind === 'ok') {
-      last = outcome
-      readAt = at
-      failure = undefined
-      failures = 0
-    } else {
-      readAt = undefined
-      failure = outcome.reason
-      failures++
-    }
-    if (isReading) return
-    if (mark() !== at) readAfter(pauseMs)
-    else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))
-  }
-
+  const reads = newReads(context, field, read, first.kind === 'pending' ? undefined : first)
   const followed: Followed = {
     field,
     value: shown,
-    isOutdated: () => readAt !== mark(),
-    isUntried: () => triedAt !== mark(),
-    beginRead() {
-      const at = mark()
-      const receive = beginRead()
-      return data => {
-        try {
-          if (ends.length > 0) endRead(at, ok(receive(data)))
-        } catch (error) {
-          endRead(at, failed((error as Error).message))
-        }
-      }
-    },
+    isOutdated: () => reads.readAt !== markOf(reads),
+    isUntried: () => reads.triedAt !== markOf(reads),
+    beginRead: () => beginLinkedRead(reads, beginRead),
   }
   followedIn(context).add(followed)
+  startReads(reads, () => followedIn(context).delete(followed))
+  return { stop: () => stopReads(reads), problem: () => problemOf(reads), value: () => liveValueOf(reads) }
+}
 
-  function stop(): void {
-    cancel()
-    for (const end of ends.splice(0)) end()
+/** Lets a read of several fields count as a read of this one. */
+function beginLinkedRead<V>(reads: Reads<V>, beginRead: BeginRead<V>): (data: RegisterValue) => void {
+  const at = markOf(reads)
+  const receive = beginRead()
+  return data => {
+    try {
+      if (!isStopped(reads)) endRead(reads, at, ok(receive(data)))
+    } catch (error) {
+      endRead(reads, at, failed((error as Error).message))
+    }
   }
+}
 
-  const ends = [
-    source.stop,
-    () => followedIn(context).delete(followed),
-    watchers.watch(mark).subscribe(() => {
-      if (context.isClosed) stop()
-      else if (!isReading) readAfter(endedMs + pauseMs - clock.monotonicMs())
-    }),
-    context.page.subscribe(() => {
-      pageEvents++
-      watchers.notify()
-    }),
-  ]
-  // A read before the first notice would have to be repeated.
-  readAfter(source.problem() === undefined ? 0 : firstNoticeMs)
-  const problem = (): string | undefined => (context.isClosed ? 'The store is closed.' : (source.problem() ?? failure))
-  return {
-    stop,
-    problem,
-    value() {
-      if (last === undefined) return failure === undefined ? pending : { kind: 'pending', reason: failure }
-      const reason = problem()
-      if (reason !== undefined) return { kind: 'stale', value: last.value, reason }
-      return { kind: readAt === mark() ? 'current' : 'stale', value: last.value } as LiveValue<V>
-    },
-  }
+function liveValueOf<V>(reads: Reads<V>): LiveValue<V> {
+  const { last, failure } = reads
+  if (last === undefined) return failure === undefined ? pending : { kind: 'pending', reason: failure }
+  const reason = problemOf(reads)
+  if (reason !== undefined) return { kind: 'stale', value: last.value, reason }
+  return { kind: reads.readAt === markOf(reads) ? 'current' : 'stale', value: last.value } as LiveValue<V>
 }
 
 /** The methods that write run their function later, inside a step of the node. */
