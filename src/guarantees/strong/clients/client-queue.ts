@@ -217,17 +217,23 @@ function yieldToLeader(context: StrongContext, key: string, { made, readers }: R
 function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | undefined {
   const isSilent = (client: QueuedClient) => {
     const known = queue.slow.get(client.from)
-    if (known === undefined || known.tookMs !== undefined) return false
+    if (known?.state !== 'silent') return false
     return nowMs(context) - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
   }
   return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
 
 /** Returns the length of a turn while other clients wait. A slow client gets twice its last turn or its round trip. */
-function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, via }: QueuedClient): number {
-  const usualMs = Math.min(turnMsMax, Math.max(turnMsMin, turnTimes * tookMs))
-  const ownMs = slow.get(from)?.tookMs ?? roundTripMs(context, via ?? from)
+function limitMs(context: StrongContext, queue: ClientQueue, { from, via }: QueuedClient): number {
+  const usualMs = Math.min(turnMsMax, Math.max(turnMsMin, turnTimes * queue.tookMs))
+  const ownMs = slowAnswerMs(queue, from) ?? roundTripMs(context, via ?? from)
   return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
+}
+
+/** Returns how long the last answer of a slow client took. Returns undefined for a silent client, or a quick one. */
+function slowAnswerMs({ slow }: ClientQueue, from: string): number | undefined {
+  const known = slow.get(from)
+  return known?.state === 'answered' ? known.tookMs : undefined
 }
 
 const isTransferring = ({ holder, busyMs }: ClientQueue): boolean => holder !== undefined && busyMs > holder.sinceMs
@@ -236,7 +242,7 @@ const isTransferring = ({ holder, busyMs }: ClientQueue): boolean => holder !== 
 function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient): number {
   const queue = queueOf(context, key)
   const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
-  const neededMs = 2 * (queue.slow.get(holder.from)?.tookMs ?? 0)
+  const neededMs = 2 * (slowAnswerMs(queue, holder.from) ?? 0)
   const transferMs = queue.busyMs - holder.sinceMs + slowTurnMsMax
   if (!isAwaited) return Math.max(slowTurnMsMax, neededMs, transferMs)
   return Math.max(limitMs(context, queue, holder), isTransferring(queue) ? Math.min(neededMs, transferMs) : 0)
@@ -246,11 +252,12 @@ function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient
 export function recordTurnTime(context: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(context, key)
   const late = slow.get(from)
-  const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
+  const silentSinceMs = late?.state === 'silent' ? late.sinceMs : undefined
+  const sinceMs = isTurn ? holder?.sinceMs : silentSinceMs
   if (sinceMs === undefined) return
   const tookMs = nowMs(context) - sinceMs
   if (isTurn) setQueue(context, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
-  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
+  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { state: 'answered', tookMs }) })
 }
 
 /** Ends a turn that has lasted too long. */
@@ -260,7 +267,7 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
   slow.delete(from)
   setQueue(context, key, {
     holder: undefined,
-    slow: capSize(slow.set(from, { sinceMs, tookMs: undefined }), clientsMax),
+    slow: capSize(slow.set(from, { state: 'silent', sinceMs }), clientsMax),
   })
 }
 

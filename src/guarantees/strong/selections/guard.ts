@@ -48,6 +48,7 @@ function hasHiddenRow(version: Version, rule: ReadRule, keys: readonly Scalar[])
 }
 
 const otherSchema = 'This map has a read rule, so it needs the same schema as the server. Update the application.'
+const hiddenRow = 'There is no permission to change this row.'
 
 /** No rows have this hash, so a write that is checked against it always conflicts. */
 const wrongDigest = -1
@@ -65,10 +66,10 @@ export function guardedVerdicts({ members, outbox, selected, life }: Known): typ
     const checked = uses.map(use => {
       const reader = readers?.get(use.name)
       if (isGone) return { ...use, digest: wrongDigest }
-      const digest = reader ? trueDigest(known, served, request, use, reader, state.value) : use.digest
-      if (typeof digest === 'number') return { ...use, digest }
-      problem = digest
-      return { ...use, digest: wrongDigest }
+      if (reader === undefined) return use
+      const found = trueDigest(known, served, request, use, reader, state.value)
+      if (found.kind === 'denied') problem = found.reason
+      return { ...use, digest: found.kind === 'current' ? found.digest : wrongDigest }
     })
 
     const verdict = verdictOn(served, { ...request, uses: checked }, state, writers)
@@ -78,10 +79,13 @@ export function guardedVerdicts({ members, outbox, selected, life }: Known): typ
   }
 }
 
-/**
- * Translates the hash of a client's readable rows into the hash of all rows, if the client is up to date. Returns a
- * reason instead if its write must be denied.
- */
+type TrueDigest =
+  /** The client is up to date. `digest` also covers the rows that it may not read. */
+  | { readonly kind: 'current'; readonly digest: number }
+  | { readonly kind: 'outdated' }
+  | { readonly kind: 'denied'; readonly reason: string }
+
+/** Translates the hash of a client's readable rows into the hash of all rows. */
 function trueDigest(
   known: Known,
   served: Served,
@@ -89,23 +93,24 @@ function trueDigest(
   use: FieldUse,
   reader: ReadRule,
   data: RegisterValue = {},
-): number | string {
+): TrueDigest {
   const version = versionOf(known, served, data)
   const map = version.map(use.name)
-  if (map === undefined) return otherSchema
+  if (map === undefined) return { kind: 'denied', reason: otherSchema }
   const { field, rows } = map
   const { keys, digest } = use
   const readable = new Set(keys && readableKeys(version, reader, keys))
   const isCurrent = keys
     ? digest === digestOfKeys(field, rows, [...readable], name.attempt)
     : hasSelection(known, served, from, use, version)
-  if (!isCurrent) return wrongDigest
+  if (!isCurrent) return { kind: 'outdated' }
   const entry = write && entryIn(write.entries, use.name)
   // A whole value would delete the hidden rows.
-  if (entry !== undefined && !(entry instanceof LogTail)) return otherSchema
+  if (entry !== undefined && !(entry instanceof LogTail)) return { kind: 'denied', reason: otherSchema }
   const unchecked = entry ? keysIn(served, field, entry).filter(key => !readable.has(key)) : []
-  if (hasHiddenRow(version, reader, unchecked)) return 'There is no permission to change this row.'
-  return keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(entryIn(data, use.name))
+  if (hasHiddenRow(version, reader, unchecked)) return { kind: 'denied', reason: hiddenRow }
+  const ofAllRows = keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(entryIn(data, use.name))
+  return { kind: 'current', digest: ofAllRows }
 }
 
 /** Returns true if a client has the rows that it may read of this version of a map. */

@@ -208,8 +208,6 @@ export interface QueuedClient {
   readonly isRead: boolean
   /** True if the client contacts all members and needs a majority of them. They then cannot take turns to lead. */
   readonly asksAll: boolean
-  /** Set if it has kept its turn across a break. It may then have missed the state. */
-  readonly isInterrupted?: true
   /** The time of its arrival, or of the start of its turn. */
   readonly sinceMs: number
   readonly deadlineAtMs: number
@@ -220,24 +218,28 @@ export interface EarlyChange extends QueuedClient {
   readonly asked: CasState<RegisterValue>
 }
 
-/** A peer that has not answered within its turn. */
-export interface SlowClient {
-  /** When that turn began. */
-  readonly sinceMs: number
-  /** How long it took to answer; undefined while it has not. */
-  readonly tookMs: number | undefined
+/** The client that has the turn. */
+interface TurnHolder extends QueuedClient {
+  /** Set if it has kept its turn across a break. It may then have missed the state. */
+  readonly isInterrupted?: true
 }
+
+/** A peer that has not answered within its turn. */
+export type SlowClient =
+  /** It has not answered since. That turn began at `sinceMs`. */
+  | { readonly state: 'silent'; readonly sinceMs: number }
+  /** Its last answer took `tookMs`. */
+  | { readonly state: 'answered'; readonly tookMs: number }
 
 /** Peers that use a register through this member. */
 export interface ClientQueue {
   /** The writers, in the order of their turns. */
   readonly waiting: readonly QueuedClient[]
-  /** The client that has the turn. */
-  readonly holder: QueuedClient | undefined
+  readonly holder: TurnHolder | undefined
   /** When a long message last travelled to or from a holder. */
   readonly busyMs: number
   /** The holder at the last timer tick. */
-  readonly seen: QueuedClient | undefined
+  readonly seen: TurnHolder | undefined
   /**
    * `newest` is `base` with the changes of `made`, and the next change builds on it. Both are undefined until a round
    * has read the register.
