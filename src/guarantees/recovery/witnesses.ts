@@ -14,7 +14,8 @@ import { keysChangedIn } from '../../protocol/kernel/part'
 import type { NodeOptions, NodeState } from '../../protocol/state/node-state'
 import { fieldsIn } from '../../protocol/state/partial-state'
 import type { AskName, NodeMessage } from '../../protocol/wire/node-message'
-import { changeBy, connectionOf, hasVote, sendRefusal } from '../membership/operations'
+import { changeBy, hasVote, sendRefusal } from '../membership/operations'
+import { knowsMarks } from './earlier-releases'
 import { stopFields } from './field-stop'
 import { lose, setLoss } from './loss'
 import {
@@ -103,13 +104,10 @@ function withProof(context: RecoveryContext, mark: Mark): Mark {
   return prover === undefined ? mark : { ...mark, proof: prover.prove(context, mark) }
 }
 
-/**
- * Returns true if a mark must be sent before this message. Clients of earlier releases get none, because they would
- * treat it as a message between members.
- */
+/** Returns true if a mark must be sent before this message. */
 function needsMark(context: RecoveryContext, effect: NodeEffect): effect is Extract<NodeEffect, { kind: 'send' }> {
   if (effect.kind !== 'send' || unrelated.includes(effect.message.to)) return false
-  return connectionOf(context, effect.to)?.hasOutbox === true
+  return knowsMarks(context, effect.to)
 }
 
 /** Forgets what a peer was sent, and a loss that it has reported to this client. */
@@ -193,7 +191,7 @@ export function refuseIfStopped(context: RecoveryContext, from: string, message:
   if ((loss === undefined && !context.voting.stopped?.includes(key)) || !isAlone(context)) return false
   const isSaved = loss === undefined ? stopToken === 0 : savedLoss !== undefined
   if (!isSaved) return true
-  if (loss === undefined && !champGet(refused, from) && connectionOf(context, from)?.hasOutbox === true) {
+  if (loss === undefined && !champGet(refused, from) && knowsMarks(context, from)) {
     update(context, { refused: champSet(refused, from, true) })
     sendFirst(context, [from], { ...reportOfMarks(noMarks), loss: 'older' })
   }

@@ -11,6 +11,7 @@ import type { AskName, QueuedAtStorage } from '../../../protocol/wire/node-messa
 import { connectionOf, deny } from '../../membership/operations'
 import { roundTripMs, type Timed } from '../../membership/round-trips'
 import type { StrongMessage } from '../wire/messages'
+import { knowsDeadlines } from './earlier-releases'
 
 /** Adds the time that a member has for a request, if there is a limit and its release can read it. */
 export function withDeadline<Request extends StrongMessage>(
@@ -20,11 +21,11 @@ export function withDeadline<Request extends StrongMessage>(
   { answerByMs = Infinity }: Timed,
 ): Request {
   if (answerByMs > Number.MAX_SAFE_INTEGER) return request
-  const { level = 0, roundTripMs: handshakeMs = 0 } = connectionOf(context, member) ?? {}
+  const handshakeMs = connectionOf(context, member)?.roundTripMs ?? 0
   // Answers include the member's queue, and the handshake includes `authorize`.
   const travelMs = Math.min(handshakeMs, roundTripMs(context, member))
   const leftMs = Math.max(0, Math.floor(answerByMs - nowMs(context) - travelMs))
-  return { ...request, leftMs: level >= 5 ? leftMs : undefined }
+  return { ...request, leftMs: knowsDeadlines(context, member) ? leftMs : undefined }
 }
 
 /** Returns the deadline of a request that has just arrived. */

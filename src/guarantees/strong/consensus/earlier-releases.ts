@@ -1,4 +1,7 @@
-/** Converts the strong messages for peers of release 0.1, which receive whole states without logs. */
+/**
+ * Tests which strong messages a peer knows, and converts them for release 0.1. That release receives whole states
+ * without logs.
+ */
 
 import type { NodeState } from '../../../protocol/state/node-state'
 import { connectionOf } from '../../membership/operations'
@@ -11,6 +14,14 @@ import { type StrongMessage, stateIn, withValue } from '../wire/messages'
 /** Returns true for a peer of release 0.1, which knows no logs. */
 export const isEarlierRelease = (node: Pick<NodeState, 'outbox'>, peer: string): boolean =>
   connectionOf(node, peer)?.hasOutbox === false
+
+/** Returns true for a connected member that serves clients only as their proxy. Release 0.1 lets them propose. */
+export const servesAsProxy = (node: Pick<NodeState, 'outbox'>, member: string): boolean =>
+  connectionOf(node, member)?.hasOutbox === true
+
+/** Returns true for a connected member that can read `leftMs` in a request. */
+export const knowsDeadlines = (node: Pick<NodeState, 'outbox'>, member: string): boolean =>
+  (connectionOf(node, member)?.level ?? 0) >= 5
 
 /** Returns undefined if this node lacks the type of a log. The peer then takes it for a silent member. */
 export function forEarlierRelease(

@@ -19,7 +19,7 @@ import { isReachable } from '../../../protocol/sync/core/queries'
 import { ballotOf } from '../../../quorum/protocols/acceptor'
 import type { CasHint } from '../../../quorum/protocols/cas-operation'
 import type { CasState } from '../../../quorum/protocols/cas-state'
-import { connectionOf, hasVote, isVoter } from '../../membership/operations'
+import { hasVote, isVoter } from '../../membership/operations'
 import { majorityTripMs, reachedAmong } from '../../membership/round-trips'
 import type { RegisterValue } from '../register/register-value'
 import {
@@ -32,6 +32,7 @@ import {
   type StrongWork,
   setStrong,
 } from '../state/strong-state'
+import { servesAsProxy } from './earlier-releases'
 
 // While a member earlier in the list (the leader) serves clients of a register, this member's own operations join that
 // queue.
@@ -112,7 +113,7 @@ export function proxiesOf(context: StrongContext): readonly [string, ...string[]
 export function chooseProxy(context: StrongContext): void {
   if (hasVote(context) || isVoter(context, context.strong.proxy as string)) return
   const [first] = reachedAmong(context, votersOf(context.members))
-  if (first !== undefined && connectionOf(context, first)?.hasOutbox) setProxy(context, first)
+  if (first !== undefined && servesAsProxy(context, first)) setProxy(context, first)
 }
 
 /**
