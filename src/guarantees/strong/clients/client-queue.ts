@@ -10,13 +10,13 @@
 import { admit, afterUnevenRound } from '../../../core/base/admission'
 import { findLast } from '../../../core/collections/arrays'
 import { type Members, membersKey } from '../../../protocol/base/members'
-import { note, send, setTimer } from '../../../protocol/kernel/effects'
+import { note, nowMs, send, setTimer } from '../../../protocol/kernel/effects'
 import { isSameAsk } from '../../../protocol/wire/formats'
 import type { AskName } from '../../../protocol/wire/node-message'
 import { ballotOf } from '../../../quorum/protocols/acceptor'
 import type { CasState } from '../../../quorum/protocols/cas-state'
 import { isLineBusy } from '../../membership/in-transit'
-import { capSize, timeOf } from '../../membership/operations'
+import { capSize } from '../../membership/operations'
 import { roundTripMs } from '../../membership/round-trips'
 import { answerVoteRequest } from '../consensus/acceptor'
 import { isExpiring, refuseOverloaded } from '../consensus/deadlines'
@@ -178,7 +178,7 @@ function followLeader(
   const leader = isRound ? leaderAfterRound(context, key, from) : before
   if (leader !== before) setQueue(context, key, { leader })
   if (!hasQueue(context, key)) return
-  const lastMs = timeOf(context)
+  const lastMs = nowMs(context)
   const { other, newest, base } = queueOf(context, key)
   const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
   // A running round detects the new state by itself.
@@ -190,7 +190,7 @@ function followLeader(
 
 /** Returns how long to leave the register to the leading member. The member with the oldest request waits least. */
 function waitMs(context: StrongContext, { other, waiting, readers, early, made }: ClientQueue): number {
-  const now = timeOf(context)
+  const now = nowMs(context)
   const [reader] = readers
   if (reader && waiting.length + early.length + made.length === 0 && readers.every(asksAll))
     return Math.max(0, reader.sinceMs + offerMs - now)
@@ -202,7 +202,7 @@ function waitMs(context: StrongContext, { other, waiting, readers, early, made }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
 function yieldToLeader(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
-  const now = timeOf(context)
+  const now = nowMs(context)
   note(context, 'another member leads')
   resetQueueState(context, key, undefined)
   setQueue(context, key, {
@@ -217,17 +217,23 @@ function yieldToLeader(context: StrongContext, key: string, { made, readers }: R
 function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | undefined {
   const isSilent = (client: QueuedClient) => {
     const known = queue.slow.get(client.from)
-    if (known === undefined || known.tookMs !== undefined) return false
-    return timeOf(context) - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
+    if (known?.state !== 'silent') return false
+    return nowMs(context) - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
   }
   return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
 
 /** Returns the length of a turn while other clients wait. A slow client gets twice its last turn or its round trip. */
-function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, via }: QueuedClient): number {
-  const usualMs = Math.min(turnMsMax, Math.max(turnMsMin, turnTimes * tookMs))
-  const ownMs = slow.get(from)?.tookMs ?? roundTripMs(context, via ?? from)
+function limitMs(context: StrongContext, queue: ClientQueue, { from, via }: QueuedClient): number {
+  const usualMs = Math.min(turnMsMax, Math.max(turnMsMin, turnTimes * queue.tookMs))
+  const ownMs = slowAnswerMs(queue, from) ?? roundTripMs(context, via ?? from)
   return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
+}
+
+/** Returns how long the last answer of a slow client took. Returns undefined for a silent client, or a quick one. */
+function slowAnswerMs({ slow }: ClientQueue, from: string): number | undefined {
+  const known = slow.get(from)
+  return known?.state === 'answered' ? known.tookMs : undefined
 }
 
 const isTransferring = ({ holder, busyMs }: ClientQueue): boolean => holder !== undefined && busyMs > holder.sinceMs
@@ -236,7 +242,7 @@ const isTransferring = ({ holder, busyMs }: ClientQueue): boolean => holder !== 
 function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient): number {
   const queue = queueOf(context, key)
   const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
-  const neededMs = 2 * (queue.slow.get(holder.from)?.tookMs ?? 0)
+  const neededMs = 2 * (slowAnswerMs(queue, holder.from) ?? 0)
   const transferMs = queue.busyMs - holder.sinceMs + slowTurnMsMax
   if (!isAwaited) return Math.max(slowTurnMsMax, neededMs, transferMs)
   return Math.max(limitMs(context, queue, holder), isTransferring(queue) ? Math.min(neededMs, transferMs) : 0)
@@ -246,11 +252,12 @@ function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient
 export function recordTurnTime(context: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(context, key)
   const late = slow.get(from)
-  const sinceMs = isTurn ? holder?.sinceMs : late?.tookMs === undefined ? late?.sinceMs : undefined
+  const silentSinceMs = late?.state === 'silent' ? late.sinceMs : undefined
+  const sinceMs = isTurn ? holder?.sinceMs : silentSinceMs
   if (sinceMs === undefined) return
-  const tookMs = timeOf(context) - sinceMs
+  const tookMs = nowMs(context) - sinceMs
   if (isTurn) setQueue(context, key, { holder: undefined, tookMs: usualMs + (tookMs - usualMs) / 8 })
-  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { sinceMs, tookMs }) })
+  if (late !== undefined) setQueue(context, key, { slow: new Map(slow).set(from, { state: 'answered', tookMs }) })
 }
 
 /** Ends a turn that has lasted too long. */
@@ -260,14 +267,14 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
   slow.delete(from)
   setQueue(context, key, {
     holder: undefined,
-    slow: capSize(slow.set(from, { sinceMs, tookMs: undefined }), clientsMax),
+    slow: capSize(slow.set(from, { state: 'silent', sinceMs }), clientsMax),
   })
 }
 
 /** Refuses the writers at the front that have too little time left for a turn. */
 function refuseLate(context: StrongContext, key: string): void {
   const { pace, waiting } = queueOf(context, key)
-  refuseWaiting(context, key, admit(pace, waiting, 1, timeOf(context)).refused)
+  refuseWaiting(context, key, admit(pace, waiting, 1, nowMs(context)).refused)
 }
 
 function refuseWaiting(context: StrongContext, key: string, refused: readonly QueuedClient[]): void {
@@ -280,7 +287,7 @@ function refuseWaiting(context: StrongContext, key: string, refused: readonly Qu
 /** Records how long a writer needs: an average turn, and the time until its change was agreed on. */
 function measureWrite(context: StrongContext, key: string, { sinceMs }: QueuedClient): void {
   const { pace, tookMs: turnMs } = queueOf(context, key)
-  const tookMs = turnMs + timeOf(context) - sinceMs
+  const tookMs = turnMs + nowMs(context) - sinceMs
   setQueue(context, key, { pace: afterUnevenRound(pace, { tookMs, load: 1, allowedMs: tookMs }) })
 }
 
@@ -296,7 +303,7 @@ export function advance(context: StrongContext, key: string, isDue = false): voi
   if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < changesMax) {
     setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
-      holder: { ...first, sinceMs: timeOf(context) },
+      holder: { ...first, sinceMs: nowMs(context) },
     })
     sendState(context, key, first, queue.newest)
     queue = queueOf(context, key)
@@ -365,7 +372,7 @@ export function followOwn(context: StrongContext, { run, outcome }: Ended): void
 
 /** Ends an overdue turn, and sends heartbeats to the waiting clients. */
 export function checkQueue(context: StrongContext, key: string): void {
-  const now = timeOf(context)
+  const now = nowMs(context)
   const queue = queueOf(context, key)
   const { holder, seen, tickMs } = queue
   const busyMs = holder && isLineBusy(context, senderOf(holder)) ? now : queue.busyMs

@@ -21,17 +21,18 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { notifyMachines } from '../../replicated/part'
-import { editionOf } from '../../storage/old-editions'
+import { areEditionsApart } from '../../storage/old-editions'
 import type { Body, BodyOf, Claim, Notice, Repair } from '../../wire/outbox-messages'
 import { claimOf, claimsOf, sendRepair, stopSync } from '../client/follow'
 import { submitAll } from '../client/submit'
 import { disputesIn, hasOtherForm, haveSameDecisions, haveSameDisputes, haveSameMissing } from '../common/agreement'
+import { lacksFor } from '../common/hidden-fields'
+import { decodeDelta, limitError } from '../common/incoming'
+import { isTrusted } from '../common/other-servers'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { addAndPublishVoids, lacksFor } from '../server/answer-follow'
+import { addAndPublishVoids } from '../server/answer-follow'
 import { problemOf } from '../server/checks'
 import { releaseVoids } from '../server/commit'
-import { decodeDelta, limitError } from '../server/incoming'
-import { isTrusted } from '../server/other-servers'
 import { startOver } from './direct-peers'
 import { adoptState, joinedState, newDispute } from './disputes'
 import { addHolds, heldInStream, receiveHeld, receiveHold, repeatHolds } from './holds'
@@ -98,8 +99,8 @@ function compare(
   const isEqual = isTrusted(context, settings, from)
   const differing = classes.filter(of => !canMerge(claimOf(context, settings[of]), claims[of]))
   const agrees = differing.length === 0
-  const editions = classes.map(of => [syncedOf(context, of).seen, claims[of].seen].filter(hasDots).map(editionOf))
-  const isApart = editions.some(both => new Set(both).size > 1) || (!agrees && !isEqual)
+  const hasOtherEdition = classes.some(of => areEditionsApart(syncedOf(context, of).seen, claims[of].seen))
+  const isApart = hasOtherEdition || (!agrees && !isEqual)
   if (isDirect && !isAsking && agrees) return
   stopSync(context, settings, from)
   setContact(context, from, { isDirect: !isApart && agrees })

@@ -26,8 +26,10 @@ import { dropSaved, trimOutbox } from '../../../../src/protocol/outbox/client/sh
 import { opened } from '../../../../src/protocol/outbox/common/link-receiving'
 import { skippedTo, split } from '../../../../src/protocol/outbox/common/link-sending'
 import { dropEntry, settleOutbox } from '../../../../src/protocol/outbox/rejections/rebase-outbox'
-import { finishReset, repairOrReset, restartSync } from '../../../../src/protocol/outbox/repair/reset'
-import { compareTakenOver } from '../../../../src/protocol/outbox/repair/take-over'
+import { repairOrReset } from '../../../../src/protocol/outbox/repair/client-repair'
+import { finishReset } from '../../../../src/protocol/outbox/repair/client-reset'
+import { restartSync } from '../../../../src/protocol/outbox/repair/client-restart-sync'
+import { compareTakenOver } from '../../../../src/protocol/outbox/repair/tab-take-over'
 import type { NodeState } from '../../../../src/protocol/state/node-state'
 import type { Reset } from '../../../../src/protocol/state/outbox-state'
 import { allEntries, emptyOutbox, joinOf, withPage } from '../../../../src/protocol/state/pages'
@@ -348,7 +350,7 @@ test.each([
     setClass(memory.context, of, { ledger: rejecting(1) })
     setFollower(memory.context, of, { reported: dots(1), unverified: imports === 'neither' ? none : dots(1) })
     if (imports === 'both') setFollower(stored.context, of, { unverified: dots(2) })
-    expect(compareTakenOver(stored.context, stored.settings, of, memory.state)[2]).toBe(
+    expect(compareTakenOver(stored.context, stored.settings, of, memory.state).winner).toBe(
       syncedOf(both[winner].context, of),
     )
     expect([ledgerIn(stored.context, of).voids, stored.follower().reported]).toEqual([

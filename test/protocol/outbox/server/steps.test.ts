@@ -16,10 +16,11 @@ import {
   setServers,
 } from '../../../../src/protocol/kernel/outbox-context'
 import { assumedHello } from '../../../../src/protocol/outbox/client/roles'
-import { refuseFork } from '../../../../src/protocol/outbox/client/shown'
 import { postInOrder, submitTo } from '../../../../src/protocol/outbox/client/submit'
 import { uploading } from '../../../../src/protocol/outbox/client/uploading'
 import { parked } from '../../../../src/protocol/outbox/common/link-receiving'
+import { isTrusted } from '../../../../src/protocol/outbox/common/other-servers'
+import { refuseFork } from '../../../../src/protocol/outbox/common/seen-dots'
 import type { Inbound } from '../../../../src/protocol/outbox/common/settings'
 import { refuseIfResetNeeded } from '../../../../src/protocol/outbox/earlier-releases'
 import {
@@ -31,9 +32,8 @@ import {
   repeatHolds,
   requestHolds,
 } from '../../../../src/protocol/outbox/peers/holds'
-import { stopAwaitingAuthors } from '../../../../src/protocol/outbox/repair/lost-entries'
+import { stopAwaitingAuthors } from '../../../../src/protocol/outbox/repair/server-await-author'
 import { mayVoid } from '../../../../src/protocol/outbox/server/checks'
-import { isTrusted } from '../../../../src/protocol/outbox/server/other-servers'
 import { addAwaited, reportSaved } from '../../../../src/protocol/outbox/server/saved-reports'
 import { newLink } from '../../../../src/protocol/state/link'
 import { emptyOutboxState, newContact } from '../../../../src/protocol/state/outbox-state'

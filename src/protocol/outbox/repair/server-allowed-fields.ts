@@ -14,11 +14,11 @@ import { ownerOf } from '../../kernel/outbox-context'
 import { leafAlong, withLeafField } from '../../sync/core/leaf-fields'
 import type { Reason } from '../../wire/outbox-messages'
 import { type Confirmed, type Gain, hasNewDots, type Offer, withGains } from '../common/field-join'
+import { typeOf } from '../common/incoming'
 import type { Inbound } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
 import { forgetsRemoval, problemOf } from '../server/checks'
-import { typeOf } from '../server/incoming'
-import type { ReceivedRepair } from './received-repair'
+import type { ReceivedRepair } from './server-decode'
 
 export const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
 

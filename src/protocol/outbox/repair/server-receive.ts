@@ -1,3 +1,7 @@
+/**
+ * A server's side of a repair: it decodes the message, finds a verdict, and acts on it. `client-repair.ts` sends it.
+ */
+
 import { show } from '../../../core/base/error'
 import { classes } from '../../base/data-class'
 import { nowMs } from '../../kernel/effects'
@@ -15,14 +19,14 @@ import type { DeferredRepair } from '../../state/link'
 import type { Reason, Repair } from '../../wire/outbox-messages'
 import { showJoined } from '../client/receive'
 import { guarded } from '../common/rollback'
+import { lacksRuledMaps } from '../common/ruled-maps'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { answerFollow, awaitsRepair, canAnswer } from '../server/answer-follow'
-import { lacksRuledMaps } from '../server/ruled-maps'
-import type { AllowedFields } from './allowed-fields'
-import { applyRepair } from './apply-repair'
-import { decodeRepair, type ReceivedRepair } from './received-repair'
-import { verdictOn } from './verdict'
-import { deferRepair, isWorthRetrying, pollMs, shortWaitMs, syncsWithAll, waitForRows } from './waiting-repairs'
+import type { AllowedFields } from './server-allowed-fields'
+import { applyRepair } from './server-apply'
+import { decodeRepair, type ReceivedRepair } from './server-decode'
+import { verdictOn } from './server-verdict'
+import { deferRepair, isWorthRetrying, pollMs, shortWaitMs, syncsWithAll, waitForRows } from './server-wait'
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {

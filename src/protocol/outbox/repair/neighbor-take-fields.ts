@@ -1,12 +1,14 @@
+/** Lets a follower take the repair of a neighbor, for `outbox/tabs/merge-repair.ts`. */
+
 import { sameFields, unite } from '../../base/field-set'
 import { commonDots } from '../../base/ledger'
 import { lacksOf } from '../../state/partial-state'
 import { withoutHidden } from '../common/agreement'
 import { confirmedWithLedger, type Offer, withAllGains } from '../common/field-join'
+import { refuseForged } from '../common/incoming'
 import type { Inbound } from '../common/settings'
 import { forgetsRemoval, problemOf } from '../server/checks'
-import { refuseForged } from '../server/incoming'
-import { adoptRepair } from './adopt-repair'
+import { adoptRepair } from './install-state'
 
 /**
  * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then
