@@ -7,7 +7,7 @@ import { expect } from 'vitest'
 import { fieldOf } from '../../src/edit/field'
 import { undoStackOf } from '../../src/edit/undo-stack'
 import type { PageEvents } from '../../src/runtime/platform'
-import { features } from '../../src/store/features'
+import { preload } from '../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 export const Shop = {
@@ -24,7 +24,7 @@ export interface World extends VirtualTime {
 /** Wraps the body of a test. Afterwards it checks that no store reported an error. */
 export const inWorld = <Args extends unknown[]>(body: (world: World, ...args: Args) => Promise<void>) =>
   inVirtualTime<Args>(async (time, ...args) => {
-    await Promise.all(Object.values(features).map(({ load }) => load()))
+    await preload()
     const errors: unknown[] = []
     const usual = { clock: time.clock, onError: (error: unknown) => void errors.push(error) }
     await body(

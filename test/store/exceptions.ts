@@ -9,8 +9,9 @@ import { expect } from 'vitest'
 import { z } from 'zod'
 import { runtimes } from '../../src/guarantees/runtimes'
 import { type Fault, type Injector, inject, thrownMax } from '../support/exceptions'
+import { preload } from '../support/lazy-code'
 import type { VirtualTime } from '../support/virtual-time'
-import { preload, virtualGroup } from './virtual-group'
+import { virtualGroup } from './virtual-group'
 
 const engineFields = {
   cart: eventual(addWinsSet<string>()),

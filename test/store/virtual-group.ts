@@ -2,12 +2,7 @@
 
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { type Loadable, loadAll } from '../../src/runtime/lazy'
-import { features } from '../../src/store/features'
 import type { VirtualTime } from '../support/virtual-time'
-
-/** Loads lazy code in advance. An import takes real time, during which virtual time would run ahead. */
-export const preload = (...more: readonly Loadable[]) => loadAll([...Object.values(features), ...more])
 
 /** Opens stores of any schema with a shared clock, seeded random numbers and a network. */
 export function virtualGroup(time: VirtualTime, firstSeed = 1) {

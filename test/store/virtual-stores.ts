@@ -4,9 +4,10 @@ import { addWinsSet, pnCounter, presence, quorum, register, strong, weak } from 
 import type { MemoryEngine } from 'meldkit/engine/memory'
 import type { Store, StoreOptions } from 'meldkit/store'
 import { expect } from 'vitest'
+import { preload } from '../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { localFields } from './support'
-import { preload, virtualGroup } from './virtual-group'
+import { virtualGroup } from './virtual-group'
 
 const schema = {
   ...localFields,

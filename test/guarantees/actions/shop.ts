@@ -5,7 +5,8 @@ import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { type Admission, action, actionsOf, callsOf, type Store, type StoreOptions } from 'meldkit/store'
 import { expect } from 'vitest'
 import { z } from 'zod'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 export const schema = {

@@ -14,7 +14,8 @@ import { mustWait, noTurns, withOldHold } from '../../../src/guarantees/eventual
 import { planOf } from '../../../src/store/make-plan'
 import { everyType } from '../../../src/store/versions'
 import { fakeClock } from '../../runtime/fake-clock'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const schema = { likes: eventual(pnCounter()), note: eventual(lwwRegister('')) }

@@ -8,9 +8,9 @@ import { expect, test } from 'vitest'
 import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../../src/guarantees/eventual/engine-chunks'
 import { isLayoutPart, streamLayouts } from '../../../src/guarantees/eventual/engine-codec'
 import { withBlobs } from '../../../src/protocol/wire/blobs'
-import { features } from '../../../src/store/features'
 import { planOf } from '../../../src/store/make-plan'
 import { slow } from '../../support/depth'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const [title, likes] = [lwwRegister(''), eventual(pnCounter())]
@@ -25,7 +25,7 @@ const trimming = { stream: { gatherMs: 0, snapshotMessages: 4 } }
 const schemaError = { code: 'schema', message: expect.stringContaining('"items.title" is stored as lwwRegister') }
 
 async function world(time: VirtualTime) {
-  await Promise.all(Object.values(features).map(({ load }) => load()))
+  await preload()
   const engine = memoryEngine()
   const errors: unknown[] = []
   const usual = { clock: time.clock, onError: (error: unknown) => void errors.push(error) }

@@ -8,8 +8,9 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { messagePort } from 'meldkit/transport/message-port'
 import { describe, expect, test } from 'vitest'
 import { withDatagrams } from '../../adapters/transport/lossy-datagrams'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
 import { byDepth, slow } from '../../support/depth'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 type Viewing = { issue: string; at?: number }

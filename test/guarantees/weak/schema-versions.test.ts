@@ -5,8 +5,8 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { open, type Permissions, type Store, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
-import { preload } from '../../store/virtual-group'
 import { slow } from '../../support/depth'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const bare = { likes: eventual(pnCounter()) }

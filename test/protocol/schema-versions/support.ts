@@ -3,7 +3,8 @@
 import type { StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect } from 'vitest'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 function versionsIn(time: VirtualTime) {

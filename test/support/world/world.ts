@@ -5,9 +5,7 @@ import type { Schema } from 'meldkit'
 import { type Feed, type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
 import { type RoomClient, roomClient } from 'meldkit/rooms/client'
 import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
-import { runtimes } from '../../../src/guarantees/runtimes'
-import { features } from '../../../src/store/features'
-import { typeCode } from '../../../src/store/type-code'
+import { preload } from '../lazy-code'
 import { type Browser, browser } from './browser'
 import { type Disk, disk } from './disk'
 import { type Address, address, type Channel, channel, type Peer } from './network'
@@ -77,15 +75,6 @@ export interface World extends Time {
   /** The messages that stores logged with `console.warn`. */
   readonly warnings: string[]
 }
-
-/** An import takes real time, during which virtual time would run ahead. */
-const loadAllCode = (): Promise<unknown> =>
-  Promise.all([
-    ...Object.values({ ...features, ...typeCode }).map(({ load }) => load()),
-    ...Object.values(runtimes).map(({ code }) => code.load()),
-    import('../../../src/types/facets'),
-    import('../../../src/edit/undo-storage'),
-  ])
 
 const pageOf = (listeners: Set<(event: PageEvent) => void>): NonNullable<StoreOptions['page']> => ({
   subscribe(listener) {
@@ -191,7 +180,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
 
 /** Runs `body` in a new world, and ends all its processes afterwards. */
 export async function inWorld<T>(options: WorldOptions, body: (world: World) => Promise<T>): Promise<T> {
-  await loadAllCode()
+  await preload()
   const time = virtualTime(options.seed ?? 1, options.eventsMax ?? 1_000_000)
   const processes = new Map<object, Process>()
   const { warn } = console

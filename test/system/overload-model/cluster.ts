@@ -3,7 +3,8 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StorageSession, StoreOptions, Transport } from 'meldkit/store'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import type { VirtualTime } from '../../support/virtual-time'
 import { type Shop, schemaWith } from './subjects'
 

@@ -4,7 +4,8 @@ import { eventual, lwwMap, quorum, register, strong } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { action, actionsOf, rulesOf, type StoreOptions, type Transport } from 'meldkit/store'
 import { z } from 'zod'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import type { VirtualTime } from '../../support/virtual-time'
 
 const majority = { read: 'majority', write: 'majority' } as const

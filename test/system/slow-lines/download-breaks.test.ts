@@ -5,7 +5,8 @@ import { causal, lwwMap, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { StoreOptions, Transport } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
 const schema = { rows: causal(lwwMap<string>()), doc: causal(text()), secret: causal(lwwMap<string>()) }

@@ -4,7 +4,8 @@ import { causal, eventual, lwwMap } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { StoreOptions, Transport } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import { inVirtualTime } from '../../support/virtual-time'
 
 const schema = { notes: eventual(lwwMap<string>()), posts: causal(lwwMap<string>()) }

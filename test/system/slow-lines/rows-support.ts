@@ -2,7 +2,8 @@
 
 import type { StoreOptions, Transport } from 'meldkit/store'
 import { expect } from 'vitest'
-import { preload, virtualGroup } from '../../store/virtual-group'
+import { virtualGroup } from '../../store/virtual-group'
+import { preload } from '../../support/lazy-code'
 import type { VirtualTime } from '../../support/virtual-time'
 
 type Host = Parameters<Transport['start']>[0]
