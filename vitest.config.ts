@@ -25,8 +25,8 @@ const longest = 'test/system/outbox-model/model.test.ts'
 class Grouped extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const groupOf = ({ project, moduleId }: TestSpecification) => {
-      // `npm run mutate` names the most promising files first.
-      if (process.env.MELDKIT_MUTANT) return process.argv.indexOf(moduleId)
+      // `npm run mutate` and `npm run sweep` name the most promising files first.
+      if (process.env.MELDKIT_MUTANT || process.env.MELDKIT_SWEEP) return process.argv.indexOf(moduleId)
       if (project.name !== 'usual') return 0
       if (moduleId.endsWith(longest)) return 1
       return readFileSync(moduleId, 'utf8').startsWith('// @vitest-environment') ? 3 : 2
@@ -129,6 +129,7 @@ export default defineConfig({
     // The runs of .ci/run share their compiled modules.
     experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
     setupFiles: ['test/setup.ts'],
+    ...(process.env.MELDKIT_SWEEP === undefined ? {} : { runner: 'test/support/sweep-runner.ts' }),
     // The timeouts only end tests that hang, and leave room for slow machines and servers.
     testTimeout: isLong ? 3_600_000 : isDeep ? 600_000 : 60_000,
     hookTimeout: 120_000,

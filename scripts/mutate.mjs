@@ -12,62 +12,26 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { availableParallelism } from 'node:os'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
-import ts from 'typescript'
 import { root } from './ensure-install.mjs'
+import { describeChange, mutantsIn } from './mutations.mjs'
 
 const text = { type: 'string' }
 const options = { count: text, seed: text, only: text, slow: { type: 'boolean' } }
 const { values, positionals: prefixes } = parseArgs({ options, allowPositionals: true })
 const { count = 40, seed = randomInt(1e6), only, slow } = values
 
-const pairs = [
-  ['===', '!=='],
-  ['<', '<='],
-  ['>', '>='],
-  ['&&', '||'],
-  ['+', '-'],
-  ['true', 'false'],
-]
-const opposites = new Map(pairs.flatMap(pair => [pair, pair.toReversed()]))
-
-/** Returns the wrong versions of an expression: an operator or a boolean is swapped, or a branch or effect is lost. */
-function mutationsOf(node) {
-  const { parent, left, right, operatorToken } = node
-  const found = []
-  if (ts.isIfStatement(parent) ? parent.expression === node : parent.whenTrue && parent.condition === node)
-    found.push('false')
-  if (ts.isExpressionStatement(parent)) found.push('undefined')
-  if (opposites.has(operatorToken?.getText()))
-    found.push(`(${left.getText()}) ${opposites.get(operatorToken.getText())} (${right.getText()})`)
-  if (node.operator === ts.SyntaxKind.ExclamationToken) found.push(node.operand.getText())
-  if ([ts.SyntaxKind.TrueKeyword, ts.SyntaxKind.FalseKeyword].includes(node.kind))
-    found.push(opposites.get(node.getText()))
-  return found
-}
-
-/** Returns the mutants inside the functions of a file. Top-level code runs only once for all test files. */
-function mutantsIn(path) {
-  const file = ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.Latest, true)
-  const found = []
-  const visit = (node, isInFunction) => {
-    if (ts.isTypeNode(node) || node.expression?.kind === ts.SyntaxKind.SuperKeyword) return
-    for (const mutated of isInFunction ? mutationsOf(node) : []) {
-      const start = node.getStart()
-      const line = file.getLineAndCharacterOfPosition(start).line + 1
-      const rank = createHash('sha1').update(`${seed} ${path} ${found.length}`).digest().readUInt32BE()
-      found.push({ path, line, start, end: node.end, original: node.getText(), mutated, rank })
-    }
-    ts.forEachChild(node, child => visit(child, isInFunction || ts.isFunctionLike(node)))
-  }
-  visit(file, false)
-  return found
-}
+/** Gives each mutant of a file its random place in the order of the draw. */
+const rankedIn = path =>
+  mutantsIn(path).map((mutant, at) => ({
+    ...mutant,
+    rank: createHash('sha1').update(`${seed} ${path} ${at}`).digest().readUInt32BE(),
+  }))
 
 function drawMutants() {
   const all = readdirSync('src', { recursive: true })
     .map(path => `src/${path}`)
     .filter(path => path.endsWith('.ts') && (prefixes.length === 0 || prefixes.some(each => path.startsWith(each))))
-    .flatMap(mutantsIn)
+    .flatMap(rankedIn)
   const drawn = []
   for (const next of all.sort((a, b) => a.rank - b.rank)) {
     const overlaps = drawn.some(({ path, start, end }) => path === next.path && start < next.end && next.start < end)
@@ -137,13 +101,12 @@ const reached = lines.map(line => JSON.parse(line))
 
 let caught = 0
 const queue = mutants.values()
-const shorten = code => code.replace(/\s+/g, ' ').slice(0, 100)
 async function work() {
   for (const mutant of queue) {
     const verdict = await verdictOf(mutant)
     console.log(`${mutant.id} ${mutant.path}:${mutant.line} ${verdict}`)
     if (verdict.startsWith('caught')) caught++
-    else console.log(`  - ${shorten(mutant.original)}\n  + ${shorten(mutant.mutated)}`)
+    else console.log(`  ${describeChange(mutant)}`)
   }
 }
 await Promise.all(Array.from({ length: availableParallelism() }, work))

@@ -15,7 +15,7 @@ fc.configureGlobal({ seed, numRuns: byDepth(30, 100, 2000) })
 vi.setConfig({ hookTimeout: 60_000 })
 
 // `npm run mutate` turns one mutant on. Without one, the run records which mutants each file reaches.
-if (process.env.MELDKIT_MUTANTS !== undefined) {
+if (process.env.MELDKIT_MUTANTS !== undefined && process.env.MELDKIT_SWEEP === undefined) {
   const active = Number(process.env.MELDKIT_MUTANT)
   const reached = new Set<number>()
   Object.assign(globalThis, {

@@ -1,33 +1,43 @@
-// Compiles the mutants of `npm run mutate` into src/. All are in the code at once, each behind a switch, so that every
-// run can use the same compiled modules.
+// Compiles the mutants of `npm run mutate` and `npm run sweep` into src/. All are in the code at once, each behind a
+// switch, so that every run can use the same compiled modules.
 
 import { readFileSync } from 'node:fs'
 import type { Plugin } from 'vitest/config'
 
-/** Replaces one expression. Mutants never overlap. */
+/** Replaces one expression. That may contain the expressions of other mutants. */
 interface Mutant {
   readonly id: number
   readonly path: string
   readonly start: number
   readonly end: number
-  readonly original: string
   readonly mutated: string
 }
 
-/** Returns the plugin if this run has mutants. test/setup.ts defines the switch. */
+/** Returns the plugin if this run has mutants. test/setup.ts or test/support/sweep-runner.ts defines the switch. */
 export function sampledMutants(): Plugin | undefined {
   const folder = process.env.MELDKIT_MUTANTS
   if (folder === undefined) return undefined
   const mutants: Mutant[] = JSON.parse(readFileSync(`${folder}/mutants.json`, 'utf8'))
-  const insert = (code: string, { id, start, end, original, mutated }: Mutant) =>
-    `${code.slice(0, start)}__same(__isMutant(${id}) ? (${mutated}) : (${original}))${code.slice(end)}`
+  const mutantsIn = (file: string) => mutants.filter(({ path }) => file.endsWith(`/${path}`))
   return {
     name: 'sampled-mutants',
     enforce: 'pre',
-    transform: (code, file) =>
-      mutants
-        .filter(({ path }) => file.endsWith(`/${path}`))
-        .sort((a, b) => b.start - a.start)
-        .reduce(insert, code),
+    transform: (code, file) => withSwitches(code, mutantsIn(file)),
+    configureVitest({ experimental_defineCacheKeyGenerator }) {
+      experimental_defineCacheKeyGenerator(({ id }) => JSON.stringify(mutantsIn(id)))
+    },
   }
+}
+
+function withSwitches(code: string, mutants: readonly Mutant[]): string {
+  const outerFirst = mutants.toSorted((a, b) => a.start - b.start || b.end - a.end)
+  /** Returns a range of the code, with the switches of all mutants inside it. */
+  function range(start: number, end: number): string {
+    const [next] = outerFirst
+    if (next === undefined || next.end > end) return code.slice(start, end)
+    outerFirst.shift()
+    const switched = `__same(__isMutant(${next.id}) ? (${next.mutated}) : (${range(next.start, next.end)}))`
+    return code.slice(start, next.start) + switched + range(next.end, end)
+  }
+  return range(0, code.length)
 }
