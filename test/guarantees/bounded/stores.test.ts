@@ -4,7 +4,10 @@ import { bounded, eventual, lwwRegister, pnCounter } from 'meldkit'
 import { type Clock, open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { ownTime, storeGroup, until } from '../../store/support'
+import { virtualGroup } from '../../store/virtual-group'
 import { slow } from '../../support/depth'
+import { preload } from '../../support/lazy-code'
+import { inVirtualTime } from '../../support/virtual-time'
 
 const schema = {
   price: bounded(lwwRegister(0), { staleness: 200 }),
@@ -187,3 +190,40 @@ test('after the wall clock was set back, fields of both classes stay stale while
   await pass(1)
   expect([b.price.value.kind, b.banner.value.kind]).toEqual(['tooStale', 'tooStale'])
 })
+
+test(
+  'listeners learn when a field becomes stale, when its value is no longer served, and when it is fresh again',
+  inVirtualTime(async time => {
+    await preload()
+    const { openStore, hub, closeAll } = virtualGroup(time)
+    const start = (replica: string) =>
+      openStore(schema, { replica, members: ['a', 'b'], peers: [hub.transport(replica)] })
+    const [a, b] = await time.wait(Promise.all([start('a'), start('b')]))
+    await time.wait(a.banner.fresh())
+    const seen: unknown[] = []
+    a.banner.subscribe(({ kind, value }) => seen.push([kind, value]))
+    a.banner.subscribe(() => {})()
+    const before = a.price.value
+    await time.pass(150)
+    expect([a.price.value === before, before.stalenessMs! < 150, seen]).toEqual([true, true, []])
+    await time.wait(b.close())
+    const leftMs = 200 - a.banner.value.stalenessMs!
+    const counts: number[] = []
+    for (const ms of [leftMs, 1, 199, 1]) await time.pass(ms).then(() => counts.push(seen.length))
+    expect(counts).toEqual([0, 1, 1, 2])
+    expect(a.price.value).not.toHaveProperty('value')
+    expect(await time.wait(a.price.fresh({ deadline: 1 }))).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringContaining('from b'),
+    })
+    await time.wait(start('b'))
+    await time.wait(a.banner.fresh())
+    await time.pass(1)
+    expect(seen).toEqual([
+      ['tooStale', 'none'],
+      ['tooStale', undefined],
+      ['fresh', 'none'],
+    ])
+    await closeAll()
+  }),
+)

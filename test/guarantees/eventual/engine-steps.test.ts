@@ -1,15 +1,15 @@
 // Which store publishes a change to a relay stream, and how unreadable or forbidden messages are handled.
 
-import { DecodeError, eventual, lwwRegister, pnCounter } from 'meldkit'
+import { bounded, DecodeError, eventual, lwwRegister, pnCounter } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
-import type { RelayEngine, StoreOptions } from 'meldkit/store'
+import type { RelayEngine, RelayListener, StoreOptions } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
 import { emptyContext, rangeContext } from '../../../src/clocks/causal-context'
 import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../../src/guarantees/eventual/engine-chunks'
 import { problemOf, streamCodec, streamLayouts } from '../../../src/guarantees/eventual/engine-codec'
 import { streamNotices } from '../../../src/guarantees/eventual/engine-notices'
-import { streamReceiver } from '../../../src/guarantees/eventual/engine-stream'
+import { pauseAfter, snapshotDuty, streamReceiver } from '../../../src/guarantees/eventual/engine-stream'
 import { mustWait, noTurns, withOldHold } from '../../../src/guarantees/eventual/engine-turns'
 import { planOf } from '../../../src/store/make-plan'
 import { everyType } from '../../../src/store/versions'
@@ -42,7 +42,7 @@ async function streamIn(time: VirtualTime) {
     }
     return { store, publish, like }
   }
-  return { ...group, start }
+  return { ...group, engine, start }
 }
 
 const withStream = (body: (world: Awaited<ReturnType<typeof streamIn>>) => Promise<void>) =>
@@ -108,6 +108,162 @@ test(
     expect([publish.mock.calls.length, saveSnapshot.mock.calls.length]).toEqual([4, 3])
   }),
 )
+
+const down = { kind: 'failed', reason: 'Down.' } as const
+
+test(
+  'a store reports a failing engine, retries less and less often, and recovers',
+  withStream(async ({ start, pass, engine }) => {
+    const loadSnapshot = vi.fn(engine.relay().loadSnapshot).mockResolvedValue(down)
+    const { store, publish, like } = await start('a', {}, { loadSnapshot })
+    const status = () => store.status().engines.relay
+    expect(status()).toMatchObject({ isConnected: false, isCaughtUp: false, problem: 'Down.' })
+    await like(2000)
+    expect([loadSnapshot.mock.calls.length < 12, publish.mock.calls.length]).toEqual([true, 0])
+    loadSnapshot.mockReset()
+    await pass(5000)
+    expect(status()).toMatchObject({ isConnected: true, isCaughtUp: true, problem: undefined })
+    publish.mockClear().mockResolvedValue(down)
+    await like(2000)
+    expect([publish.mock.calls.length < 12, status()?.problem]).toEqual([true, 'Down.'])
+    publish.mockReset()
+    await pass(5000)
+    expect([status()?.problem, store.status().data.likes?.isSynced]).toEqual([undefined, true])
+  }),
+)
+
+test(
+  'open waits a second for a silent engine, and close three for unsent changes',
+  withStream(async ({ start, stopwatch, wait, holding }) => {
+    const silent = () => new Promise<never>(() => {})
+    const [unfollow, close] = [vi.fn(), vi.fn(async () => {})]
+    const seconds = async (work: Promise<unknown>, elapsed = stopwatch()) =>
+      wait(work).then(() => Math.round(elapsed() / 1000))
+    let elapsed = stopwatch()
+    const stuck = await start('a', {}, { follow: async () => unfollow, close })
+    expect([Math.round(elapsed() / 1000), await seconds(stuck.store.close())]).toEqual([1, 0])
+    expect([unfollow.mock.calls.length, close.mock.calls.length]).toEqual([1, 1])
+    elapsed = stopwatch()
+    const [b, c] = [await start('b'), await start('c')]
+    expect(elapsed()).toBeLessThan(500)
+    b.publish.mockImplementation(silent)
+    await b.like()
+    expect(await seconds(b.store.close())).toBe(3)
+    c.publish.mockResolvedValue(down)
+    await c.like()
+    expect([await seconds(c.store.close()), holding()]).toEqual([0, []])
+  }),
+)
+
+test(
+  'the store whose message makes a snapshot due writes it, and the others restart their count',
+  withStream(async ({ start, engine }) => {
+    const saves = [0, 1].map(() => vi.fn(engine.relay().saveSnapshot))
+    const options = { stream: { snapshotMessages: 8 } }
+    const a = await start('a', options, { saveSnapshot: saves[0]! })
+    const b = await start('b', options, { saveSnapshot: saves[1]! })
+    const counts = () => saves.map(save => save.mock.calls.length)
+    let likes = 0
+    for (; counts()[0] === 0 && likes < 8; likes++) await a.like()
+    expect([counts(), a.publish.mock.calls.length]).toEqual([[1, 0], likes + 1])
+    // The announcement is the first of the next eight messages.
+    for (let i = 0; i < 6; i++) await b.like()
+    expect(counts()).toEqual([1, 0])
+    await b.like()
+    expect(counts()).toEqual([1, 1])
+    const late = await start('late')
+    expect([late.store.likes.value, late.store.status().data.likes?.isSynced]).toEqual([likes + 7, true])
+  }),
+)
+
+test.each([
+  ['a message', 65_536],
+  ['the first part of a message', partOverhead + 8],
+])('%s that the engine loses before its answer arrives is sent again', (_, messageBytesMax) =>
+  withStream(async ({ start, engine, pass, clock }) => {
+    const { store, publish, like } = await start('a', {}, { messageBytesMax })
+    publish.mockImplementationOnce(async (...asked) => {
+      const outcome = await engine.relay().publish(...asked)
+      await new Promise<void>(resolve => clock.after(100, resolve, false))
+      return outcome
+    })
+    await like()
+    engine.lose()
+    await pass(20)
+    expect(store.status().engines.relay?.isCaughtUp).toBe(false)
+    await pass(1000)
+    const late = await start('late')
+    expect([late.store.likes.value, store.status().data.likes?.isSynced]).toEqual([1, true])
+  })(),
+)
+
+test(
+  'a message in parts is sent again if it does not appear in the stream',
+  withStream(async ({ start, pass }) => {
+    const [a, b] = [await start('a', {}, { messageBytesMax: partOverhead + 16 }), await start('b')]
+    a.publish.mockResolvedValueOnce({ kind: 'ok', value: '0' })
+    await a.like(59_000)
+    expect([b.store.likes.value, a.store.status().data.likes?.isSynced]).toEqual([0, false])
+    await pass(2000)
+    expect([b.store.likes.value, a.store.status().data.likes?.isSynced]).toEqual([1, true])
+  }),
+)
+
+test(
+  'a store shows the connection state of its engine, and leaves the stream before it follows it again',
+  withStream(async ({ start, engine, pass }) => {
+    const listeners = new Set<RelayListener>()
+    const follow: RelayEngine['follow'] = async (stream, after, given) => {
+      const listener = { ...given }
+      const end = await engine.relay().follow(stream, after, listener)
+      listeners.add(listener)
+      return () => {
+        listeners.delete(listener)
+        end()
+      }
+    }
+    const { store } = await start('a', {}, { follow })
+    const [first] = listeners
+    first!.connected(false, 'Down.')
+    expect(store.status().engines.relay).toMatchObject({ isConnected: false, problem: 'Down.' })
+    first!.gap()
+    await pass(20)
+    expect([listeners.size, listeners.has(first!)]).toEqual([1, false])
+    expect(store.status().engines.relay).toMatchObject({ isConnected: true, isCaughtUp: true, problem: undefined })
+  }),
+)
+
+test(
+  'heartbeats that are read back keep bounded data fresh, and end with the store',
+  withStream(async ({ openStore, engine, wait, pass }) => {
+    const publish = vi.fn(engine.relay().publish)
+    const prices = { price: bounded(lwwRegister(1), { staleness: 300 }) }
+    const store = await wait(openStore(prices, { engine: { relay: { ...engine.relay(), publish } } }))
+    const kinds = new Set<string>()
+    for (let i = 0; i < 6; i++) await pass(150).then(() => kinds.add(store.price.value.kind))
+    expect([...kinds]).toEqual(['fresh'])
+    publish.mockResolvedValue({ kind: 'ok', value: '0' })
+    await pass(400)
+    expect(store.price.value.kind).toBe('tooStale')
+    await wait(store.close())
+    publish.mockClear()
+    await pass(400)
+    expect(publish).not.toHaveBeenCalled()
+  }),
+)
+
+test('the pause after a message grows with its changes, up to tenfold', () => {
+  expect([1, 100, 300, 5000].map(count => pauseAfter(count, { gatherMs: 10 }))).toEqual([10, 10, 30, 100])
+})
+
+test('a snapshot is due after the set bytes, or after twice the size of the last one', () => {
+  const { read, saved } = snapshotDuty({ snapshotBytes: 100 })
+  expect([99, 1, 24, 1].map(read)).toEqual([false, true, false, true])
+  for (const size of [200, undefined]) {
+    saved(size)
+    expect([399, 1].map(read)).toEqual([false, true])
+  }
+})
 
 test('a message with changes in the name of its reader is refused', () => {
   const [refused, take] = [vi.fn(), vi.fn()]

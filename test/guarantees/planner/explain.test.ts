@@ -278,3 +278,43 @@ describe('rejects invalid input', () => {
     expect(() => of(quorum(register(0), { read: 4 }))).toThrow(/needed/)
   })
 })
+
+describe('the text of a prediction', () => {
+  const times = (p50: number, p99 = p50) => ({ p50, p90: p99, p99 })
+  const local = { roundTrips: 0, messages: 0, latencyMs: times(0), availability: 1 }
+  const remote = { roundTrips: 1, messages: 4, latencyMs: times(21, 37), availability: 0.9 }
+  const side = (members: number, read: string, write = read) => ({ members, read, write })
+  const staleness = (ms: number, probability = 1, provenMs?: object) => ({
+    staleness: { fresh: [{ probability }], freshAfterMs: times(ms), provenMs },
+  })
+  const loss = (machine: object) => ({ crash: { process: { kind: 'nothing' }, disk: { kind: 'nothing' }, machine } })
+  const split = (smaller: object) => ({ split: { larger: side(2, 'works'), smaller } })
+  const base = compare([data.eventual], three, { trials: 100 })[0]!
+
+  test.each<[string, object, RegExp, RegExp]>([
+    ['class', { cap: 'CP', pacelc: 'PC/EC' }, /^CP, PC\/EC$/, /^PC\/EC$/],
+    ['class', { cap: 'neither', pacelc: 'PC/EL' }, /AP nor CP/, /^PC\/EL$/],
+    ['read', { read: local }, /^immediate, always/, /^immediate$/],
+    ['read', { read: remote }, /^1 round trip, 4 messages, 21.*37.* 90/, /^21 ms, 90/],
+    ['write', { write: { ...remote, roundTrips: 2, latencyMs: times(21) } }, /^2 round trips, .*, 21 ms, /, /^21 ms/],
+    ['visible', staleness(0), /^immediately$/, /^immediately$/],
+    ['visible', staleness(0, 0.5), /^after 0/, /^after 0/],
+    ['visible', staleness(21), /^after 21 ms$/, /^after 21 ms$/],
+    ['partition', split(side(0, 'fails')), /^2 members: reads and writes work$/, /^$/],
+    ['partition', split(side(1, 'old', 'waits')), /; 1 member: reads .*stale, writes wait$/, /stale, writes wait$/],
+    ['data lost', loss({ kind: 'newest', withinMs: 21 }), /nothing.*nothing.*21 ms$/, /21 ms$/],
+  ])('shows its %s in a row and in a table (%#)', (name, parts, inRow, inTable) => {
+    const explained = { ...base, ...parts }
+    const row = explainText(explained)
+      .split('\n')
+      .find(line => line.startsWith(`  ${name} `))
+    const column = ['class', 'read', 'write', 'visible', 'partition', 'data lost'].indexOf(name)
+    expect(row?.slice(name.length + 2).trim()).toMatch(inRow)
+    expect(compareText([explained]).split('\n')[2]!.split('|')[column + 3]!.trim()).toMatch(inTable)
+  })
+
+  test('has a maximum age only if that is proven', () => {
+    expect(explainText(base)).not.toContain('max age')
+    expect(explainText({ ...base, ...(staleness(0, 1, times(21, 37)) as object) })).toMatch(/max age +37 ms/)
+  })
+})

@@ -4,8 +4,10 @@ import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'
 import { type FieldAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { declarationText } from '../../../src/guarantees/planner/recommend'
+import { needs } from '../../../src/guarantees/planner/questions'
+import { declarationText, type Recommendation } from '../../../src/guarantees/planner/recommend'
 import { slow } from '../../support/depth'
+import { errorNaming } from '../../support/naming'
 import { root } from '../../support/source'
 
 const all: readonly FieldAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(
@@ -161,4 +163,47 @@ test('the weaker alternative is the next weaker guarantee that the field can hav
     expect(advice.weaker.guarantee, JSON.stringify(answers)).toBe(weaker.at(-1))
   }
   expect(several).toBeGreaterThan(100)
+})
+
+const usual = {
+  kind: 'value',
+  lost: 'no',
+  offline: 'no',
+  both: 'yes',
+  moves: 'no',
+  order: 'yes',
+  age: 'any',
+  exact: 'no',
+} as const
+
+test.each<[Guarantee, Partial<FieldAnswers>, string | undefined]>([
+  ['weak', { kind: 'flag' }, 'weak(lwwRegister(false))'],
+  ['weak', { kind: 'presence' }, 'weak(presence<string>())'],
+  ['weak', { kind: 'count' }, undefined],
+  ['causal', { kind: 'flag' }, 'causal(enableWinsFlag())'],
+  ['quorum', {}, "quorum(register(''))"],
+  ['quorum', { kind: 'flag' }, 'quorum(register(false))'],
+  ['quorum', { kind: 'count' }, 'quorum(pnCounter())'],
+  ['bounded', { kind: 'text' }, "bounded(text(), { staleness: '5s' })"],
+  ['bounded', { kind: 'text', order: 'no' }, "bounded(text(), { staleness: '5s', over: 'causal' })"],
+  ['bounded', { kind: 'text', offline: 'yes' }, "bounded(text(), { staleness: '5s', otherwise: 'serve' })"],
+])('a %s field for %j is declared as %s', (guarantee, answers, declaration) => {
+  expect(declarationText(guarantee, { ...usual, ...answers })).toBe(declaration)
+})
+
+test.each<[Partial<FieldAnswers>, Guarantee | undefined, Guarantee | undefined, string]>([
+  [{ lost: 'yes' }, undefined, 'eventual', 'lowest cost'],
+  [{ lost: 'yes', kind: 'text' }, undefined, 'causal', 'one value per writer'],
+  [{}, 'weak', 'causal', needs.kept.slice(1)],
+  [{ exact: 'yes' }, 'quorum', undefined, needs.exact.slice(1)],
+])('the advice for %j lies between %s and %s, and names its reason', (answers, weaker, stronger, reason) => {
+  const advice = recommend({ ...usual, ...answers }) as Recommendation
+  expect([advice.weaker?.guarantee, advice.stronger?.guarantee]).toEqual([weaker, stronger])
+  expect(advice.because).toContain(reason)
+  if (weaker) expect(advice.weaker?.but).toContain(reason)
+  if (stronger) expect(advice.stronger?.but).toBe(guarantees[stronger].price)
+})
+
+test.each([{ lost: 'perhaps' }, { lost: ['no'] }])('the answer %j is refused', answer => {
+  expect(() => recommend({ ...usual, ...answer } as never)).toThrow(errorNaming('argument', 'lost', 'yes, no'))
 })

@@ -12,7 +12,17 @@ import {
 import { engineWeak } from '../../../src/guarantees/weak/engine'
 import { weakPart } from '../../../src/guarantees/weak/part'
 import { receiveNews } from '../../../src/guarantees/weak/receive'
-import { liveNews, publish, wake, write } from '../../../src/guarantees/weak/send'
+import {
+  isTooFar,
+  liveNews,
+  publish,
+  repeat,
+  sendBacklogs,
+  sendNews,
+  wake,
+  write,
+  writeNow,
+} from '../../../src/guarantees/weak/send'
 import {
   carriedSlots,
   carryField,
@@ -354,4 +364,107 @@ describe('a cache entry', () => {
       expect(written).toEqual([kept])
     }),
   )
+})
+
+describe('a backlog', () => {
+  /** Three writers have sent values while the connection to `c` was full. */
+  function waiting(content: string) {
+    const a = node()
+    a.full.add('c')
+    for (const writer of 'xyz') a.receive({ writer, content })
+    sendNews(a.context)
+    function take() {
+      const timers = a.context.effects.flatMap(each =>
+        each.kind === 'timer' && each.timer === 'weak backlog' ? each.afterMs > 0 : [],
+      )
+      return { isPolling: timers, slots: a.messages().map(({ news }) => news[0]!.slots.length) }
+    }
+    expect(take()).toEqual({ isPolling: [true], slots: [] })
+    function poll() {
+      sendBacklogs(a.context)
+      return take()
+    }
+    return { ...a, take, poll }
+  }
+
+  test('is polled while the connection is full, and then leaves in portions without a pause', () => {
+    const { full, poll } = waiting('x'.repeat(3000))
+    expect(poll()).toEqual({ isPolling: [true], slots: [] })
+    full.clear()
+    expect([poll(), poll()]).toEqual([
+      { isPolling: [false], slots: [2] },
+      { isPolling: [], slots: [1] },
+    ])
+  })
+
+  test('is not overtaken by later values, but by messages without values', () => {
+    const { full, context, receive, take, poll, messages } = waiting('x')
+    full.clear()
+    receive({ writer: 'w' })
+    sendNews(context)
+    expect(take()).toEqual({ isPolling: [], slots: [] })
+    for (const payload of [{ spare: ['x'] }, { need: ['x'] }, { resets: ['here'] }]) {
+      write(context, 'c', peerOf(context, 'c')!, payload)
+      expect(messages()).toMatchObject([{ ...payload, news: [] }])
+    }
+    expect(poll().slots).toEqual([4])
+  })
+})
+
+describe('the timestamp of an own value', () => {
+  const yearMs = 365 * 24 * 3_600_000
+
+  test('outranks a slot that is years ahead', () => {
+    const [ahead, { context, receive }] = [node(), node()]
+    ahead.moment.wallMs += 9 * yearMs
+    publish(ahead.context, 0, 'ahead')
+    const { stamp } = ownSlot(ahead.context, 0)!
+    receive({ stamp })
+    publish(context, 0, 'own')
+    expect(ownSlot(context, 0)!.stamp).toBeGreaterThan(stamp)
+  })
+
+  test('is replaced with the next heartbeat once a clock that was decades ahead is corrected', () => {
+    const { context, moment } = node()
+    moment.wallMs += 20 * yearMs
+    publish(context, 0, 'own')
+    moment.wallMs -= 20 * yearMs
+    repeat(context)
+    expect(isTooFar(context, ownSlot(context, 0)!.stamp)).toBe(true)
+    moment.monotonicMs = fieldAt(context, 0).repeatMs
+    repeat(context)
+    expect([isTooFar(context, ownSlot(context, 0)!.stamp), ownSlot(context, 0)!.content]).toEqual([false, 'own'])
+  })
+})
+
+test.each([
+  [9, 9],
+  [10, 11],
+])('beside %i updates of others, a peer receives %i, which in a large batch include its own', (count, received) => {
+  const { context, receive, messages } = node({ writersMax: 20 })
+  receiveNews(context, { from: 'c', changeFilter: () => undefined }, [
+    { datum: 'here', slots: [slot({ writer: 'c' })] },
+  ])
+  for (let i = 0; i < count; i++) receive({ writer: `guest${i}` })
+  sendNews(context)
+  expect(
+    messages()
+      .map(({ peer, news }) => [peer, news[0]!.slots.length])
+      .sort(),
+  ).toEqual([
+    ['b', 1],
+    ['c', received],
+  ])
+})
+
+test('a peer is sent no field that is hidden from it, and no expired slot', () => {
+  const { context, contacts, receive, messages } = node()
+  receive({ ageMs: 59_000 })
+  expect([999, 1000].map(ms => liveNews(context, ms).length)).toEqual([1, 0])
+  expect(liveNews(context, 0, () => false)).toEqual([])
+  Object.assign(context.outbox, { hidesFields: true })
+  contacts.set('c', { event: { level: 6, hidden: ['here'] } } as never)
+  sendNews(context)
+  writeNow(context, 'c', peerOf(context, 'c')!, { news: liveNews(context, 0) })
+  expect(messages()).toEqual([])
 })

@@ -2,6 +2,15 @@
 
 import { describe, expect, test } from 'vitest'
 import {
+  carriedBefore,
+  changeOfMembers,
+  isNextEpoch,
+  isRenewed,
+  membersFromJson,
+  membersIn,
+  renewal,
+} from '../../../../src/guarantees/strong/consensus/members-register'
+import {
   chooseProxy,
   isLeading,
   leaderFor,
@@ -29,6 +38,7 @@ import {
   setQueue,
   setStrong,
 } from '../../../../src/guarantees/strong/state/strong-state'
+import { membersOf } from '../../../../src/protocol/base/members'
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
 import { emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { scriptedNode } from '../../../quorum/support/scripted-node'
@@ -242,4 +252,58 @@ describe('a proxy', () => {
     const promised = isAlone ? { ballot: ballotOf(counter + 1, 'a'), state } : undefined
     expect(context.strong.hints.get('n')).toEqual({ counter, promised })
   })
+})
+
+describe('the register of members', () => {
+  const settled = membersOf(1, ['a', 'b'], undefined, [])
+  const adding = { kind: 'members', add: ['c'], remove: ['a'] } as const
+  const joint = changeOfMembers(settled, adding as never)(undefined, 0).value
+  const jointList = membersIn(joint)!
+  const settle = (epoch: number, known = jointList, value = joint) =>
+    changeOfMembers(known, { kind: 'settle', epoch, carried: ['n'] })(value, 0).value
+  const ended = settle(2)
+
+  test('moves to a joint epoch, and from there to the new members', () => {
+    expect([jointList, membersIn(ended)]).toMatchObject([
+      { epoch: 2, members: ['a', 'b'], next: ['b', 'c'] },
+      { epoch: 3, members: ['b', 'c'], next: undefined, removed: ['a'] },
+    ])
+    const steps = [
+      [undefined, joint],
+      [joint, ended],
+      [undefined, ended],
+      [joint, joint],
+      [undefined, {}],
+    ] as const
+    expect(steps.map(([from, to]) => isNextEpoch(settled, from, to))).toEqual([true, true, false, false, false])
+    expect(isNextEpoch(settled, undefined, { members: [4, ['a', 'b'], ['b', 'c'], []] })).toBe(false)
+  })
+
+  test('stays the same for a change without effect, of another epoch, or during another change', () => {
+    const same = changeOfMembers(settled, { kind: 'members', add: ['a'], remove: ['c'] } as never)
+    expect([same(undefined, 0).value, settle(1), settle(3, membersIn(ended), ended)]).toEqual([undefined, joint, ended])
+    const more = { ...adding, add: ['d'] } as never
+    expect(changeOfMembers(jointList, more)(joint, 0).value).toBe(joint)
+    expect(changeOfMembers(settled, more)(ended, 0).value).toBe(ended)
+  })
+
+  test('is renewed only from the settled epoch that its member knows', () => {
+    const renewed = [renewal(settled)(undefined, 0), renewal(settled)(ended, 0), renewal(jointList)(joint, 0)]
+    expect(renewed.map(({ result }) => isRenewed(result))).toEqual([true, false, false])
+    expect(renewed.map(({ value }) => membersIn(value)?.next)).toEqual([['a', 'b'], undefined, ['b', 'c']])
+  })
+
+  test('lists the transferred keys only in the value that ends the current joint epoch', () => {
+    const values = [ended, { ...ended, carried: 7 }, joint, undefined]
+    expect(values.map(value => carriedBefore(jointList, value))).toEqual([['n'], [], undefined, undefined])
+    expect(carriedBefore(settled, ended)).toBeUndefined()
+  })
+
+  test.each([
+    [{}],
+    [[1.5, ['a'], null, []]],
+    [[1, ['a', 'a'], null, []]],
+    [[1, ['a'], [1], []]],
+    [[1, ['a'], null, 'b']],
+  ])('refuses %j', json => expect(membersFromJson(json)).toBeUndefined())
 })

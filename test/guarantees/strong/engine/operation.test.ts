@@ -1,12 +1,13 @@
 // Strong operations on a fake database engine: locks, lost answers, timeouts, read replicas and the size limit.
 
 import { failed, ok, operationId, unknown } from 'meldkit'
-import { expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { OperationId } from '../../../../src/core/base/outcome'
 import { engineStrong } from '../../../../src/guarantees/strong/engine/engine'
-import { bytesOfRegister } from '../../../../src/guarantees/strong/engine/operation'
+import { bytesOfRegister, changed, type Register, runUpdate } from '../../../../src/guarantees/strong/engine/operation'
 import { decodeRegister, encodeRegister } from '../../../../src/guarantees/strong/register/codec'
 import type { RegisterChange } from '../../../../src/guarantees/strong/wire/messages'
+import { emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { Waiters } from '../../../../src/runtime/waiters'
 import { inVirtualTime, type VirtualTime } from '../../../support/virtual-time'
 
@@ -197,4 +198,88 @@ test('a register that exceeds the limit drops its results, and then its oldest o
     [3, 1],
     [1, 3],
   ])
+})
+
+describe('the steps of an update', () => {
+  const id = operationId('ann', 1)
+  const other = { writer: 'bob', number: 1, result: null, version: 1, place: 9 }
+  const at = (revision: string, state = {}, key = 'n'): Register => ({
+    entry: { key, revision, value: undefined },
+    state: { ...emptyCasState(), value: { [key]: 0 }, ...state },
+  })
+  const swapped = ok({ kind: 'swapped', entries: [] })
+  const [conflict, lostWrite] = [ok({ kind: 'changed' }), unknown(id, 'Lost.')]
+  /** The register after it has dropped the operations of its oldest writers. */
+  const crowded = at('2', { places: 9, dropped: 8, rows: [other] })
+
+  /** Each read and write takes the next of its answers. The caller leaves when those run out. */
+  async function update(reads: (Register | undefined)[], writes: object[], more: object = {}, make = add) {
+    const run = { id, isRetry: false, since: undefined, isOpen: false, isOver: false, problem: 'Late.', ...more }
+    const steps: string[] = []
+    const registers = {
+      ...{ bytesMax: () => 10_000, placeOf: () => 0, random: () => 0, remembered: () => undefined },
+      async read() {
+        steps.push('read')
+        run.isOver = reads.length === 0
+        const found = reads.shift()
+        return found && [found]
+      },
+      async write() {
+        steps.push('write')
+        return writes.shift()
+      },
+      pause: async () => void steps.push('pause'),
+      ...more,
+    }
+    const { kind } = await runUpdate(run, make, registers as never)
+    return `${steps.join(' ')}: ${kind}`
+  }
+  const unchanged: RegisterChange = data => ({ data, result: null })
+
+  test('pause after a failed read, and after the second conflict', async () => {
+    expect(await update([undefined, at('1')], [swapped])).toBe('read pause read write: ok')
+    expect(await update([at('1'), at('2'), at('3')], [conflict, conflict, swapped])).toBe(
+      'read write read write pause read write: ok',
+    )
+  })
+
+  test('go on in a register that has dropped operations only if no write may have been applied', async () => {
+    expect(await update([at('1'), crowded], [conflict, swapped])).toBe('read write read write: ok')
+    expect(await update([at('1'), crowded], [lostWrite])).toBe('read write read: unknown')
+    expect(await update([at('1'), crowded], [conflict], { isRetry: true })).toBe('read write read: unknown')
+  })
+
+  test('use remembered registers only for a first attempt that changes something', async () => {
+    const remembered = () => [at('1')]
+    expect(await update([], [swapped], { remembered })).toBe('write: ok')
+    expect(await update([at('1')], [swapped], { remembered, isRetry: true })).toBe('read write: ok')
+    expect(await update([at('1')], [], { remembered }, unchanged)).toBe('read: ok')
+  })
+
+  test('write an unchanged value while an earlier write may still arrive', async () => {
+    expect(await update([at('1')], [swapped], { isOpen: true }, unchanged)).toBe('read write: ok')
+  })
+
+  test('write nothing once the caller has left, even if the lock arrives', async () => {
+    const run = { id, isRetry: false, since: undefined, isOpen: false, isOver: false, problem: 'Late.' }
+    const made: unknown[] = []
+    async function locked(make: (found: Register[]) => unknown) {
+      run.isOver = true
+      return ok(made.push(make([at('1')])))
+    }
+    const outcome = await runUpdate(run, add, { remembered() {}, update: locked } as never)
+    expect([outcome, made]).toEqual([failed('Late.'), [undefined]])
+  })
+
+  test('of several registers change only those with changed fields, and run the function once', () => {
+    const registers = [at('1'), at('1', {}, 'm'), at('1', { value: undefined }, 'k')]
+    const make = vi.fn<RegisterChange>(data => ({ data: { ...data, m: 1, k: 2 }, result: 7 }))
+    const applied = changed(registers, { id, make, since: [0, 0, 0], placeOf: name => 'nmk'.indexOf(name) })
+    expect(applied.map(each => each.kind === 'done' && [each.state.value, each.version, each.result])).toEqual([
+      [{ n: 0 }, 0, 7],
+      [{ m: 1 }, 1, 7],
+      [{ k: 2 }, 1, 7],
+    ])
+    expect(make.mock.calls).toEqual([[{ n: 0, m: 0 }, 0]])
+  })
 })
