@@ -17,8 +17,10 @@ import {
   struct,
   view,
 } from 'meldkit'
+import { checkValue } from 'meldkit/types'
 import { describe, expect, test } from 'vitest'
 import { slow } from '../support/depth'
+import { naming } from '../support/naming'
 
 const Any = lwwMap<never>()
 const empty = replica(Any, 'alice')
@@ -150,4 +152,24 @@ describe('wherever a value enters', () => {
     expect(add(7n)).toContain('got a bigint')
     expect(add(new Date(0))).toContain('got a Date')
   })
+})
+
+test.each<[string, (inner: unknown) => unknown]>([
+  ['[0][0]', inner => [inner]],
+  ['a.a', a => ({ a })],
+])('a value may be as deep as its limit, and no deeper at %s', (path, wrap) => {
+  expect(checkValue(wrap(wrap(1)), 2)).toEqual(wrap(wrap(1)))
+  expect(messageOf(() => checkValue(wrap(wrap(wrap(1))), 2))).toMatch(naming('2 levels', `\`${path}\``))
+})
+
+test('the path of a fault skips the valid parts before it', () => {
+  const shared = { a: 1 }
+  const value = [new Date(0), new Uint8Array(1), shared, shared, 1n]
+  expect(messageOf(() => checkValue(value))).toMatch(naming('a bigint', '`[4]`'))
+})
+
+test('a value that is invalid only when first read is refused', () => {
+  const values = [1n, 1]
+  const value = Object.defineProperty({}, 'a', { enumerable: true, get: () => values.shift() })
+  expect(messageOf(() => checkValue(value))).toContain('changes while it is read')
 })

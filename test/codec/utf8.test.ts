@@ -41,3 +41,22 @@ test('long text keeps its length, characters and byte order mark', () => {
   expect(bare.utf8Length(text)).toBe(Buffer.byteLength(text))
   expect(bare.decodeUtf8(bare.encodeUtf8(text))).toBe(text)
 })
+
+test.each([...'a\x7f\x80\u07ff\u0800\ud7ff\ue000\uffff\u{10000}\u{2f123}\u{10ffff}'])(
+  'the character %j is measured and written as Node encodes it',
+  character => {
+    const text = `${character}x${character}`
+    const bytes = new Uint8Array(1 + native.utf8Length(text))
+    expect(native.putUtf8(bytes, 1, text)).toBe(bytes.length)
+    expect([...bytes]).toEqual([0, ...Buffer.from(text)])
+  },
+)
+
+test.each([-2, -1, 0])('long text is measured exactly with a surrogate pair at %i from the end of a chunk', offset => {
+  const text = `${'茶'.repeat(native.byHandMax + offset)}🍵${'茶'.repeat(native.byHandMax)}`
+  expect(native.utf8Length(text)).toBe(Buffer.byteLength(text))
+})
+
+test('the platform decoder keeps a byte order mark, and refuses ill-formed bytes', () => {
+  expect([decoded(native, [0xef, 0xbb, 0xbf]), decoded(native, [0xff])]).toEqual(['\ufeff', undefined])
+})

@@ -4,6 +4,7 @@ import { AuthClient, Etcd3 } from 'etcd3'
 import { ok } from 'meldkit'
 import { type EtcdOptions, etcd } from 'meldkit/engine/etcd'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { errorNaming } from '../../support/naming'
 import { gapsOf, inVirtualTime } from '../../support/virtual-time'
 import { deadline, entry, outcome } from './support'
 
@@ -125,3 +126,91 @@ test.each([
     expect(await write(499)).toMatchObject({ kind: 'ok' })
   }),
 )
+
+const auth = { username: 'ann', password: 'test' }
+
+test.each([
+  [[], 'empty'],
+  [[hosts[0]!, 'ann:test@127.0.0.1:2'], 'auth'],
+])('the hosts %j are refused', (hosts, fact) => {
+  expect(() => etcd({ hosts })).toThrow(errorNaming('argument', fact))
+})
+
+test.each([
+  ['read', 2, 500],
+  ['read', 1, 1000],
+  ['write', 2, 1000],
+] as const)(
+  'a %s on %i servers waits %i ms for a silent one',
+  inVirtualTime(async ({ wait, now }, call: 'read' | 'write', count: number, ms: number) => {
+    await wait<unknown>(scripted([null], { hosts: hosts.slice(0, count) })[call]())
+    expect(now()).toBeCloseTo(ms, -1)
+  }),
+)
+
+test(
+  'calls that fail together move on by one server, and one with little time is still sent',
+  inVirtualTime(async ({ wait }) => {
+    const { write, sent, login } = scripted([unsent, unsent])
+    expect(await wait(Promise.all([write(), write()]))).toMatchObject([{ kind: 'ok' }, { kind: 'ok' }])
+    await write(1)
+    expect([sent.map(({ server }) => server), sent[0]?.token, login.mock.calls]).toEqual([
+      [0, 0, 1, 1, 1],
+      undefined,
+      [],
+    ])
+  }),
+)
+
+test(
+  'the last reason of a server is reported, and a stale token without a login is a refusal',
+  inVirtualTime(async ({ wait }) => {
+    const replies = ['etcdserver: no leader', 'etcdserver: too many requests', ...Array(6).fill(unsent)]
+    const { read, write } = scripted([...replies, 'etcdserver: invalid auth token'])
+    expect(await wait(read())).toEqual(outcome('failed', 'too many requests'))
+    expect(await wait(write())).toEqual(outcome('failed', 'invalid auth token'))
+  }),
+)
+
+test(
+  'calls that share a stale token log in again once, on the same server',
+  inVirtualTime(async ({ wait }) => {
+    const { write, sent } = scripted(Array(2).fill('etcdserver: revision of auth store is old'), { auth })
+    await wait(Promise.all([write(), write()]))
+    expect(sent.map(({ server, token }) => `${server} ${token}`)).toEqual(['0 t1', '0 t1', '0 t2', '0 t2'])
+  }),
+)
+
+test(
+  'a server without authentication is asked for a login once',
+  inVirtualTime(async ({ wait }) => {
+    const { write, sent, login } = scripted([], { auth })
+    login.mockRejectedValue(new Error('etcdserver: authentication is not enabled'))
+    for (const _ of [1, 2]) await wait(write())
+    expect([sent.map(({ token }) => token), login.mock.calls.length]).toEqual([[undefined, undefined], 1])
+  }),
+)
+
+test.each([
+  [100, 1000],
+  [6000, 3000],
+  [60_000, 5000],
+])(
+  'a hung login of a call with %i ms has a deadline of %i ms, and leaves time for another server',
+  inVirtualTime(async ({ wait }, callMs: number, loginMs: number) => {
+    const { write, sent, login } = scripted([], { auth })
+    const wall = vi.spyOn(Date, 'now').mockReturnValue(7)
+    onTestFinished(() => wall.mockRestore())
+    login.mockReturnValueOnce(new Promise(() => {}))
+    await wait(write(callMs))
+    expect(login.mock.calls[0]).toEqual([{ name: 'ann', password: 'test' }, { deadline: 7 + loginMs }])
+    expect(sent).toMatchObject([{ server: 1, atMs: callMs / 2 }])
+  }),
+)
+
+test('closing closes the client of each server', async () => {
+  const close = vi.spyOn(Etcd3.prototype, 'close')
+  onTestFinished(() => close.mockRestore())
+  await etcd({ hosts }).close()
+  expect(close).toHaveBeenCalledTimes(2)
+})

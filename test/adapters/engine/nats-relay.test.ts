@@ -1,13 +1,13 @@
 // The NATS engines on a JetStream in memory. test/system/servers has the tests on real servers.
 
 import { EventEmitter } from 'node:events'
-import { expect, onTestFinished, test } from 'vitest'
-import type { NatsLink } from '../../../src/adapters/engine/nats-link'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { NatsClient, NatsLink } from '../../../src/adapters/engine/nats-link'
 import { relayOver } from '../../../src/adapters/engine/nats-relay'
-import { strongOver } from '../../../src/adapters/engine/nats-strong'
+import { hasWon, strongOver } from '../../../src/adapters/engine/nats-strong'
 import { failed, ok } from '../../../src/core/base/outcome'
 import { inVirtualTime } from '../../support/virtual-time'
-import { entry, recorder, testLaws } from './support'
+import { entry, outcome, recorder, testLaws } from './support'
 
 type Message = { seq: number; subject: string; data: Uint8Array; header: unknown; time: Date }
 type Config = { name: string; subjects: [string] }
@@ -223,4 +223,110 @@ test('the strong engine has no transactions, and refuses a write of two keys', a
   const { isTransactional, compareAndSet } = strongOver(fakeJetStream(300).connect(), '')
   expect(isTransactional).toBe(false)
   expect(await compareAndSet([entry(0, 1), entry(0, 1, 'y')], deadline)).toMatchObject({ kind: 'failed' })
+})
+
+test.each([
+  [1, 'failed', 0],
+  [2, 'failed', 0],
+  [3, 'unknown', 1],
+])('a write whose request %i fails is %s, and notifies %i times', async (number, kind, notifications) => {
+  const { connect } = fakeJetStream(300)
+  const notify = vi.fn()
+  const strong = strongOver({ ...failingAt(connect(), number), notify }, '')
+  expect(await strong.compareAndSet([entry(0, 1)], deadline)).toEqual({ kind, reason: 'lost' })
+  expect(notify).toHaveBeenCalledTimes(notifications)
+})
+
+test.each([
+  ['failed', 0],
+  ['unknown', 2],
+])('a write and a message that end as %s notify %i times', async (kind, notifications) => {
+  const link = {
+    ...fakeJetStream(300).connect(),
+    write: async () => ({ kind, reason: 'lost' }) as never,
+    notify: vi.fn(),
+  }
+  const outcomes = [
+    strongOver(link, '').compareAndSet([entry(0, 1)], deadline),
+    relayOver(link, '').publish('s', Uint8Array.of(1), deadline),
+  ]
+  expect(await Promise.all(outcomes)).toMatchObject([{ kind }, { kind }])
+  expect(link.notify).toHaveBeenCalledTimes(notifications)
+})
+
+test.each([
+  ['follows the one that it replaces', 2, 1, [], true],
+  ['replaces one of a lost stream', 2, 2, [], false],
+  [
+    'has only a stale rival',
+    5,
+    2,
+    [
+      [3, 1],
+      [5, 2],
+    ],
+    true,
+  ],
+  [
+    'has a rival from a lost stream',
+    5,
+    2,
+    [
+      [3, 3],
+      [5, 2],
+    ],
+    true,
+  ],
+  [
+    'has an earlier rival',
+    5,
+    2,
+    [
+      [3, 2],
+      [5, 2],
+    ],
+    false,
+  ],
+  ['was purged', 5, 2, [[6, 5]], undefined],
+])('a write that %s', async (_, seq, replaces, writes, expected) => {
+  const messages = writes.map(([seq, replaces]) => ({
+    seq: seq!,
+    subject: 'value',
+    header: { get: () => `${replaces}` },
+  }))
+  const getMessage = async (_: string, query: Query) => messages.find(each => each.seq >= query.seq) ?? null
+  const client = { manager: { streams: { getMessage } } } as unknown as NatsClient
+  expect(await hasWon(client, { stream: 's', value: 'value', mark: '', both: '' }, { seq, replaces })).toBe(expected)
+})
+
+test('the limit of a stream bounds its values and messages, and is looked up again after a refusal', async () => {
+  const { connect, named } = fakeJetStream(9000)
+  const [strong, relay] = [strongOver(connect(), ''), relayOver(connect(), '')]
+  await strong.read(['x'], deadline)
+  const write = () => strong.compareAndSet([{ ...entry(0), value: new Uint8Array(2000) }], deadline)
+  const values = named('x-values')
+  const { config } = values
+  Object.assign(config, { max_msg_size: 2048 })
+  expect([await write(), strong.valueBytesMax, relay.messageBytesMax]).toEqual([outcome('failed', '1024'), 1024, 9000])
+  values.config = { name: config.name, subjects: config.subjects }
+  expect(await write()).toMatchObject({ kind: 'ok' })
+})
+
+test('a stream that has dropped messages and has no snapshot fails to load', async () => {
+  const { connect, named } = fakeJetStream(300)
+  const relay = relayOver(connect(), '')
+  for (const seq of [1, 2, 3]) {
+    await relay.publish('s', Uint8Array.of(seq), deadline)
+    await relay.saveSnapshot('s', snapshotAt(seq), deadline)
+  }
+  expect(await relay.loadSnapshot('s', { deadlineMs: 0 })).toMatchObject({ kind: 'failed' })
+  named('x-values').messages = []
+  expect(await relayOver(connect(), '').loadSnapshot('s', deadline)).toEqual(outcome('failed', 'has lost'))
+})
+
+test('a snapshot of a former stream drops no message of the current one', async () => {
+  const { relay, save, follow } = await filledRelay()
+  await relay.saveSnapshot('s', { ...snapshotAt(4), upTo: `${born - 1}-4` }, deadline)
+  await save(1)
+  expect(await follow()).toEqual([1, 2, 3, 4, 5, 6])
 })

@@ -1,8 +1,11 @@
 // Follows a mock NATS stream whose server loses data during a disconnection.
 
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { NatsClient, NatsLink } from '../../../src/adapters/engine/nats-link'
-import { followStream, streamAddress } from '../../../src/adapters/engine/nats-stream'
+import { followStream, isAfter, streamAddress } from '../../../src/adapters/engine/nats-stream'
+import { failed, ok } from '../../../src/core/base/outcome'
+import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
+import { recorder } from './support'
 
 /** Follows a stream of one-byte messages. A test changes `server`, and then calls `server.notify`. */
 function follow(messages: number[]) {
@@ -74,4 +77,125 @@ test('a follower requests no message from an empty stream, also after a reconnec
   server.notify()
   await expect.poll(() => events).toEqual(['connected', '1', 'gap'])
   expect(server.requestsWhileEmpty).toBe(0)
+})
+
+test('positions are ordered by the age of their stream first', () => {
+  const ordered = ['1-9', '2-1', '2-10']
+  for (const [i, a] of ordered.entries()) expect(ordered.map(b => isAfter(a, b))).toEqual(ordered.map((_, j) => i > j))
+})
+
+describe('a follower in virtual time', () => {
+  /** Message `n` starts with the byte `n`. `batches` has the number of messages that each fetch asks for. */
+  async function following({ pass }: VirtualTime, last: number, after?: string, size = 1) {
+    const server = {
+      born: 1,
+      first: 1,
+      last,
+      storedMs: 0,
+      isDown: false,
+      isClosed: false,
+      isConnected: true,
+      notify() {},
+    }
+    const batches: number[] = []
+    const stored = (seq: number) =>
+      seq < server.first || seq > server.last
+        ? null
+        : { seq, data: new Uint8Array(size).fill(seq, 0, 1), time: new Date(server.storedMs) }
+    let direct = 0
+    const manager = {
+      streams: {
+        info: async () =>
+          server.born
+            ? { created: new Date(server.born).toISOString(), state: { last_seq: server.last } }
+            : Promise.reject({ status: 404 }),
+        async getMessage(_: string, { seq, next_by_subj }: { seq: number; next_by_subj?: string }) {
+          if (!next_by_subj) return stored(seq)
+          batches.push(1 + direct)
+          direct = 0
+          return stored(Math.max(seq, server.first))
+        },
+      },
+      direct: { getMessage: async (_: string, { seq }: { seq: number }) => ++direct && stored(seq) },
+    }
+    const unsubscribe = vi.fn()
+    const link = {
+      read: async (request: (client: unknown) => Promise<unknown>) =>
+        server.isDown ? failed('down') : request({ manager }).then(ok, () => failed('missing')),
+      listen: (_: string, notify: () => void) => Object.assign(server, { notify }) && unsubscribe,
+      isConnected: () => server.isConnected,
+      isClosed: () => server.isClosed,
+      breaks: () => 0,
+    } as unknown as NatsLink
+    const follower = recorder()
+    followStream(link, streamAddress(link, 's'), after, follower)
+    await pass(0)
+    return { server, batches, unsubscribe, events: follower.events }
+  }
+
+  test.each([
+    [50, 1, [1, 2, 4, 8, 16, 16, 16, 1]],
+    [9, 2 ** 19, [1, 2, 2, 2, 2, 2]],
+  ])(
+    'fetches %i messages of %i bytes in growing batches, within both limits',
+    inVirtualTime(async (time, count: number, size: number, expected: number[]) => {
+      const { batches, events } = await following(time, count, undefined, size)
+      expect([batches, events.length, events.at(-1)]).toEqual([expected, 1 + count, count])
+    }),
+  )
+
+  test.each([
+    ['is unchanged', {}, []],
+    ['has dropped what was read', { first: 3 }, []],
+    ['was recreated', { born: 2 }, ['gap']],
+    ['has lost its tail', { last: 1 }, ['gap']],
+    ['has another message at its position', { storedMs: 1 }, ['gap']],
+    ['was deleted', { born: 0 }, ['gap']],
+  ])(
+    'finds out at its tenth poll that its stream %s',
+    inVirtualTime(async (time, _: string, change: object, expected: string[]) => {
+      const { server, events, unsubscribe } = await following(time, 2)
+      Object.assign(server, change)
+      await time.pass(8000)
+      expect(events.splice(0)).toEqual(['up', 1, 2])
+      await time.pass(1000)
+      expect([events, unsubscribe.mock.calls.length]).toEqual([expected, expected.length])
+    }),
+  )
+
+  test(
+    'resumes at the end of a shortened stream, and has no gap for a message that it has not read itself',
+    inVirtualTime(async time => {
+      const { server, events } = await following(time, 2, '1-5')
+      await time.pass(10_000)
+      server.last++
+      await time.pass(1000)
+      expect(events).toEqual(['up', 3])
+    }),
+  )
+
+  test(
+    'checks its stream at once after a failed poll',
+    inVirtualTime(async time => {
+      const { server, events } = await following(time, 0)
+      server.born = 0
+      await time.pass(1000)
+      expect(events).toEqual(['up', 'down', 'gap'])
+    }),
+  )
+
+  test(
+    'reports a disconnect at once, has no gap meanwhile, and ends with its connection',
+    inVirtualTime(async time => {
+      const { server, events, unsubscribe } = await following(time, 1)
+      Object.assign(server, { isDown: true, isConnected: false })
+      server.notify()
+      expect(events).toEqual(['up', 1, 'down'])
+      server.isConnected = true
+      await time.pass(1000)
+      Object.assign(server, { isDown: false, isClosed: true, last: 2 })
+      await time.pass(1000)
+      expect([events, unsubscribe.mock.calls.length, time.pending()]).toEqual([['up', 1, 'down'], 1, []])
+    }),
+  )
 })

@@ -222,3 +222,145 @@ test(
     expect(unlisten).toHaveBeenCalledOnce()
   }),
 )
+
+test('a message notifies other processes unless it is quiet, and an oversized one is not sent', async () => {
+  const append = vi.fn<Reply>(() => [{ position: 4 }])
+  const relay = postgresRelay(poolWith({ append }))
+  for (const isQuiet of [false, true]) expect(await relay.publish('x', byte, { ...deadline, isQuiet })).toEqual(ok('4'))
+  const oversized = { length: relay.messageBytesMax + 1 } as Uint8Array
+  expect(await relay.publish('x', oversized, deadline)).toEqual(outcome('failed', 'at most'))
+  expect(append.mock.calls.map(([values]) => values.slice(1))).toEqual([[byte, '78'], [byte]])
+})
+
+test('the inspector reads the names and ends of streams, and a failed save keeps its outcome', async () => {
+  const save = () => Promise.reject(new Error('reset'))
+  const relay = postgresRelay(
+    poolWith({ names: () => [{ name: Buffer.from('é') }], last: () => [{ last: '3' }], save }),
+  )
+  const { streams, end } = relay.inspector!
+  expect([await streams('', deadline), await end('é', deadline)]).toEqual([ok(['é']), ok('3')])
+  expect(await relay.loadSnapshot('s', deadline)).toEqual(ok(undefined))
+  expect(await relay.saveSnapshot('s', { bytes: byte, upTo: '1' }, deadline)).toEqual(outcome('unknown', 'reset'))
+})
+
+test.each([
+  ['reads on to the end of its stream', 0, ['up', 1, 2, 3, 4], 2],
+  ['can stop within a batch', 1, ['up', 1], 1],
+  ['can stop after a batch', 2, ['up', 1, 2], 1],
+])(
+  'a follower %s',
+  inVirtualTime(async ({ pass, pending }, _: string, stopAt: number, events: unknown[], reads: number) => {
+    const next = vi.fn<Reply>(([, after]) =>
+      [1, 2]
+        .map(step => Number(after) + step)
+        .map(position => ({ dropped: '0', last: '4', position, message: Uint8Array.of(position) })),
+    )
+    const follower = recorder()
+    const end = await postgresRelay(poolWith({ next }), { listen: false }).follow('s', undefined, {
+      ...follower,
+      message([first]) {
+        follower.events.push(first)
+        if (first === stopAt) end()
+      },
+    })
+    await pass(1)
+    expect([follower.events, next.mock.calls.length, pending().length]).toEqual([events, reads, stopAt ? 0 : 1])
+  }),
+)
+
+test(
+  'a follower reports a failed poll and waits for the next, and reports nothing once it is closed',
+  inVirtualTime(async ({ pass }) => {
+    const next = vi.fn<Reply>(() => new Promise(() => {})).mockRejectedValueOnce(new Error('reset'))
+    next.mockReturnValueOnce([{ dropped: '0', last: '0', position: null }])
+    const [relay, follower] = [postgresRelay(poolWith({ next }), { listen: false }), recorder()]
+    await relay.follow('s', undefined, follower)
+    await pass(1)
+    expect(follower.events).toEqual(['down'])
+    await pass(2000)
+    await relay.close()
+    await pass(1)
+    expect(follower.events).toEqual(['down', 'up'])
+  }),
+)
+
+test(
+  'an update that times out is unknown only if it has writes, and one that expired in the queue is not run',
+  inVirtualTime(async ({ wait }) => {
+    const { update, close } = postgresStrong(poolWith({ COMMIT: () => new Promise(() => {}) }))
+    const [expired, refuse] = [vi.fn(increment), () => expect.unreachable()]
+    const first = update!(['x'], () => undefined, { deadlineMs: 50 })
+    const late = update!(['x'], expired, { deadlineMs: 20 })
+    const results = await wait(Promise.all([first, late, update!(['y'], refuse, { deadlineMs: 50 })]))
+    expect([results.map(({ kind }) => kind), expired.mock.calls]).toEqual([['failed', 'failed', 'failed'], []])
+    await close()
+    expect(await update!(['x'], increment, deadline)).toEqual(outcome('failed', 'closed'))
+  }),
+)
+
+test(
+  'an update that expires while its row is locked is not applied with the rest of its batch',
+  inVirtualTime(async ({ wait }) => {
+    const lock: Reply = () => new Promise(resolve => setTimeout(resolve, 10, [row(1, 5)]))
+    const { update } = postgresStrong(poolWith({ lock, replace: oneRow }))
+    const results = await wait(Promise.all([100, 15, 100].map(deadlineMs => update!(['x'], increment, { deadlineMs }))))
+    expect(results).toMatchObject([ok([entry(2, 6)]), { kind: 'failed' }, ok([entry(2, 6)])])
+  }),
+)
+
+test(
+  'reads of copies take turns among the standbys, and end when the engine closes',
+  inVirtualTime(async ({ wait }) => {
+    const standby = (at: string) => poolWith({ replayed: () => [{ at, has: true }] })
+    const engine = postgresStrong(poolWith({}), { copies: ['0/1', '0/2'].map(standby) })
+    const read = () => wait(engine.copies!.read(['x'], [], { deadlineMs: 1e9 }))
+    for (const position of ['0/1', '0/2', '0/1']) expect(await read()).toMatchObject({ value: { position } })
+    await engine.close()
+    expect(await read()).toEqual(outcome('failed', 'closed'))
+  }),
+)
+
+test.each([
+  [{}, {}, true],
+  [{ max: 1 }, {}, false],
+  [{ max: 2 }, { listen: false }, false],
+])(
+  'a watch on a pool with %j and the options %j listens: %s',
+  inVirtualTime(async ({ pass, pending }, poolOptions: object, options: object, isListening: boolean) => {
+    let revision = 0
+    const pool = Object.assign(poolWith({ find: () => [row(Math.min(++revision, 2), 7)] }), { options: poolOptions })
+    const changed = vi.fn()
+    const end = await postgresStrong(pool, options).watch(['x'], changed)
+    await pass(1)
+    end()
+    expect([pool.log.includes('LISTEN'), changed.mock.calls, pending()]).toEqual([isListening, [[entry(2, 7)]], []])
+  }),
+)
+
+test('writes set their commit level, and statements lose their names after a pooler has mixed them up', async () => {
+  const query = vi.fn(async (_: { name?: string; text: string }) => ({ rows: [{ there: true, key: null }] }))
+  const client = Object.assign(new EventEmitter(), { query, release() {} })
+  const pool = Object.assign(new EventEmitter(), { connect: async () => client })
+  const engine = postgresStrong(pool, { synchronousCommit: 'remote_apply' })
+  const level = expect.stringContaining("'synchronous_commit', 'remote_apply'")
+  await engine.compareAndSet([entry(0, 1)], deadline)
+  expect(query.mock.lastCall).toMatchObject([{ name: expect.stringContaining('remote_apply'), text: level }])
+  await engine.compareAndSet([entry(1, 1)], deadline)
+  expect(query.mock.lastCall).toMatchObject([{ text: level }])
+  for (const code of ['42501', '26000']) {
+    query.mockRejectedValueOnce(Object.assign(new Error(code), { code, severity: 'ERROR' }))
+    for (const _ of [1, 2]) await engine.read(['x'], deadline)
+    expect(query.mock.lastCall![0].text).not.toContain('synchronous_commit')
+    expect('name' in query.mock.lastCall![0]).toBe(code === '42501')
+  }
+  expect([client.listenerCount('error'), client.listenerCount('notice'), pool.listenerCount('error')]).toEqual([
+    1, 1, 1,
+  ])
+})
+
+test('another notice does not make a write unknown', async () => {
+  const create: Reply = (_, client) => [{ isNoticed: client.emit('notice', { routine: 'exec_stmt_raise' }) }]
+  expect(await postgresStrong(poolWith({ create })).compareAndSet([entry(0, 1)], deadline)).toMatchObject({
+    kind: 'ok',
+  })
+})

@@ -1,9 +1,11 @@
 // The IndexedDB storage on a fake of that API. test/system/browser/ has the tests on the real one.
 
-import { indexedDbStorage } from 'meldkit/storage/indexed-db'
-import type { StorageSession } from 'meldkit/store'
+import { indexedDbStorage, type LocksLike } from 'meldkit/storage/indexed-db'
+import type { StorageSession, WaitingForLock } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { fakeLocks } from '../../support/locks'
+import { errorNaming } from '../../support/naming'
+import { inVirtualTime } from '../../support/virtual-time'
 
 /** Returns a request or a transaction that fires these events in a microtask. */
 function firing<T extends object>(target: T, ...events: string[]): T {
@@ -74,3 +76,70 @@ test('a blocked or failed open and an aborted write reject with their cause', as
   Object.assign(state, { openEvents: ['success'], writeEvent: 'abort' })
   await expect((await open()).write([{ key: 'a', value }])).rejects.toThrow('disk full')
 })
+
+test.each(['strict', 'relaxed'] as const)('a %s storage has the id of its tab only if it syncs', async durability => {
+  const { commit } = fakeDatabase()
+  vi.stubGlobal('sessionStorage', { getItem: () => 'tab', setItem() {} })
+  vi.stubGlobal('IDBTransaction', { prototype: { durability } })
+  const session = (await indexedDbStorage('shop', { locks: fakeLocks(), durability }).open()) as StorageSession
+  await session.write([{ key: 'a', value }])
+  expect([session.uncopiedId, commit.mock.calls]).toEqual([
+    durability === 'strict' ? 'tab' : undefined,
+    [[{ durability }]],
+  ])
+})
+
+test('opening fails without IndexedDB, and if the lock cannot be requested', async () => {
+  const locks: LocksLike = { request: () => Promise.reject(new Error('denied')) }
+  await expect(indexedDbStorage('shop', { locks }).open()).rejects.toThrow(errorNaming('failed', 'needs IndexedDB'))
+  fakeDatabase()
+  await expect(indexedDbStorage('shop', { locks }).open()).rejects.toThrow('denied')
+})
+
+async function waiting() {
+  const database = fakeDatabase()
+  const storage = database.storage()
+  const [holder, whenFree] = [(await storage.open()) as StorageSession, vi.fn()]
+  await expect(storage.open()).rejects.toMatchObject({ code: 'locked' })
+  return { ...database, storage, holder, whenFree, wait: (await storage.open(whenFree)) as WaitingForLock }
+}
+
+test(
+  'a waiting tab takes over with the last changes of a closing page, and then keeps the lock',
+  inVirtualTime(async ({ pass }) => {
+    const { storage, holder, whenFree, wait } = await waiting()
+    holder.closeNow([{ key: 'a', value }])
+    await pass(0)
+    expect([...whenFree.mock.calls[0]![0].records]).toEqual([['a', value]])
+    wait.cancel()
+    await pass(0)
+    await expect(storage.open()).rejects.toMatchObject({ code: 'locked' })
+  }),
+)
+
+test.each([false, true])(
+  'a waiting tab retries a database that fails to open, unless it is cancelled: %s',
+  inVirtualTime(async ({ pass, pending }, isCancelled: boolean) => {
+    const { state, holder, whenFree, wait } = await waiting()
+    state.openEvents = ['error']
+    await holder.close()
+    await pass(0)
+    state.openEvents = ['success']
+    if (isCancelled) wait.cancel()
+    expect(pending()).toHaveLength(isCancelled ? 0 : 1)
+    await pass(500)
+    expect(whenFree).toHaveBeenCalledTimes(isCancelled ? 0 : 1)
+  }),
+)
+
+test(
+  'a cancelled wait leaves the queue of the lock',
+  inVirtualTime(async ({ pass }) => {
+    const { storage, holder, whenFree, wait, connections } = await waiting()
+    wait.cancel()
+    await holder.close()
+    await pass(0)
+    expect([whenFree.mock.calls, connections.size]).toEqual([[], 0])
+    await storage.open()
+  }),
+)

@@ -160,6 +160,16 @@ describe('a B+tree', () => {
     )
   })
 
+  test.each([0, 3, 70])('joins and cuts a tree of %i items and a taller one', length => {
+    const [short, tall] = [bTree(sum, range(length)), bTree(sum, range(100, length))]
+    const joined = bTreeConcat(short, tall)
+    expect(itemsOf(joined)).toEqual(range(length + 100))
+    expect(itemsOf(bTreeSlice(bTreeConcat(tall, short), 98))).toEqual([...range(2, length + 98), ...range(length)])
+    expect(itemsOf(bTreeSlice(joined, 1, 3))).toEqual([1, 2])
+    expectSound(joined)
+    if (length === 0) expect([joined === tall, bTreeConcat(tall, short) === tall]).toEqual([true, true])
+  })
+
   test('of 100,000 items has four levels, however it was built', slow, () => {
     const editor = bTreeEditor(bTree(group))
     for (let i = 0; i < 100_000; i++) editor.splice(i, 0, [i])
@@ -336,6 +346,21 @@ describe('an editor', () => {
       }),
       { numRuns: 60 },
     )
+  })
+
+  test('inserts and removes without changing its tree, and returns that tree if nothing has changed', () => {
+    const tree = bTree(sum, range(3))
+    const [editor, idle] = [bTreeEditor(tree), bTreeEditor(tree)]
+    editor.splice(0, 1)
+    editor.splice(2, 0, [7])
+    idle.splice(1, 0)
+    expect(() => idle.splice(3, 1)).toThrow(expect.objectContaining({ code: 'argument' }))
+    expect([editor.editing, itemsOf(editor.done()), itemsOf(tree), idle.done() === tree]).toEqual([
+      true,
+      [1, 2, 7],
+      range(3),
+      true,
+    ])
   })
 
   test('a second editor does not change what the first one made', () => {

@@ -1,7 +1,8 @@
 // A lazy array answers like a plain one, and reads no more than it needs.
 
+import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { lazyArray } from '../../../src/core/collections/lazy-array'
+import { lazyArray, tagKey } from '../../../src/core/collections/lazy-array'
 import { slow } from '../../support/depth'
 
 const plain = Array.from({ length: 200 }, (_, i) => [i % 7, undefined, Number.NaN, i][i % 4])
@@ -78,4 +79,53 @@ test('an unfilled array knows its keys, and refuses every mutation', () => {
   expect(Reflect.deleteProperty(array, 0)).toBe(false)
   expect(Reflect.setPrototypeOf(array, null)).toBe(false)
   expect([array[0], array[1]]).toEqual([7, undefined])
+})
+
+test.each(['find', 'findIndex', 'findLast', 'findLastIndex', 'some', 'every'])(
+  '%s finds what an array finds at both ends, without filling',
+  name => {
+    for (const stop of [0, 3, 196, 199, -1]) {
+      function isAt(this: unknown, _: unknown, i: number, all: readonly unknown[]) {
+        return (i === this && all.length === plain.length) !== (name === 'every')
+      }
+      const { array, seen } = watched()
+      expect(call(array, name, [isAt, stop])).toEqual(call(plain, name, [isAt, stop]))
+      expect(seen.isFilled).toBe(stop < 0 || stop < 100 === name.includes('Last'))
+    }
+  },
+)
+
+test('its length, entries, tag and unknown properties are read without filling', () => {
+  const source = { length: 2, at: (index: number) => index, chunks: () => expect.unreachable() }
+  const array = lazyArray(source, 'tag')
+  const read = ['length', 1, 2, tagKey, 'constructor', 'then'].map(key => Reflect.get(array, key))
+  expect(read).toEqual([2, 1, undefined, 'tag', Array, undefined])
+})
+
+test('once filled, it is a frozen array that no longer reads its source', () => {
+  const items = [1, 2]
+  const array = lazyArray({ length: 2, at: index => items[index], chunks: visit => visit(items) }, 'tag')
+  expect(inspect(array)).toBe(inspect(items))
+  items[0] = 9
+  expect([array[0], array.join(), Object.keys(array), 1 in array, 2 in array]).toEqual([
+    1,
+    '1,2',
+    ['0', '1'],
+    true,
+    false,
+  ])
+  expect([Object.isFrozen(array), Object.getPrototypeOf(array), Reflect.get(array, tagKey)]).toEqual([
+    true,
+    Array.prototype,
+    'tag',
+  ])
+})
+
+test.each([
+  [2, false],
+  [3, true],
+])('a slice of %i of 32 entries fills the array: %s', (count, expected) => {
+  let fills = 0
+  lazyArray({ length: 32, at: () => 0, chunks: () => fills++ }).slice(0, count)
+  expect(fills).toBe(Number(expected))
 })

@@ -84,6 +84,12 @@ describe('a histogram', () => {
     expect(latencyQuantile(halved, 0.995)).toBeGreaterThan(100_000)
   })
 
+  test('merges a shorter and a longer one in both orders, and has no quantile while empty', () => {
+    const [short, long] = [of([1]), of([1, 5])]
+    expect([mergeHistograms(short, long), mergeHistograms(long, short)]).toEqual([of([1, 1, 5]), of([1, 1, 5])])
+    expect(latencyQuantile(emptyHistogram, 0.5)).toBeUndefined()
+  })
+
   test('caps latencies at 2^40', () => {
     expect(recordLatency(emptyHistogram, Number.MAX_SAFE_INTEGER)).toEqual(recordLatency(emptyHistogram, 2 ** 40))
   })

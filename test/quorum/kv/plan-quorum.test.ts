@@ -117,3 +117,25 @@ test.each<[string, object]>([
 ])('refuses bad input: %s', (message, more) => {
   expect(() => planQuorum({ latencies: fixed(1), survive: 1, p99: 9, ...more })).toThrow(message)
 })
+
+test('a plan may use up the limit, and a tie goes to the first servers and to more failures survived', () => {
+  expect(found({ latencies: fixed(10), survive: 1, p99: '30ms', trials: 100 })).toMatchObject({ n: 3, writeP99Ms: 30 })
+  expect(found({ latencies: upTo(2).map(() => fixed(1)), survive: 0, p99: 9, trials: 100 }).servers).toEqual(['0'])
+  const none = planQuorum({ latencies: upTo(5).map(() => fixed(10)), survive: 0, p99: 1, trials: 100 })
+  expect(none).toMatchObject({ closest: { n: 1 } })
+})
+
+test('one server is slower for a write than for a read, and more servers cut a tail', () => {
+  const latencies: Latency = { kind: 'samples', samplesMs: [...Array(39).fill(1), 100] }
+  expect(found({ latencies, survive: 0, p99: 500, trials: 400 })).toMatchObject({
+    n: 1,
+    readP99Ms: 100,
+    writeP99Ms: 102,
+  })
+  expect(found({ latencies, survive: 0, p99: 10, trials: 200 }).n).toBeGreaterThan(2)
+})
+
+test.each([{ up: 1.5 }, { trials: 99 }, { survive: 5 }, { latencies: null }])('refuses %j', more => {
+  const options = { latencies: fixed(1), survive: 1, p99: 9, ...more } as PlanQuorumOptions
+  expect(() => planQuorum(options)).toThrow(`planQuorum: ${Object.keys(more)}`)
+})

@@ -5,6 +5,7 @@ import { checkLinearizable, type History } from 'meldkit/check'
 import { simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
 import { latticeRead, latticeReplica, latticeUpdate } from '../../../src/quorum/protocols/lattice'
+import { counts } from '../../../src/quorum/systems/standard'
 import { byDepth, isLong, slow } from '../../support/depth'
 import { latticeMutants } from '../mutants/lattice-read'
 import { play, table } from '../support/by-hand'
@@ -94,6 +95,38 @@ describe('step by step', () => {
     const again = update()
     again.reach(on, 'a', 'b')
     expect(again.outcome()).toMatchObject({ kind: 'ok', value: null })
+  })
+
+  test('a replica omits its state only if that equals the value sent', () => {
+    const { answer } = latticeReplica(bits)
+    expect([1, 4].map(state => answer(state, { kind: 'store', value: 3 }))).toEqual([
+      { state: 3, answer: { kind: 'holds the same' } },
+      { state: 7, answer: { kind: 'holds', value: 7 } },
+    ])
+  })
+
+  test('a read does not count a replica that matched before the join grew', () => {
+    const on = replicas()
+    on.states.set('b', 1)
+    const read = play(latticeRead(operationId('alice', 1), options))
+    read.reach(on, 'a', 'b')
+    expect(read.outcome()).toBeUndefined()
+  })
+
+  test.each([
+    [1, 3],
+    [3, 1],
+  ])('with quorums of %i and %i, a read needs both, and an update only the second', (read, write) => {
+    const uneven = { system: counts(three, { read, write }), lattice: bits }
+    const start = () => [
+      play(latticeRead(operationId('a', 1), uneven)),
+      play(latticeUpdate(operationId('a', 2), 2, uneven)),
+    ]
+    const [reached, cut] = [start(), start()]
+    for (const played of reached) played.reach(replicas(), 'a')
+    for (const played of cut) played.deliver({ kind: 'failure', from: 'a', call: 1, isCertain: true })
+    expect(reached.map(played => played.outcome()?.kind)).toEqual([undefined, write === 1 ? 'ok' : undefined])
+    expect(cut.map(played => played.outcome()?.kind)).toEqual(['failed', write === 1 ? undefined : 'unknown'])
   })
 
   test('reads and updates end at once if too few replicas are reachable', () => {
