@@ -31,6 +31,61 @@ test.each<[RowFilter, RowFilter[], boolean]>([
   expect(isCovered(cards(filter), filtersOf([...loaded.map(cards), filterOf('other', {})]))).toBe(expected)
 })
 
+const where = (where: object) => filterOf('cards', { where })
+
+test.each<[object, unknown[]]>([
+  [{ $gt: 2 }, [3]],
+  [{ $gte: 2 }, [2, 3]],
+  [{ $lt: 2 }, [1]],
+  [{ $lte: new Date(2) }, [1, 2]],
+  [{ $gt: 1, $lt: 3 }, [2]],
+  [{ $gt: '1' }, ['2', '3']],
+  [{ $lte: '2' }, ['1', '2']],
+  [
+    [3, '1', null],
+    [3, '1', null],
+  ],
+])('the condition %j selects %j', (x, expected) => {
+  expect([1, 2, 3, '1', '2', '3', null].filter(value => matches(where({ x }), 'key', { x: value }))).toEqual(expected)
+})
+
+test.each<[object, object, boolean]>([
+  [{ x: [1, 2] }, { x: [1, 2, 3] }, true],
+  [{ x: [1, 4] }, { x: [1, 2, 3] }, false],
+  [{ x: { $gt: 1, $lt: 5 } }, { x: { $gt: 1 } }, true],
+  [{ x: { $gt: 1 } }, { x: { $gt: 1, $lt: 5 } }, false],
+  [{ x: { $gt: 1 } }, { x: { $gt: 2 } }, false],
+  [{ x: { $gt: 1 } }, { x: 2 }, false],
+  [{ x: 0 }, { x: { $gt: 1 } }, false],
+  [{ x: { y: 1 } }, { x: 1 }, false],
+])('the conditions %j imply %j: %s', (narrow, wide, expected) => {
+  expect(isCovered(where(narrow), filtersOf([where(wide)]))).toBe(expected)
+})
+
+test('equal conditions have one id, in any order and form', () => {
+  const one = where({ a: [2, 1, 2], b: [true], c: { $lt: new Date(5), $gt: 1 }, d: { y: 1, x: 1 } })
+  expect(where({ d: { x: 1, y: 1 }, c: { $gt: 1, $lt: 5 }, b: true, a: [1, 2] }).id).toBe(one.id)
+})
+
+const nested = (depth: number): object => ({ x: depth > 1 ? nested(depth - 1) : 1 })
+
+test.each<[object, string]>([
+  [{ x: {} }, 'where.x'],
+  [{ x: { y: undefined } }, 'where.x.y'],
+  [{ x: [1, {}] }, 'each value of where.x'],
+  [{ x: '\ud800' }, 'where.x'],
+  [{ '\ud800': 1 }, 'names'],
+  [{ x: { $gt: 1, y: 1 } }, '"y"'],
+  [{ x: { $gt: Number.NaN } }, 'where.x.$gt'],
+  [{ x: { $lt: true } }, 'where.x.$lt'],
+  [nested(17), '16'],
+])('an invalid condition is refused with its place (%#)', (given, place) => {
+  expect(() => where(given)).toThrow(
+    expect.objectContaining({ code: 'argument', message: expect.stringContaining(place) }),
+  )
+  expect(where(nested(16)).where).toHaveLength(1)
+})
+
 test('a filter expires only after its last subscriber has left', () => {
   const [context, filter] = [newContext(), cards({})]
   const sizes = [2, -1, -1].map(count => {

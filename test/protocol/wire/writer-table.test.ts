@@ -2,8 +2,11 @@
 
 import fc from 'fast-check'
 import { change, DecodeError, encode, merge, pnCounter, type Replica, replica, versionOf } from 'meldkit'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { byteReader } from '../../../src/codec/byte-reader'
+import { byteWriter } from '../../../src/codec/byte-writer'
 import { lastShort, type Tables } from '../../../src/protocol/wire/connection-codec'
+import { cutIds, readTable, type WriterTable, withIds, writeTable } from '../../../src/protocol/wire/writer-table'
 import { slow } from '../../support/depth'
 import { connectionCodec, encodeMessage, type NodeMessage } from '../support/full-node'
 
@@ -83,4 +86,61 @@ test('the size limit counts the restored ids, and damaged bytes throw only Decod
       } catch (error) {
         expect(error).toBeInstanceOf(DecodeError)
       }
+})
+
+describe('the ids of a table', () => {
+  const table = ['abc', 'anna', 'anna#2', 'anna#30', 'bert', 'carl', 'dora', 'x'.repeat(127)] as unknown as WriterTable
+  const id = (name: string) => `\0${String.fromCharCode(name.length)}${name}`
+  const readerOf = (bytes: Uint8Array) => byteReader(bytes, 0, bytes.length)
+  const restored = (bytes: Uint8Array, sizeMax = Infinity) =>
+    Buffer.from(withIds(readerOf(bytes), bytes, table, sizeMax)).toString('latin1')
+  function cut(text: string) {
+    const to = byteWriter()
+    const rest = Buffer.from(cutIds(to, new Uint8Array(Buffer.from(text, 'latin1')), table))
+    return { rest: rest.toString('latin1'), head: to.offset(), bytes: Buffer.concat([to.done(), rest]) }
+  }
+  const code = (code: string) => expect.objectContaining({ code })
+
+  test('are written with each name once, and must be valid', () => {
+    const to = byteWriter()
+    writeTable(to, table)
+    expect(Buffer.from(to.done()).toString('latin1').split('anna')).toHaveLength(2)
+    expect(readTable(readerOf(to.done()))).toEqual(table)
+    for (const name of ['', 5]) {
+      const invalid = byteWriter()
+      invalid.list([name], each => [invalid.value(each), invalid.uint(2)])
+      expect(() => readTable(readerOf(invalid.done()))).toThrow(DecodeError)
+    }
+  })
+
+  test('are each found after any other, and cost no index in their order', () => {
+    const long = table.slice(1)
+    for (const one of long)
+      for (const other of long) {
+        const text = `${id(one)}-${id(other)}`
+        const { rest, bytes } = cut(text)
+        expect([rest, restored(bytes)]).toEqual(['-', text])
+      }
+    expect(cut(id('bert') + id('carl')).head).toBe(cut(id('carl') + id('bert')).head - 1)
+  })
+
+  test.each([
+    ['unknown and short ids', id('ann#') + id('anna#') + id('abc') + id('zora'), undefined],
+    ['an id that is cut off', id('anna').slice(0, -1), undefined],
+    ['zeros around an id', `\0${id('anna')}\0`, '\0\0'],
+    ['gaps that start alike', `1234${id('anna')}1234${id('bert')}123${id('carl')}123`, '12344123'],
+    ['gaps that share too little', `123${id('anna')}124${id('bert')}12${id('carl')}`, '12312412'],
+    ['a gap that repeats a part of an id', `12${id('anna')}12${id('bert')}`, '1212'],
+  ])('leave the right rest of bytes with %s', (_, text, rest = text) => {
+    const made = cut(text)
+    expect([made.rest, restored(made.bytes)]).toEqual([rest, text])
+  })
+
+  test('count towards the size limit, and need all bytes between them', () => {
+    const text = `123${id('anna')}1234${id('bert')}`
+    const { bytes } = cut(text)
+    expect(restored(bytes, text.length)).toBe(text)
+    expect(() => restored(bytes, text.length - 1)).toThrow(code('limit'))
+    expect(() => restored(bytes.subarray(0, -1))).toThrow(code('truncated'))
+  })
 })

@@ -10,13 +10,17 @@ import {
   decode,
   emptyDelta,
   encode,
+  growOnlySet,
+  list,
   lwwMap,
   lwwRegister,
   merge,
   openStruct,
   orMap,
+  pnCounter,
   replica,
   struct,
+  text,
 } from 'meldkit'
 import { histories, interpret } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
@@ -135,6 +139,85 @@ test('large maps inside rows merge with removals, in any order', () => {
   })
   const records = [full, added, rest, removed].map(version => encode(Shops, version))
   for (const first of records) for (const second of records) expectSame(Shops, [first, second])
+})
+
+test('fields of many types merge in any order, also through a version that only carries them', () => {
+  const item = struct({ done: lwwRegister(false) })
+  const Doc = openStruct({
+    ids: growOnlySet<number>(),
+    items: list(item),
+    likes: pnCounter(),
+    notes: text(),
+    rows: orMap(item),
+  })
+  const [full, added] = change(Doc, replica(Doc, 'a'), ({ ids, items, likes, notes, rows }) => {
+    for (const id of [1, 2]) ids.add(id)
+    items.push().done.set(true)
+    likes.increment()
+    notes.insert(0, 'tea')
+    rows.at('a').done.set(true)
+  })
+  const [rest, removed] = change(Doc, replica(Doc, 'b', full), ({ ids, notes, rows }) => {
+    ids.add(3)
+    notes.delete(0, 1)
+    rows.delete('a')
+  })
+  const schemas = schemasOf(Doc)
+  for (const versions of [
+    [removed, added],
+    [full, rest],
+    [rest, full, added],
+  ]) {
+    const records = versions.map(version => encode(Doc, version))
+    const whole = expectSame(Doc, records)
+    expect(expectSame(Doc, [expectSame(openStruct({}), records, schemas)], schemas)).toEqual(whole)
+  }
+})
+
+describe.each<[string, AnyCrdt, (field: ReturnType<AnyCrdt['view']>, key: string, value: string) => unknown]>([
+  ['a map', lwwMap<string>(), (map, key, value) => map.set(key, value)],
+  [
+    'a map in a row',
+    orMap(struct({ cells: lwwMap<string>() })),
+    (rows, key, value) => rows.at('row').cells.set(key, value),
+  ],
+  ['rows', orMap(struct({ title: lwwRegister('') })), (rows, key, value) => rows.at(key).title.set(value)],
+])('the work on %s', (_, field, set) => {
+  test('pauses between entries, and reports costs that add up to its size', () => {
+    const type: AnyCrdt = openStruct({ field })
+    const [a, b] = ['a', 'b'].map(
+      writer =>
+        change(type, replica(type, writer), edit => {
+          for (let at = 0; at < 40; at++) set(edit.field, `${writer}${at}`, `${writer.repeat(40)}${at}`)
+        })[0],
+    ) as [Delta<AnyCrdt>, Delta<AnyCrdt>]
+    const bytes = encodeQuickly(type, a)
+    const all = [decodeInSteps(type, bytes), encodeInSteps(type, a), mergeInSteps(type, a, b, {})]
+    for (const steps of all) {
+      const costs = [...steps]
+      expect(costs.length).toBeGreaterThanOrEqual(40)
+      expect(Math.min(...costs)).toBeGreaterThanOrEqual(0)
+      expect(costs.reduce((sum, cost) => sum + cost)).toBeGreaterThan(bytes.length / 2)
+    }
+  })
+})
+
+test('a record that it cannot read is left to `decode`', () => {
+  const bytes = encode(Prices, pricesOf('a', 1))
+  const Other = openStruct({ prices: addWinsSet<string>() })
+  const results = [
+    decodeInSteps(Prices, bytes.with(0, bytes[0]! ^ 1)),
+    decodeInSteps(Prices, bytes.with(6, bytes[6]! ^ 1)),
+    decodeInSteps(openStruct({}), bytes),
+    decodeInSteps(Other, bytes),
+    decodeInSteps(lwwMap<number>(), bytes),
+  ]
+  expect(results.map(atOnce)).toEqual(results.map(() => undefined))
+})
+
+test('a merge that adds nothing returns its target', () => {
+  const version = merge(Prices, { ...emptyDelta(Prices), names: false }, pricesOf('a', 2))
+  expect(atOnce(mergeInSteps(Prices, version, pricesOf('a', 2), {}))).toBe(version)
 })
 
 test('a custom type that replaces the codec of a map keeps its own', () => {

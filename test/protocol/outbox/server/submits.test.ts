@@ -1,0 +1,195 @@
+// The checks that an authority and an edge server apply to a submit.
+
+import { change, type Delta, encode, replica, view } from 'meldkit'
+import { describe, expect, test } from 'vitest'
+import { emptyLedger, withVoids } from '../../../../src/protocol/base/ledger'
+import {
+  contactOf,
+  setClass,
+  setContact,
+  setOutbox,
+  setServers,
+  syncedOf,
+} from '../../../../src/protocol/kernel/outbox-context'
+import type { Inbound } from '../../../../src/protocol/outbox/common/settings'
+import { checkAtEdge } from '../../../../src/protocol/outbox/server/checks'
+import { releaseVoids } from '../../../../src/protocol/outbox/server/commit'
+import { receiveChanges, receiveSubmit } from '../../../../src/protocol/outbox/server/receive-submit'
+import { type Entry, encodeEntries } from '../../../../src/protocol/state/entry'
+import { joinOf } from '../../../../src/protocol/state/pages'
+import { briefOf } from '../../../../src/protocol/sync/core/brief'
+import { withBlobs } from '../../../../src/protocol/wire/blobs'
+import { dots, first, none, of, openStep, second, third, type } from '../open-step'
+
+const keysOf = (version: Delta<typeof type>): string[] => [...view(type, version).cells.keys()].sort()
+const [, otherChange] = change(type, replica(type, 'bob'), ({ other }) => void other.set('x', 1))
+
+/** A server whose rule refuses the keys in `banned`. */
+function server(from = 'ann', denial?: string) {
+  const step = openStep('server')
+  const { context } = step
+  const banned = new Set<string>()
+  const judge = (_: string, { after }: { after: Delta<typeof type> }) =>
+    keysOf(after).some(key => banned.has(key)) ? { reason: 'Banned.', data: ['cells'] } : undefined
+  const settings = { ...step.settings, changeFilter: () => denial, [of]: { ...step.settings[of], judge } }
+  const inbound = { context, settings, from, of } as unknown as Inbound
+  step.connect(from, 'follower', { isSink: true })
+  const submit = (entries: Entry[], isJoined: boolean, isRestart = true) => {
+    const bytes = isJoined
+      ? encode(type, joinOf(type, entries))
+      : withBlobs(to => to.head.list([encodeEntries(type, entries)], to.blob))
+    receiveSubmit(inbound, {
+      kind: 'submit',
+      of,
+      isRestart,
+      isJoined,
+      version: none,
+      missing: none,
+      standing: none,
+      bytes,
+    })
+  }
+  return {
+    ...step,
+    inbound,
+    banned,
+    submit,
+    link: () => contactOf(context, from)[of],
+    keys: () => keysOf(syncedOf(context, of)).join(''),
+    reject: (counter: number) => setClass(context, of, { ledger: withVoids(emptyLedger, dots(counter)) }),
+    save() {
+      const { unsavedVoids } = context.outbox[of]
+      setClass(context, of, { unsavedVoids: none })
+      releaseVoids(context, inbound.settings, of, unsavedVoids)
+    },
+  }
+}
+type Server = ReturnType<typeof server>
+
+describe('the join of two changes', () => {
+  test.each<[string, (step: Server) => unknown, string, boolean]>([
+    ['is new', () => {}, 'ab', true],
+    ['is known', step => step.confirm(first, second), 'ab', true],
+    ['is partly known', step => step.confirm(first), 'a', false],
+    ['breaks a rule', step => step.banned.add('b'), '', false],
+    ['has a rejected change', step => step.reject(2), '', false],
+    ['has a change that another server holds', ({ context }) => setServers(context, of, { holds: dots(2) }), '', false],
+  ])('is accepted as a whole, or requested one by one, if it %s', (_, before, keys, isAccepted) => {
+    const step = server()
+    before(step)
+    step.submit([first, second], true)
+    expect([step.keys(), step.sent('resend').length, step.link().awaits]).toEqual(
+      isAccepted ? [keys, 0, dots(1, 2)] : [keys, 1, none],
+    )
+  })
+
+  test('is ignored before a restart, for which the server asks once, and from a peer that does not follow', () => {
+    const step = server()
+    for (const _ of [1, 2]) step.submit([first, second], true, false)
+    setContact(step.context, 'ann', { isSink: false })
+    step.submit([first, second], true)
+    expect([step.keys(), step.sent('resend').length]).toEqual(['', 1])
+  })
+})
+
+describe('a change in short form', () => {
+  test.each<[string, (step: Server) => unknown, string, boolean]>([
+    ['follows a known one', step => step.confirm(first), 'ab', true],
+    ['is known', step => step.confirm(first, second), 'ab', true],
+    ['follows an unknown one', () => {}, '', false],
+    ['is known as rejected', step => [step.confirm(first, second), step.reject(2)], 'ab', false],
+    [
+      'is known as lost',
+      step => [
+        step.confirm(first, second),
+        setClass(step.context, of, { ledger: { ...emptyLedger, missingElsewhere: dots(2) } }),
+      ],
+      'ab',
+      false,
+    ],
+  ])('is accepted or requested again if it %s', (_, before, keys, isAccepted) => {
+    const step = server()
+    before(step)
+    const brief = briefOf(type, second.delta)
+    receiveChanges(step.inbound, {
+      kind: 'changes',
+      session: 1,
+      to: 1,
+      from: 0,
+      upTo: 1,
+      bytes: new Uint8Array(),
+      brief,
+    })
+    expect([step.keys(), step.sent('resend').length, step.link().awaits]).toEqual(
+      isAccepted ? [keys, 0, dots(2)] : [keys, 1, none],
+    )
+  })
+})
+
+describe('the changes behind a rejection', () => {
+  test.each<[string, (step: Server) => unknown, string, number]>([
+    ['nothing happens', () => {}, 'ac', 0],
+    ['another submit is ignored', step => step.submit([third], false), 'ac', 1],
+    ['one of them is rejected', step => step.reject(3), 'a', 1],
+    ['the state changes', step => step.confirm({ ...first, delta: otherChange }), 'ac', 0],
+    [
+      'the state changes and one breaks a rule',
+      step => [step.confirm({ ...first, delta: otherChange }), step.banned.add('c')],
+      'a',
+      1,
+    ],
+  ])('wait until it is saved, and are checked again if meanwhile %s', (_, meanwhile, keys, resends) => {
+    const step = server()
+    step.banned.add('b')
+    step.submit([first, second, third], false)
+    expect(step.sent()).toEqual([])
+    releaseVoids(step.context, step.inbound.settings, of, dots(9))
+    expect([step.keys(), step.link().receiving.state]).toEqual(['a', 'parked'])
+    expect(step.context.outbox[of]).toMatchObject({ unsavedVoids: dots(2), voided: [{ dots: dots(2) }] })
+    meanwhile(step)
+    step.save()
+    expect([step.keys(), step.sent('resend').length]).toEqual([keys, resends])
+    expect(step.sent('voids')).toMatchObject([{ dots: dots(9) }, { dots: dots(2) }])
+    expect(step.link().receiving.state).toBe(resends > 0 ? 'asked' : 'blocked')
+  })
+})
+
+describe('an edge server', () => {
+  interface Case {
+    readonly from?: string
+    readonly denial?: string
+    readonly isBanned?: boolean
+    readonly isVoid?: boolean
+    readonly isAfterVeto?: boolean
+    readonly isKnown?: boolean
+    readonly isRejected?: boolean
+  }
+  const denial = 'Read-only.'
+
+  test.each<[string, Case, 'keeps' | 'blanks' | 'drops' | 'leaves', string?]>([
+    ['an allowed change', {}, 'keeps'],
+    ['a change that breaks a rule', { isBanned: true }, 'blanks', 'Banned.'],
+    ['a change of a read-only author', { denial }, 'blanks', denial],
+    ['such a change behind a veto', { denial, isAfterVeto: true }, 'blanks', denial],
+    ['any other change behind a veto', { isAfterVeto: true }, 'leaves'],
+    ["another's change from a read-only peer", { from: 'bob', denial }, 'drops'],
+    ['such a change that is rejected already', { from: 'bob', denial, isRejected: true }, 'blanks', denial],
+    ['a refused change that it has seen', { isBanned: true, isKnown: true }, 'drops'],
+    ['a refused change from its upstream', { from: 'top', isBanned: true }, 'leaves'],
+    ['a rejected change from its upstream', { from: 'top', isVoid: true, denial }, 'blanks'],
+    ['a rejected change that still has content', { isVoid: true }, 'blanks'],
+  ])('keeps, blanks, drops or leaves %s', (_, given, action, reason) => {
+    const { from = 'ann', isVoid = false, isAfterVeto = false } = given
+    const step = server(from, given.denial)
+    const { context } = step
+    setOutbox(context, { upstream: 'top' })
+    if (given.isBanned) step.banned.add('a')
+    if (given.isKnown) step.confirm(first)
+    if (given.isRejected) step.reject(1)
+    const checked = checkAtEdge(step.inbound, syncedOf(context, of), { ...first, isVoid }, isAfterVeto)
+    const kept = { keeps: [false, ['a']], blanks: [true, []], drops: undefined, leaves: undefined }[action]
+    expect(checked && [checked.isVoid, keysOf(checked.delta)]).toEqual(kept)
+    expect(step.sent()).toMatchObject(action === 'drops' ? [{ kind: 'drop', reason: { dots: dots(1) } }] : [])
+    expect(context.outbox[of].reasons).toEqual(reason ? [{ dots: dots(1), reason, data: ['cells'], sender: from }] : [])
+  })
+})
