@@ -1,12 +1,26 @@
 // The inspector reports on a store without affecting the application.
 
-import { addWinsSet, eventual, list, lwwMap, lwwRegister, movableList, richText, struct, weak } from 'meldkit'
-import { inspect, isOffline, setOffline, snapshotOf, subscribeLog } from 'meldkit/inspect'
+import {
+  addWinsSet,
+  eventual,
+  list,
+  lwwMap,
+  lwwRegister,
+  movableList,
+  pnCounter,
+  richText,
+  struct,
+  weak,
+} from 'meldkit'
+import { inspect, isOffline, type LogEntry, setOffline, snapshotOf, subscribeLog } from 'meldkit/inspect'
 import { callsOf, open, pendingChanges } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { eachChange, plain, valuesText } from '../../src/inspect/differences'
+import { pathText } from '../../src/inspect/preview'
 import { silence } from '../rooms/testing/support'
 import { slow } from '../support/depth'
+import { errorNaming, naming } from '../support/naming'
 import type { actions } from './shop'
 import { fieldOf, linesOf, shop } from './support'
 
@@ -279,5 +293,127 @@ describe('inspecting', () => {
     expect(() => inspect(ann)).toThrow('closed')
     await expect(setOffline(ann, true)).rejects.toThrow('closed')
     expect(fieldOf(ann, 'count').value).toBe(0)
+  })
+})
+
+describe('comparing', () => {
+  const map = (rows: object) => new Map(Object.entries(rows))
+
+  test.each<[unknown, unknown, string[]]>([
+    [[1, { a: NaN }], [1, { a: NaN }], []],
+    [[1], [1, 2], ['changed f: [1] → [1, 2]']],
+    [[1, 2], [1, 3], ['changed f: [1, 2] → [1, 3]']],
+    [[1], { 0: 1 }, ['changed f: [1] → {0: 1}']],
+    [{ 0: 1, length: 1 }, [1], ['changed f: {0: 1, length: 1} → [1]']],
+    [{ a: 1 }, null, ['changed f: {a: 1} → null']],
+    [map({ a: 1 }), 2, ['changed f: 1 row → 2']],
+    [[map({ a: 1 })], [map({ a: 1 })], []],
+    [[map({ a: 1 })], [map({ a: 2 })], ['changed f: [1 row] → [1 row]']],
+    [[new Set(['a'])], [new Set(['b'])], ['changed f: [["a"]] → [["b"]]']],
+    [map({ a: 1, b: 1, c: 1 }), map({ b: 2, c: 1, d: 3 }), ['removed f.a', 'changed f.b: 1 → 2', 'added f.d: 3']],
+    [{ rows: map({}), size: 0 }, { rows: map({ a: 1 }), size: 1 }, ['added f.rows.a: 1', 'changed f.size: 0 → 1']],
+    [{ rows: 1 }, { rows: map({}) }, ['changed f: {rows: 1} → {rows: 0 rows}']],
+  ])('finds the differences of pair %#', (before, after, expected) => {
+    const found: string[] = []
+    eachChange(['f'], plain(before), plain(after), each =>
+      found.push(`${each.verb} ${pathText(each.path)}${valuesText(each)}`),
+    )
+    expect(found).toEqual(expected)
+  })
+})
+
+describe('a store on its own', () => {
+  const fields = { rows: eventual(lwwMap<number>()), likes: eventual(pnCounter()), page: eventual(richText()) }
+  async function opened(replica: string) {
+    const store = await open(fields, { replica })
+    onTestFinished(() => store.close())
+    return store
+  }
+
+  test('logs the writers of a batch, and counts them if they are more than five', async () => {
+    const [store, all] = [await opened('me'), await opened('all')]
+    const entries: LogEntry[] = []
+    subscribeLog(store, entry => entries.push(entry))
+    for (const names of ['abcde', 'fghijk']) {
+      for (const name of names) {
+        const other = await opened(name)
+        other.likes.change(likes => likes.increment())
+        all.import(other.export())
+      }
+      store.import(all.export())
+      await new Promise(setImmediate)
+    }
+    expect(entries.map(({ by, text }) => [by?.toSorted().join(''), text])).toEqual([
+      ['abcde', expect.stringMatching(/^(\w or ){4}\w changed likes/)],
+      ['fghijk', expect.stringMatching(naming('6 replicas', 'likes'))],
+    ])
+  })
+
+  test('logs the writer of the changes that it only counts', async () => {
+    const store = await opened('ann')
+    const { log } = inspect(store, { ...quiet, logMax: 100_000 })
+    store.rows.change(rows => {
+      for (let i = 0; i < 21; i++) rows.set(`r${i}`, i)
+    })
+    await store.close()
+    expect(log().slice(20)).toMatchObject([{ by: ['ann'], path: ['rows'], text: expect.stringContaining('1 more') }])
+  })
+
+  test('is inspected with valid options only, and prints its name', async () => {
+    const [store, print] = [await opened('ann'), vi.fn()]
+    for (const bad of [{ name: 1 }, { open: 1 }, { logMax: 1.5 }, { logMax: 100_001 }])
+      expect(() => inspect(store, bad as never)).toThrow(errorNaming('argument', Object.keys(bad)[0]!))
+    inspect(store, { name: 'Till', open: false, theme: 'light', logMax: undefined as never, print })
+    store.likes.change(likes => likes.increment())
+    await store.close()
+    expect(print.mock.calls).toEqual([[expect.stringMatching(naming('[Till]', 'likes'))]])
+  })
+})
+
+describe('a client', () => {
+  test('explains the state of each field', async () => {
+    const { app, ann } = await shop({ onDemand: ['prices', 'seats'] })
+    const detail = (name: string) => fieldOf(ann, name).detail
+    expect([detail('count'), detail('prices'), detail('stock')]).toEqual([
+      'Saved.',
+      expect.stringContaining('loaded rows'),
+      expect.stringContaining('No subscribers'),
+    ])
+    ann.stock.subscribe(() => {})
+    ann.seats.rows({ prefix: 'A' }).subscribe(() => {})
+    expect(detail('stock')).toContain('in progress')
+    await app.advance('2s')
+    expect([detail('stock'), detail('rate')]).toEqual(['', expect.stringMatching(/^At most [\d.]+ s.* 5 s\.$/)])
+    expect(fieldOf(ann, 'seats').freshness).toBe('current')
+    ann.seats.rows({ prefix: 'B' }).subscribe(() => {})
+    ann.count.change(count => count.increment())
+    expect([fieldOf(ann, 'seats').freshness, fieldOf(ann, 'count').freshness, detail('count')]).toEqual([
+      'unread',
+      'unsynced',
+      expect.stringContaining('Not saved'),
+    ])
+  })
+
+  test('logs a finished call, a user who leaves, and the first parts of a rejected change with its time', async () => {
+    const { app, ann, bob } = await shop()
+    bob.here.change(here => here.set('left'))
+    ann.prices.change(prices => prices.set('a', 1))
+    await app.advance('1s')
+    const lines = linesOf(ann)
+    await callsOf<typeof actions>(ann).add(2)
+    await bob.close()
+    await app.advance('60s')
+    expect(lines().filter(line => !line.includes('count'))).toEqual([
+      'called add(2)',
+      'finished call of add(2)',
+      'bob left here',
+    ])
+    ann.prices.change(prices => {
+      for (const key of 'bcdef') prices.set(key, -1)
+    })
+    await app.settle()
+    expect(snapshotOf(ann).rejections).toMatchObject([
+      { subject: expect.stringMatching(/^(prices\.\w: -1, ){3}…$/), timeMs: expect.any(Number) },
+    ])
   })
 })
