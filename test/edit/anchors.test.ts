@@ -120,3 +120,44 @@ test.each<[UserLabel | null, object]>([
   const [{ text, anchor, head, ...shared } = {}] = ann.carets.value.values()
   expect([text, shared]).toEqual(['["note"]', label])
 })
+
+test('an anchor is the same in both directions, and keeps its displayed range while a deletion waits', async () => {
+  const { bob, sync, editor } = await pair('hot green tea')
+  const anchors = [anchorAt(editor, 10, 13), anchorAt(editor, 0, 2)]
+  expect(anchorAt(editor, 13, 10)).toEqual(anchors[0])
+  editor.compose(true)
+  bob.note.change(note => note.delete(3, 6))
+  await sync()
+  expect(anchors.map(anchor => rangeOfAnchor(editor, anchor))).toEqual([
+    { from: 10, to: 13 },
+    { from: 0, to: 2 },
+  ])
+})
+
+test("anchors use an editor's own positions, and need it to display the text", async () => {
+  const { ann, editor } = await pair('green tea')
+  const points = {
+    ...editor,
+    positions: () =>
+      [
+        editor.positions()[0],
+        ({ offset }: { offset: number }) => offset - 1,
+        (at: number) => ({ offset: at + 1 }),
+      ] as const,
+  }
+  const anchor = anchorAt(points, { offset: 1 }, { offset: 6 })!
+  expect(authorsOf(ann.note, anchor)).toEqual([{ author: 'ann:phone', text: 'green' }])
+  expect(rangeOfAnchor(points, anchor)).toEqual({ from: { offset: 1 }, to: { offset: 6 } })
+  const hidden = { ...editor, positions: () => undefined }
+  expect([anchorAt(hidden, 0), rangeOfAnchor(hidden, anchor)]).toEqual([undefined, undefined])
+})
+
+test('authorsOf leaves out the text around an anchor, and needs both of its ends', async () => {
+  const { ann, bob, sync, editor } = await pair('tea')
+  bob.note.change(note => note.insert(3, ' and milk'))
+  const late = anchorAt(modelEditor(bob.note), 1, 5)!
+  for (const anchor of [late, { from: late.to, to: late.from }]) expect(authorsOf(ann.note, anchor)).toBeUndefined()
+  await sync()
+  expect(authorsOf(ann.note, anchorAt(editor, 0, 2)!)).toEqual([{ author: 'ann:phone', text: 'te' }])
+  expect(() => authorsOf(ann.note, { from: late.from } as never)).toThrow('expected an anchor')
+})

@@ -3,10 +3,10 @@
 import { expect, test } from 'vitest'
 import { paragraph, readBlock, type Values } from '../../src/edit/blocks'
 import { editOf } from '../../src/edit/blocks-edit'
-import { changedLines, filler, lineOf, withoutFillers } from '../../src/edit/blocks-lines'
+import { changedLines, filler, type Line, lineOf, withoutFillers } from '../../src/edit/blocks-lines'
 import { commonText, differingRange } from '../../src/edit/blocks-match'
 import { mirror } from '../../src/edit/blocks-mirror'
-import { squared } from '../../src/edit/blocks-tables'
+import { squared, tableIds } from '../../src/edit/blocks-tables'
 import { linesIn, type Tree } from '../../src/edit/blocks-tree'
 
 const line = (text: string, block = paragraph, marks: Values = {}) => lineOf(text ? [{ text, marks }] : [], block)
@@ -134,4 +134,64 @@ test('text outside of a cell gets a row and a cell, and only numeric column widt
     {},
     {},
   ])
+})
+
+/** A row is `id:cells`. A cell is its column's id, with a `!` if it has text. */
+const rowsOf = (table: string): Tree[] =>
+  table.split('/').map(row => {
+    const [id = '', cells = ''] = row.split(':')
+    const children = cells.split(' ').map(cell => ({
+      type: 'tableCell',
+      id: cell.charAt(0),
+      children: [{ ...paragraph, lines: [line(cell.slice(1))] }],
+    }))
+    return { type: 'tableRow', id, children }
+  })
+
+test.each([
+  ['a last cell joins the new row before it', '1:a b/2:a b/1:c', '1:a b _/2:a b c'],
+  ['a first cell joins the new row after it', '1:c/2:a b/1:a b', '2:c a b/1:_ a b'],
+  ['a cell with text keeps a row', '1:a b/2:a b/1:c!', '1:a b/2:a b/1:_ c'],
+  ['a cell keeps a row if its column is taken', '1:a b/2:a c/1:c', '1:a b/2:a c/1:_ c'],
+  ['two adjacent cells join the rows beyond each other', '1:a b/1:c/2:c/2:a b', '1:a b c/2:c a b'],
+  ['rows without ids stay', ':a b/:a b/:c', ':a b/:a b/:_ c'],
+])('when a row and a column are added at once, %s', (_, stored, shown) => {
+  const rows = squared(rowsOf(stored)).map(
+    ({ id = '', children = [] }) => `${id}:${children.map(cell => cell.id ?? '_').join(' ')}`,
+  )
+  expect(rows.join('/')).toBe(shown)
+})
+
+/** Each cell's line has its stored ids as text: of its table, row and column. `-` is a new cell, `>` and `v` are spans. */
+test.each([
+  ['stored ids stay', 'T1a T1b/T2a T2b', 'T1a T1b/T2a T2b'],
+  ['a new row takes the columns above', 'T1a T1b/- -', 'T1a T1b/TXa TXb'],
+  ['a new first row takes the columns below', '- -/T1a T1b', 'TXa TXb/T1a T1b'],
+  ['a new column has one id', 'T1a -/T2a -', 'T1a T1X/T2a T2X'],
+  ['a copied cell and a copied row get new ids', 'T1a T1a/T1a -', 'T1a T1X/TYa TYX'],
+  ['a row has the id of its middle cell', 'T2a T1b T2c', 'T1a T1b T1c'],
+  ['a merged cell covers its columns', 'T1a> -/T2a T2b T2c', 'T1a T1c/T2a T2b T2c'],
+  ['a column is not given twice in a row', 'T1a T1b/- T2a', 'T1a T1b/T2X T2a'],
+  ['a new cell beside a rowspan has its own id', 'T1av T1b/-', 'T1a T1b/TXY'],
+])('in an edited table, %s', (_, edited, expected) => {
+  const rows = edited.split('/').map(row => ({
+    type: 'tableRow',
+    children: row.split(' ').map(cell => ({
+      type: 'tableCell',
+      attrs: { ...(cell.includes('>') && { colspan: 2 }), ...(cell.includes('v') && { rowspan: 2 }) },
+      children: [{ ...paragraph, lines: [line(cell === '-' ? '' : cell)] }],
+    })),
+  }))
+  const quote = { type: 'blockquote', children: [{ ...paragraph, lines: [line('')] }] }
+  const ids = tableIds([{ type: 'table', children: rows }, quote], ({ text }, depth) =>
+    depth < 3 ? text[depth] : undefined,
+  )
+  const added = [...new Set([...ids.values()].flat())].filter(id => id.length > 1)
+  const idsOf = (line: Line) =>
+    ids
+      .get(line)
+      ?.map(id => 'XYZ'[added.indexOf(id)] ?? id)
+      .join('')
+  expect(rows.map(row => linesIn(row).map(idsOf).join(' ')).join('/')).toBe(expected)
+  expect(ids.has(linesIn(quote)[0]!)).toBe(false)
 })

@@ -17,7 +17,7 @@ const typeIn = (app: App, row: string, insert: string) =>
   app.inEditor(app.stepOf(row), 'title', editor => editor.type({ insert }))
 const undoIn = (app: App, row: string) => app.inEditor(app.stepOf(row), 'title', editor => editor.undo())
 
-describe.each(containers)('$name', slow, (container: Container) => {
+const stories = (container: Container) => {
   const story = (name: string, body: (app: App) => unknown) =>
     test(
       name,
@@ -91,7 +91,11 @@ describe.each(containers)('$name', slow, (container: Container) => {
     app.sync()
     expect([app.history().undo().kind, app.read('a', 'title')]).toEqual(['undone', ''])
   })
-})
+}
+
+const isQuick = ({ name }: Container) => name === 'list'
+describe.each(containers.filter(isQuick))('$name', stories)
+describe.each(containers.filter(each => !isQuick(each)))('$name', slow, stories)
 
 const Card = struct({ title: lwwRegister(''), number: lwwRegister(0) })
 const schema = {

@@ -1,12 +1,15 @@
 // Undo histories in a storage: crashes, damage, tabs and size.
 
 import fc from 'fast-check'
-import { causal, eventual, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
+import { causal, eventual, lwwMap, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { RecordChange, Storage, StorageSession, Store } from 'meldkit/store'
-import { expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { checksum, putUint32 } from '../../src/codec/checksum'
+import { fieldOf } from '../../src/edit/field'
+import { emptyJournal, keysOfEdit, readRecord, updateFor, writeRecord } from '../../src/edit/undo-journal'
+import { trackOf } from '../../src/edit/undo-stack'
 import { slow } from '../support/depth'
 import { modelEditor } from './model-editor'
 import { append, fakePage, inWorld, Shop, stackOf, storageWith, undoRecords, type World } from './undo-support'
@@ -287,3 +290,68 @@ test(
     expect(shown).toEqual([0, 2, 0, 2, 0, 3])
   }),
 )
+
+describe('a journal', () => {
+  /** Returns the history of a map, a function that writes its next record, and an empty journal for reading. */
+  async function journaled({ open }: World, isPartial: boolean) {
+    const store = await open({}, { rows: eventual(lwwMap<string>()) })
+    store.rows.change(rows => rows.set('old', 'x'))
+    const history = undoOf(store, ['rows'], { groupMs: Infinity })
+    const field = fieldOf('test', store.rows)
+    const empty = () => emptyJournal(field.context.plan.eventual, field.place.at, isPartial)
+    const [written, track] = [empty(), trackOf(field)]
+    const set = (key: string, value: string) => store.rows.change(rows => rows.set(key, value))
+    return { history, track, empty, written, set, write: () => writeRecord(written, updateFor(written, track)) }
+  }
+
+  test.each([false, true])(
+    'follows a step that grows, is undone and is dropped (partially loaded: %s)',
+    inWorld(async (world, isPartial: boolean) => {
+      const { history, track, empty, written, set, write } = await journaled(world, isPartial)
+      const read = empty()
+      function steps() {
+        readRecord(read, write(), undefined)
+        expect(updateFor(written, track)).toMatchObject({ removed: [], changed: [] })
+        expect(track.restored).toMatchObject(read.restored)
+        return [...read.steps.values()].map(
+          ({ isRedo, edits }) => `${isRedo ? 'redo' : 'undo'} ${edits.flatMap(keysOfEdit)}`,
+        )
+      }
+      for (const [key, value, expected] of [
+        ['a', '1', 'undo a'],
+        ['a', '2', 'undo a'],
+        ['old', '3', 'undo a,old'],
+      ] as const) {
+        set(key, value)
+        expect(steps()).toEqual([expected])
+      }
+      history.endStep()
+      set('b', '4')
+      expect(steps()).toEqual(['undo a,old', 'undo b'])
+      const last = [...read.steps.values()].at(-1)!.edits[0]!
+      expect(Object(last.after.state).size).toBe(isPartial ? 1 : 3)
+      history.undo()
+      expect(steps()).toEqual(['undo a,old', 'redo b'])
+      history.undo()
+      history.redo()
+      history.undo()
+      steps()
+      set('c', '5')
+      expect(steps()).toEqual(['undo c'])
+    }),
+  )
+
+  test(
+    'writes later snapshots as differences, and refuses records out of order',
+    inWorld(async world => {
+      const { history, empty, set, write } = await journaled(world, false)
+      set('a', 'x'.repeat(500))
+      const first = write()
+      history.endStep()
+      set('b', 'y')
+      const second = write()
+      expect(second.length).toBeLessThan(first.length / 2)
+      expect(() => readRecord(empty(), second, undefined)).toThrow('next record')
+    }),
+  )
+})

@@ -5,7 +5,7 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { editing } from 'meldkit/edit'
 import { expect, test } from 'vitest'
 import { slow } from '../../support/depth'
-import { pageOf } from './support'
+import { outline, pageOf } from './support'
 
 const at = (page: BlocksEdit, type: string, text?: string) =>
   page.find(block => block.type === type && (text === undefined || block.text === text))
@@ -113,6 +113,17 @@ test.each<[string, (page: BlocksEdit) => unknown]>([
   ['expected an offset from 0 to 2', page => page.split(at(page, 'listItem'), 3)],
   ['inside a character', page => page.split(at(page, 'listItem'), 1)],
   ['cannot set this text', page => page.update(at(page, 'paragraph'), { text: 'a\nb' })],
+  ['script URL', page => page.update(page.append({ type: 'image' }), { attrs: { src: 'javascript:a' } })],
+  [
+    '100 levels',
+    page =>
+      page.append(
+        Array(101)
+          .fill(0)
+          .reduce(inner => ({ type: 'blockquote', children: [inner] }), 'a'),
+      ),
+  ],
+  ['100 levels', page => Array.from({ length: 50 }, () => page.wrap(at(page, 'paragraph'), 'bulletList'))],
   ['script URL', page => page.append({ type: 'image', attrs: { src: 'javascript:a' } })],
   ['cannot store this content', page => page.append({ attrs: { at: new Map() as never } })],
   ['expected a block such as', page => page.append(7 as never)],
@@ -201,4 +212,145 @@ test('after any operations, the stored blocks are those that the recipe saw last
       }
     }),
   )
+})
+
+// The laws for concurrent edits hold whichever side is the script. versions.test.ts searches for more cases.
+test.each([
+  ['a\n\n## b\n\nc', 'a\n\n## bx\n\nc', 'a\n\nc', 'a\n\n## x\n\nc'],
+  ['- [x] a b\n- [ ] c', '- [x] xa b\n- [ ] c', '- [ ] c', '- [x] x\n- [ ] c'],
+  ['a\n\nb c', 'a\n\nb x c', 'a b c', 'a b x c'],
+  ['- a\n- b', '- x\n- a\n- y\n- b\n- z', '1. a\n2. b', '1. x\n2. a\n3. y\n4. b\n5. z'],
+  ['- a\n- b', '- a\n- x\n- b\n\ny', '- [ ] a\n- [x] b', '- [ ] a\n- [ ] x\n- [x] b\n\ny'],
+  ['- a\n  - b', '- a\n  - b\n- x', '- a\n  1. b', '- a\n  1. b\n- x'],
+  ['## a b\n\nc', '## a\n\n## b\n\nc', '### a b\n\nc', '### a\n\n## b\n\nc'],
+  ['- [ ] a b', '- [ ] a\n- [ ] b', '- [x] a b', '- [x] a\n- [ ] b'],
+  ['# a\n\nb', 'a\n\nb', '# a x\n\nb', 'a x\n\nb'],
+  ['- [x] a\n- [x] b', '- [ ] a\n- [x] b', '- [x] a\n- [ ] b', '- [ ] a\n- [ ] b'],
+  ['- a\n\nb', '1. a\n\nb', '- ## a\n\nb', '1. ## a\n\nb'],
+  ['a', 'a\n\nb', '# a', '# a\n\nb'],
+  ['a b', '# c\n\na b', 'x a b', '# c\n\nx a b'],
+  ['a\n\nb\n\nc', 'a\n\nc', 'a\n\n## b\n\nc', 'a\n\nc'],
+  ['a\n\nb\n\nc', 'a\n\nc', 'a\n\nb\n\n## x\n\nc', 'a\n\n## x\n\nc'],
+  ['- a\n- b', '1. a\n2. b', '- a\n  - x\n- b', '1. a\n   - x\n2. b'],
+  ['- [x] a', '- [x] a\n- [x] x', '- [ ] a', '- [ ] a\n- [x] x'],
+])('%j, edited to %j and with a version to %j, becomes %j', async (base, one, other, expected) => {
+  for (const [user, script] of [
+    [one, other],
+    [other, one],
+  ] as const) {
+    const page = await pageOf(base)
+    const { version } = editing(page)
+    setMarkdown(page, user)
+    setMarkdown(page, script, { version })
+    expect(getMarkdown(page)).toBe(`${expected}\n`)
+  }
+})
+
+test('of concurrent changes to attributes, different ones all stay, and the script wins the others', async () => {
+  const page = await pageOf('a')
+  const set = (attrs: DocumentBlock['attrs'], options = {}) =>
+    changeBlocks(page, edit => edit.update(edit.blocks[0]!, { attrs }), options)
+  set({ both: 1, gone: 1, pair: [1, 1], grown: [1] })
+  const { version } = editing(page)
+  set({ both: 2, user: 2, pair: [2, 1], grown: [1, 2] })
+  set({ both: 3, gone: null, pair: [1, 3], grown: [3] }, { version })
+  expect(getBlocks(page)[0]?.attrs).toStrictEqual({ both: 3, user: 2, pair: [2, 3], grown: [3] })
+})
+
+test.each<[string, string, (page: BlocksEdit) => unknown, string]>([
+  [
+    'an attribute keeps the others',
+    '## a',
+    page => page.update(page.blocks[0]!, { attrs: { tone: 1 } }),
+    'heading level=2 tone=1(a)',
+  ],
+  [
+    'a new type drops the attributes',
+    '## a',
+    page => page.update(page.blocks[0]!, { type: 'paragraph' }),
+    'paragraph(a)',
+  ],
+  [
+    'an empty line can become a rule',
+    '',
+    page => page.update(page.blocks[0]!, { type: 'horizontalRule' }),
+    'horizontalRule()',
+  ],
+  [
+    'a quote can become another container',
+    '> a',
+    page => page.update(page.blocks[0]!, { type: 'callout' }),
+    'callout(paragraph(a))',
+  ],
+  [
+    'an unknown type can have children',
+    '',
+    page => page.append({ type: 'callout', children: ['a'] }),
+    'callout(paragraph(a))',
+  ],
+  ['a rule is not replaced like an empty document', '---', page => page.append('a'), 'horizontalRule(),paragraph(a)'],
+  [
+    'an empty last paragraph stays',
+    'a',
+    page => ['', 'b'].map(text => page.append(text)),
+    'paragraph(a),paragraph(),paragraph(b)',
+  ],
+  [
+    'an empty quote keeps its line',
+    '',
+    page => page.append('a', page.append({ type: 'blockquote' })),
+    'blockquote(paragraph(),paragraph(a))',
+  ],
+  [
+    'code is split in a later line',
+    '```\na\nbc\nd\n```',
+    page => page.split(page.blocks[0]!, 3),
+    'codeBlock(a\nb),codeBlock(c\nd)',
+  ],
+  [
+    'code grows from one line',
+    '```\na\n```',
+    page => page.update(page.blocks[0]!, { text: 'a\nb' }),
+    'codeBlock(a\nb)',
+  ],
+  ['code shrinks to one line', '```\na\nb\n```', page => page.update(page.blocks[0]!, { text: 'b' }), 'codeBlock(b)'],
+  [
+    'a table has cells and no headers by default',
+    '',
+    page => page.append({ type: 'table', children: [['a']] }),
+    'table(tableRow(tableCell(paragraph(a))))',
+  ],
+  [
+    'a cell keeps its attributes as a header',
+    '',
+    page => {
+      page.append({ type: 'table', children: [[{ attrs: { align: 'right' }, text: 'a' }]] })
+      page.update(at(page, 'tableCell'), { type: 'tableHeader' })
+    },
+    'table(tableRow(tableHeader align=right(paragraph(a))))',
+  ],
+  [
+    'items keep their attributes in a list of the same kind',
+    '- a',
+    page => {
+      page.update(at(page, 'listItem'), { attrs: { tone: 1 } })
+      page.update(page.blocks[0]!, { type: 'orderedList' })
+    },
+    'orderedList(listItem tone=1(paragraph(a)))',
+  ],
+])('%s, in the recipe and in the store', async (_, before, recipe, after) => {
+  const page = await pageOf(before)
+  changeBlocks(page, edit => {
+    recipe(edit)
+    expect(edit.blocks.map(outline).join()).toBe(after)
+  })
+  expect(getBlocks(page).map(outline).join()).toBe(after)
+})
+
+test.each([0, 2])('typing stays in its line when a script splits it at the offset %i', async offset => {
+  const page = await pageOf('ab')
+  const { version } = editing(page)
+  page.change(edit => edit.insert(1, 'x'))
+  changeBlocks(page, edit => edit.split(edit.blocks[0]!, offset), { version })
+  expect(getBlocks(page).map(block => block.text)).toEqual(offset === 0 ? ['', 'axb'] : ['axb', ''])
 })

@@ -99,6 +99,14 @@ test.each([
   ['<mmultiscripts><mi>C</mi><mprescripts/><mn>6</mn><mn>14</mn></mmultiscripts>', '_6^14 C'],
   ['<mfenced><mtable><mtr><mtd>1</mtd><mtd>2</mtd></mtr><mtr><mtd>3</mtd></mtr></mtable></mfenced>', '(1, 2; 3)'],
   ['<semantics><mi>x</mi><annotation>y</annotation></semantics><mphantom><mi>z</mi></mphantom>', 'x'],
+  ['<msub><mi>x</mi><mn>1</mn></msub><mo>&#x2062;</mo><mover><mi>y</mi><mo>~</mo></mover>', 'x_1 y^~'],
+  ['<mfrac linethickness="0"><mi>n</mi><mi>k</mi></mfrac>', 'n¦k'],
+  ['<mn>1</mn><mo>/</mo><mrow><mi>a</mi><mi>b</mi></mrow><mo>+</mo><mfrac><mn>1</mn><mn>2</mn></mfrac>', '1/ab+1/2'],
+  ['<mmultiscripts><mi>R</mi><mi>i</mi><mi>j</mi></mmultiscripts>', 'R_i^j'],
+  ['<mmultiscripts><mi>R</mi><mi>i</mi><none/><mprescripts/><none/><mi>j</mi></mmultiscripts>', '^j R_i'],
+  ['<mfenced open="[" close="]" separators=";,"><mi>a</mi><mi>b</mi></mfenced>', '[a;b]'],
+  ['<maction><mi>a</mi><mi>b</mi></maction>', 'a'],
+  ['<msqrt><mrow></mrow><mn>1</mn><mrow></mrow></msqrt>', '√1'],
 ])('the formula %s becomes %s', async (source, text) => {
   expect((await imported(`<math>${source}</math>`)).html).toBe(`<p>${text}</p>`)
 })

@@ -109,3 +109,51 @@ test.each([
   ['a paragraph between items', '<ol><li>a</li><p>b</p><li>c', '<ol><li>a<p>b</p><li>c</ol>'],
   ['two lists', '<ul><li>a</ul><ul><li>b</ul>', '<ul><li>a</ul><ul><li>b</ul>'],
 ])('the structure is kept for %s', async (_, source, html) => expect((await imported(source)).html).toBe(html))
+
+const formatted = (format: string) => `<style>@list l0:level1 {mso-level-number-format:${format}}</style>`
+
+test.each([
+  ['', 'c.', '<ol start="3"><li>x</ol>', 'numbering'],
+  ['', 'iv. v.', '<ol start="4"><li>x<li>x</ol>', 'numbering'],
+  ['', 'xx.', '<ol start="20"><li>x</ol>', 'numbering'],
+  ['', 'bb.', '<ol start="28"><li>x</ol>', 'numbering'],
+  ['', 'k l', '<ol start="11"><li>x<li>x</ol>', 'numbering'],
+  ['', 'l', '<ul><li>x</ul>', ''],
+  ['', 'a. c.', '<ol><li>x</ol><ol start="3"><li>x</ol>', 'numbering numbering'],
+  ['', '第一', '<p>第一 x</p>', ''],
+  ['chinese-counting', '十一', '<ol><li>x</ol>', 'numbering'],
+  ['alpha-lower', 'i.', '<ol start="9"><li>x</ol>', 'numbering'],
+  ['alpha-lower', 'o', '<ol start="15"><li>x</ol>', 'numbering'],
+  ['bullet', 'a', '<ul><li>x</ul>', ''],
+  ['none', '1.', '<p>1. x</p>', ''],
+  ['decimal', '', '<ol><li>x</ol>', ''],
+  ['alpha-lower', '', '<ol><li>x</ol>', 'numbering'],
+])('in the format %j, the markers %j become %s', async (format, markers, html, kinds) => {
+  const items = markers.split(' ').map(text => `<p ${word(1)}>${marker(text)}x`)
+  expect(await imported((format && formatted(format)) + items.join(''))).toMatchObject({ html, kinds })
+})
+
+test.each([
+  ['a hanging indent', `<p style="text-indent:-18pt">1.${padding}a`, '<ol><li>a</ol>'],
+  [
+    'a digit in a symbol font',
+    `<p ${word(1)}><span style="font-family:Symbol">${marker('2')}</span>a`,
+    '<ol start="2"><li>a</ol>',
+  ],
+  ['a heading with a bullet', `<h2 ${word(1)}>${marker('·')}a`, '<ul><li><h2>a</h2></ul>'],
+  ['a marker in parts', `<h2 ${word(1)}>${marker('1<span>.2</span>')}a`, '<h2>1.2 a</h2>'],
+  ['small text', '<p class=MsoListParagraph>1.<span style="font-size:7pt">b</span>a', '<p>1.ba</p>'],
+  ['an ordinary space', '<p class=MsoListParagraph>1.<span> </span>a', '<p>1. a</p>'],
+  ['a marker outside of a list', '<p><span style="mso-list:Ignore">1.</span>a', '<p>1.a</p>'],
+  ['the longest marker', `<p ${word(1)}>${marker('-'.repeat(40))}a`, '<ul><li>a</ul>'],
+  [
+    'text that is too long for a marker',
+    `<p class=MsoList><span style="mso-list:Ignore">${'-'.repeat(41)}</span>a`,
+    `<p>${'-'.repeat(41)}a</p>`,
+  ],
+  [
+    'a level that starts again',
+    `${formatted('decimal').replace('}', '} @list l0:level2 {mso-level-number-format:decimal}')}${[1, 2, 1, 2].map(level => `<p ${word(level)}>a`).join('')}`,
+    '<ol><li>a<ol><li>a</ol><li>a<ol><li>a</ol></ol>',
+  ],
+])('a paragraph of Word is read with %s', async (_, source, html) => expect((await imported(source)).html).toBe(html))

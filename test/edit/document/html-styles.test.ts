@@ -2,7 +2,8 @@
 
 import { generateJSON } from '@tiptap/core'
 import { getProseMirror } from 'meldkit/document/prosemirror'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { nestingMax, type Scope, type Subject, selectorsOf } from '../../../src/edit/document/css-selectors'
 import { slow } from '../../support/depth'
 import { imported } from './html-support'
 import { extensions, schema } from './support'
@@ -139,3 +140,176 @@ test.each([
 ])('the unsupported rule %s is reported as %j', async (sheet, kinds) => {
   expect((await imported(`${sheet}</style><p>x`)).kinds).toBe(kinds)
 })
+
+describe('a compiled selector', () => {
+  const page = document.createElement('main')
+  page.innerHTML =
+    '<div id="d"><p id="p" class="a" lang="en-GB" title="x y"><a id="a" href="/"></a><a id="n"></a></p>' +
+    '<h2 id="h" lang="EN" href="/"></h2><p id="q" lang="eng" title="" open></p><p id="r" title="xy"><b id="b">b</b></p></div>'
+  const subjects: Subject[] = []
+  function add(element: Element, parent: Subject | undefined, siblings: Subject[]): void {
+    const children: Subject[] = []
+    const subject = {
+      tag: element.localName,
+      attrs: Object.fromEntries([...element.attributes].map(({ name, value }) => [name, value])),
+      classes: new Set(element.classList),
+      ...{ parent, siblings, children, index: siblings.length, isEmpty: !element.hasChildNodes() },
+    }
+    for (const list of [siblings, subjects]) list.push(subject)
+    for (const child of element.children) add(child, subject, children)
+  }
+  add(page.firstElementChild!, undefined, [])
+  const names = new Set(['.a', ...subjects.map(({ attrs }) => `#${attrs.id}`)])
+  const compiled = (text: string, scope: Partial<Scope> = {}) =>
+    selectorsOf(text, { spend() {}, nameOf: name => name, names, depth: 0, ...scope })[0]
+
+  test.each(
+    Object.entries({
+      '[lang=en]': '',
+      '[lang=en I]': 'h',
+      '[lang=en s]': '',
+      "[ LANG = 'EN' ]": 'h',
+      '[lang|=en]': 'p',
+      '[lang^=en]': 'pq',
+      '[lang^=n]': '',
+      '[lang$=g]': 'q',
+      '[lang$=n]': '',
+      '[lang*=n]': 'pq',
+      '[title]': 'pqr',
+      '[title=""]': 'q',
+      '[title^=""]': '',
+      '[title~=x]': 'p',
+      '#q': 'q',
+      '#qq': '',
+      H2: 'h',
+      ':root': 'd',
+      ':empty': 'anhq',
+      ':link': 'a',
+      ':any-link': 'a',
+      ':open': 'q',
+      ':focus-within': '',
+      'p:before': '',
+      ':not(:not(p))': 'pqr',
+      ':is(b, .unused)': 'b',
+      ':only-child': 'db',
+      'p:last-child': 'r',
+      'p:nth-child(odd)': 'pq',
+      'p:nth-child(n + 3)': 'qr',
+      ':nth-child(3)': 'q',
+      ':nth-child(3n)': 'q',
+      ':nth-last-child(3)': 'h',
+      ':nth-last-of-type(3)': 'p',
+      'a:last-of-type': 'n',
+      ':has(b)': 'dr',
+      ':has(> b)': 'r',
+      ':has(+ p)': 'hq',
+      ':has(~ p)': 'phq',
+      ':has(~ h2, + a)': 'pa',
+      'div > *': 'phqr',
+      'p *': 'anb',
+      '.a *': 'an',
+      '.a + *': 'h',
+      '.a ~ *': 'hqr',
+      '#q ~ *': 'r',
+      'div  >  p > b': 'b',
+    }),
+  )('%s matches the elements %j', (text, ids) => {
+    const found = subjects.filter(compiled(text)!.matches)
+    expect(found.map(({ attrs }) => attrs.id).join('')).toBe(ids)
+  })
+
+  test.each([
+    '',
+    '> p',
+    'p >',
+    '&',
+    '[a=b c]',
+    ':odd',
+    ':not',
+    ':has',
+    ':is(p, :odd)',
+    ':has(p b)',
+    ':has(b, :odd)',
+    ':nth-child(x)',
+  ])('%j is not supported', text => expect(compiled(text)).toBeUndefined())
+
+  test('has limited length and nesting', () => {
+    const nested = (name: string, depth: number) => compiled(`${`:${name}(`.repeat(depth)}p${')'.repeat(depth)}`)
+    for (const name of ['is', 'has'])
+      expect([!!nested(name, nestingMax), !!nested(name, nestingMax + 1)]).toEqual([true, false])
+    expect([!!compiled('.a'.repeat(64)), !!compiled('.a'.repeat(65))]).toEqual([true, false])
+  })
+
+  test('is as specific as in CSS', () => {
+    const ascending = [
+      ['*', ':where(#p)'],
+      ['p', ':not(b)', ':has(b)'],
+      ['p b'],
+      ['.a', '[id]', ':is(p, .a)'],
+      ['p.a'],
+      ['#p'],
+    ]
+    const weights = ascending.flatMap(equals => [...new Set(equals.map(text => compiled(text)!.specificity))])
+    expect(weights).toEqual([...new Set(weights)].sort((a, b) => a - b))
+    expect(weights).toHaveLength(ascending.length)
+  })
+
+  test('has a key that every match has, or one that no element has if it cannot match', () => {
+    const keys = { p: 'p', 'p.a[id]': '.a', '.a p': 'p', '.a *': '', 'p:empty': 'p', '[id]': '[id', '#p': '#p' }
+    const lists = { ':is(p)': 'p', ':is(p, .unused)': 'p', ':is(p, b)': '', ':not(p)': '', ':has(p)': '' }
+    for (const [text, key] of Object.entries({ ...keys, ...lists })) expect(compiled(text)?.key, text).toBe(key)
+    for (const text of ['.unused p', '#unused', ':has(.unused)', ':is(.unused) p', 'p::after'])
+      expect(compiled(text)?.key, text).toBe(':')
+  })
+
+  test('counts the work of attributes, siblings and long names', () => {
+    function spent(text: string): number {
+      let steps = 0
+      const spend = (more: number) => {
+        steps += more
+      }
+      subjects.filter(compiled(text, { spend })!.matches)
+      return steps
+    }
+    const long = 'x'.repeat(600)
+    for (const [less, more] of [
+      ['p', 'p:empty'],
+      ['p', long],
+      ['[id=x]', `[id=${long.slice(0, 40)}]`],
+      [':first-child', ':first-of-type'],
+      [':has(+ div)', ':has(~ div)'],
+    ] as const)
+      expect(spent(more), more).toBeGreaterThan(spent(less))
+  })
+})
+
+test.each([
+  ['<b><span style="font-weight:499">x', ''],
+  ['<b><span style="font-weight:lighter">x', ''],
+  ['<span style="font-weight:500">x', 'bold'],
+  ['<i><span style="font-style:normal">x', ''],
+  ['<i><span style="font-style:inherit">x', 'italic'],
+  ['<span style="font-style:oblique">x', 'italic'],
+  ['<span style="vertical-align:super">x', 'superscript'],
+  ['<span style="vertical-align:sub">x', 'subscript'],
+  ['<span style="vertical-align:3px">x', 'superscript'],
+  ['<span style="vertical-align:2px">x', ''],
+  ['<span style="mso-text-raise:-3px">x', 'subscript'],
+  ['<span style="position:relative;top:-5px;font-size:75%">x', 'superscript'],
+  ['<span style="position:relative;top:-5px">x', ''],
+  ['<span style="top:-5px;font-size:75%">x', ''],
+  ['<span class=Superscript>x', 'superscript'],
+  ['<sub style="vertical-align:super">x', 'subscript'],
+  ['<sup style="vertical-align:sub">x', 'superscript'],
+  ['<u><s><span style="text-decoration:none">x', 'strike underline'],
+  ['<u style="text-decoration:inherit">x', 'underline'],
+  ['<span style="text-decoration:line-through">x', 'strike'],
+  ['<del style="text-decoration:none">x', 'strike'],
+  ['<s><span style="text-line-through:none">x', ''],
+  ['<a href="/a"><u style="text-decoration:underline">x', 'link underline'],
+  ['<span style="text-decoration:underline"><a href="/a">x</a>y', 'link underline'],
+  ['<span style="text-decoration:underline"><b href="/a">x', 'bold underline'],
+  ['<ul><li style="text-decoration:underline">x', 'underline'],
+  ['<p aria-level=1 style="text-decoration:underline">x', 'underline'],
+  ['<b href="/a">x', 'bold'],
+])('the style in %s gives the marks %j', async (source, marks) => expect(await marksOfX(source)).toBe(marks))

@@ -1,5 +1,6 @@
 // Markdown as people write it: the extensions, text that only looks like them, and the report of what is dropped.
 
+import { getBlocks } from 'meldkit/document'
 import { getHtml, setHtml } from 'meldkit/document/html'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { expect, test } from 'vitest'
@@ -89,6 +90,15 @@ test.each([
     '<details>\n<summary>a</summary>\n\nb\n\n</details>\n\nc',
   ],
   ['# <a name="a"/>b\n\nc <picture><source srcset="/d"><img src="/e"></picture>', '# b\n\nc ![](/e)'],
+  ['<details>a</details>', '<details>\n\na\n\n</details>'],
+  ['<details open><p>b</p><summary>a</summary></details>', '<details open>\n<summary>a</summary>\n\nb\n\n</details>'],
+  [
+    '<p data-markdown="alert">a <span data-markdown="footnoteReference">b</span> <span data-label="x">c</span>',
+    'a b c',
+  ],
+  ['<div data-markdown="footnoteDefinition">a</div>', 'a'],
+  ['<pre data-info="js x">a</pre>', '```js x\na\n```'],
+  ['<div data-info="js x">a</div>', 'a'],
 ])('%j is written as %j', async (source, expected) => {
   expect(getMarkdown(await pageOf(source))).toBe(`${expected}\n`)
 })
@@ -117,6 +127,11 @@ test.each([
   ['| a | b |\n|-|-|\n| \\| | <!-- c --> | d |\n| e |', ['comment 3:8', 'cell 3:21']],
   ['[a]\n\n[a]: /a\n[A]: /b\n\n> [//]: # (c)', ['definition 4:1', 'definition 6:3']],
   ['1. | | |\n   |-|-|\n   | a | b |', []],
+  ['| a |\n|-|\n| b |c\n\nd', ['cell 3:6']],
+  ['a\n\n  [b]: /c', ['definition 3:3']],
+  ['a\n\n```\n<\n```\n\n<!-- b -->', ['comment 7:1']],
+  ['a\0 ![b]() <!-- c -->\n<!-- d -->', ['image 1:4', 'comment 1:11', 'comment 2:1']],
+  ['a\n\n| b |\n|-|\n| c | d |\n| e | f |', ['cell 5:7', 'cell 6:7']],
 ])('%j reports %j', async (source, expected) => {
   const found: string[] = []
   setMarkdown(await pageWith(), source, {
@@ -135,4 +150,22 @@ test.each([
 
 test('a hidden element without an end tag hides the rest of its paragraph', async () => {
   expect(getMarkdown(await pageOf('tea<b hidden>secret\n\ntime'))).toBe('tea\n\ntime\n')
+})
+
+test.each(['---\na: b\n\nc: d\n---', '> [!TIP]\n> $a$[^b]\n\n[^b]: c'])(
+  '%j is read back from its HTML',
+  async source => {
+    const [page, copy] = [await pageOf(source), await pageWith()]
+    setHtml(copy, getHtml(page))
+    expect([getMarkdown(copy), copy.value.spans]).toEqual([`${source}\n`, page.value.spans])
+  },
+)
+
+test('an empty section gets a summary and a paragraph', async () => {
+  expect(getBlocks(await pageOf('<details></details>'))).toMatchObject([
+    {
+      type: 'details',
+      children: [{ type: 'detailsSummary' }, { type: 'detailsContent', children: [{ type: 'paragraph' }] }],
+    },
+  ])
 })

@@ -8,6 +8,7 @@ import TextAlign from '@tiptap/extension-text-align'
 import StarterKit from '@tiptap/starter-kit'
 import fc from 'fast-check'
 import { causal, type Json, richDocument } from 'meldkit'
+import type { DocumentBlock } from 'meldkit/document'
 import { getHtml, setHtml } from 'meldkit/document/html'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { getProseMirror, setProseMirror } from 'meldkit/document/prosemirror'
@@ -49,6 +50,12 @@ export async function pageOf(markdown: string) {
 
 /** Returns the lines of a document as a binding reads them. */
 export const linesAt = (page: TextHandle) => documentOf('test', page).lines
+
+/** Writes a block as `type name=value(content)`. */
+export function outline({ type, attrs, text, children }: DocumentBlock): string {
+  const pairs = Object.entries(attrs).map(entry => ` ${entry.join('=')}`)
+  return `${type}${pairs.sort().join('')}(${children.length > 0 ? children.map(outline) : text})`
+}
 
 /** Each format, with its content as a string. */
 export const formats = [

@@ -7,6 +7,8 @@ import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import * as Y from 'yjs'
 import { slow } from '../../support/depth'
+import { errorNaming } from '../../support/naming'
+import { outline } from './support'
 import {
   docWith,
   element,
@@ -198,4 +200,133 @@ test('a damaged update is imported, or refused without a change', slow, async ()
       }
     }),
   )
+})
+
+test.each<[unknown, unknown, string[]]>([
+  [[undefined, NaN, Infinity, null, new Date(NaN)], Array(5).fill(null), ['undefined', 'nan', 'infinity', 'nan']],
+  [
+    { '\ud800': 'a\udc00', b: undefined, c: Uint8Array.of(1) },
+    { '\ufffd': 'a\ufffd', c: Uint8Array.of(1) },
+    ['undefined'],
+  ],
+  [[Object.assign(Object.create(null), { a: 1 })], [{ a: 1 }], []],
+  [new Y.Text('tea'), 'tea', []],
+  [new Y.Map([['a', Y.Array.from([1])]]), { a: [1] }, []],
+])('the value %# of a map becomes plain data', async (value, expected, kinds) => {
+  const { store, dropped } = await imported(valueDoc(value))
+  expect([store.values.value.get('a'), dropped.map(report => report.split(' ')[0])]).toEqual([expected, kinds])
+})
+
+test('a plain value cannot hold a document, nor a document a plain value', async () => {
+  const rich = (op: object) => {
+    const text = new Y.Text()
+    text.applyDelta([{ insert: 'a' }, op])
+    return valueDoc(text)
+  }
+  const page = (value: unknown) => docWith(doc => doc.getMap('pages').set('a', value))
+  for (const [doc, fact] of [
+    [rich({ insert: 'b', attributes: { bold: true } }), 'Y.Text with formats'],
+    [rich({ insert: { image: '/a' } }), 'Y.Text with formats'],
+    [valueDoc(new Y.XmlFragment()), 'Y.XmlFragment'],
+    [page(new Y.Map()), 'Y.Map'],
+    [page(77), '77'],
+  ] as const)
+    await expect(imported(doc)).rejects.toThrow(errorNaming('value', fact))
+})
+
+const quillLines = (...formats: object[]) =>
+  formats.flatMap(attributes => [{ insert: 'a' }, { insert: '\n', attributes }])
+const a = 'paragraph(a)'
+
+test.each<[object[], string]>([
+  [quillLines({ header: 1 }, { header: 2, align: 'right' }), 'heading(a),heading level=2 textAlign=right(a)'],
+  [
+    quillLines({ blockquote: true }, { indent: 2, direction: 'rtl' }),
+    `blockquote(${a}),paragraph direction=rtl indent=2(a)`,
+  ],
+  [
+    quillLines({ 'code-block': true }, {}, { 'code-block': 'plain' }, {}, { 'code-block': 'js' }),
+    `codeBlock(a),${a},codeBlock(a),${a},codeBlock language=js(a)`,
+  ],
+  [quillLines({ list: 'checked' }, { list: 'unchecked' }), `taskList(taskItem checked=true(${a}),taskItem(${a}))`],
+  [
+    quillLines({ list: 'ordered' }, { list: 'bullet', indent: 1 }, { list: 'bullet', indent: 1 }, { list: 'ordered' }),
+    `orderedList(listItem(${a},bulletList(listItem(${a}),listItem(${a}))),listItem(${a}))`,
+  ],
+  [
+    quillLines({ blockquote: true }, { list: 'bullet', indent: 1 }),
+    `blockquote(${a}),bulletList(listItem(bulletList(listItem(${a}))))`,
+  ],
+  [
+    quillLines({ table: 1 }, { table: 1 }, { table: 2 }, { table: 2 }),
+    `table(${Array(2).fill(`tableRow(tableCell(${a}),tableCell(${a}))`)})`,
+  ],
+  [quillLines({ callout: 'tip', bold: true }), 'paragraph callout=tip(a)'],
+  [[{ insert: 'a\nb', attributes: { comment: 1 } }], `${a},paragraph(b)`],
+  [
+    [
+      { insert: 'a' },
+      ...Array(2).fill({ insert: { video: '/v' }, attributes: { width: 3, align: 'right', header: 1 } }),
+    ],
+    `${a},${Array(2).fill('video src=/v textAlign=right width=3()')}`,
+  ],
+])("Quill's lines %j become blocks", async (ops, expected) => {
+  expect(
+    getBlocks((await imported(textDoc(ops))).store.page)
+      .map(outline)
+      .join(),
+  ).toBe(expected)
+})
+
+test("Quill's embeds keep their value and attributes, and the formats of text as marks", async () => {
+  const { store } = await imported(
+    textDoc([
+      { insert: { image: '/a' }, attributes: { alt: 'A', bold: true, float: 'left' } },
+      { insert: { formula: 'x' } },
+      { insert: { star: true } },
+    ]),
+  )
+  expect(store.page.value.spans.slice(0, 3).map(span => span.marks)).toEqual([
+    { bold: true, float: 'left', embed: { type: 'image', attrs: { src: '/a', alt: 'A', float: 'left' } } },
+    { embed: { type: 'formula', attrs: { value: 'x' } } },
+    { embed: { type: 'star' } },
+  ])
+})
+
+test.each<[object, object]>([
+  [
+    { strong: {}, size: 3, link: { href: '/a' } },
+    { bold: true, size: 3, link: '/a' },
+  ],
+  [
+    { link: { href: '/a', title: 'T' }, cite: { href: '/b' } },
+    { link: { href: '/a', title: 'T' }, cite: { href: '/b' } },
+  ],
+  [{ 'comment--aaaaaaaa': { id: 2 }, 'comment--bbbbbbbb': { id: 1 } }, { comment: [{ id: 1 }, { id: 2 }] }],
+])("ProseMirror's marks %j are stored as %j", async (attributes, marks) => {
+  const { store } = await imported(fragmentDoc([element('paragraph', [words([{ insert: 'a', attributes }])])]))
+  expect(store.page.value.spans[0]?.marks).toEqual(marks)
+})
+
+test('without a schema, a node is inline if one of its type stands beside text', async () => {
+  const { store } = await imported(
+    fragmentDoc([
+      element('paragraph', [new Y.XmlText('a'), element('image')]),
+      element('caption', [element('image')]),
+      element('title', [element('hard_break')]),
+      element('blockquote', [element('image')]),
+      element('figure', [element('chart', [], { rowspan: 1 })]),
+      element('callout', [element('image'), paragraph()]),
+      element('ordered_list', [element('list_item', [paragraph()])], { order: 3 }),
+    ]),
+  )
+  expect(getBlocks(store.page).map(outline)).toEqual([
+    'paragraph(a\ufffc)',
+    'caption(\ufffc)',
+    'title(\ufffc)',
+    'blockquote(image())',
+    'figure(chart rowspan=1())',
+    `callout(image(),${a})`,
+    `orderedList start=3(listItem(${a}))`,
+  ])
 })
