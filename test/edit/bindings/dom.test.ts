@@ -207,3 +207,126 @@ test('the overlay and the mirror observe sizes until they are removed', () => {
     expect([observed.size, paint()]).toEqual([0, 0])
   }
 })
+
+test('a text field inside the editor keeps its own undo, which the editor does not see', () => {
+  const { element, calls } = forwarded(mounted('div') as never)
+  element.innerHTML = '<p><input><b></b></p>'
+  element.addEventListener('keydown', () => calls.push('editor'))
+  const press = (tag: string, key: string) =>
+    element
+      .querySelector(tag)!
+      .dispatchEvent(new KeyboardEvent('keydown', { key, ctrlKey: true, bubbles: true, cancelable: true }))
+  expect([press('input', 'z'), calls]).toEqual([true, []])
+  expect([press('input', 'a'), press('b', 'z'), calls]).toEqual([true, true, ['editor', 'editor']])
+})
+
+test('a key is handled whatever has the focus', () => {
+  const { element, calls } = forwarded()
+  mounted('input').focus()
+  fire(element, 'keydown', { key: 'z', ctrlKey: true })
+  expect(calls).toEqual(['end', 'undo'])
+})
+
+test(
+  'the Edit menu is left alone during a composition, while it is enabled, and after unbinding',
+  inVirtualTime(async ({ pass }) => {
+    const [{ element, stop }, commands] = [forwarded(), fakeEditMenu()]
+    element.focus()
+    for (const type of ['compositionstart', 'contextmenu', 'compositionend']) fire(element, type)
+    await pass(1)
+    document.queryCommandEnabled = () => true
+    fire(element, 'contextmenu')
+    document.queryCommandEnabled = () => false
+    fire(element, 'click')
+    stop()
+    await pass(1)
+    expect(commands).toEqual([])
+  }),
+)
+
+test('a shared Edit menu is enabled again and again, inside a dialog, and the selection is restored', () => {
+  const [dialog, commands, onFocus] = [mounted('dialog'), fakeEditMenu(), vi.fn()]
+  const element = Object.assign(dialog.appendChild(document.createElement('div')), {
+    contentEditable: 'true',
+    textContent: 'tea',
+  })
+  const { stop } = forwarded(element as never)
+  const selection = getSelection()!
+  element.focus()
+  selection.setBaseAndExtent(element.firstChild!, 2, element.firstChild!, 1)
+  document.queryCommandEnabled = () => commands.length > 0
+  document.execCommand = name => {
+    selection.collapse(dialog.lastChild, 0)
+    return commands.push(name) > 0
+  }
+  const focus = vi.spyOn(element, 'focus')
+  dialog.addEventListener('focusin', onFocus)
+  for (const _ of [1, 2]) {
+    fire(element, 'contextmenu')
+    expect([commands.splice(0).length, dialog.children.length, selection.anchorOffset]).toEqual([4, 2, 2])
+  }
+  expect([onFocus.mock.calls, focus.mock.lastCall]).toEqual([[], [{ preventScroll: true }]])
+  element.dispatchEvent(new Event('focusin', { bubbles: true }))
+  stop()
+  expect([dialog.children.length, onFocus.mock.calls.length]).toEqual([1, 1])
+})
+
+test.each([
+  ['before an element', 0, '10px'],
+  ['after the last element', 1, '30px'],
+])('a caret %s is drawn at its edge', (_, offset, left) => {
+  const [paint, root] = [manualFrames(), mounted('div')]
+  root.innerHTML = '<hr>'
+  root.getBoundingClientRect = () => new DOMRect(0, 0, 99, 99)
+  const spies = [
+    vi.spyOn(Range.prototype, 'getClientRects').mockReturnValue([] as never),
+    vi.spyOn(Range.prototype, 'getBoundingClientRect').mockImplementation(function (this: Range) {
+      return this.endOffset > this.startOffset ? new DOMRect(10, 0, 20, 5) : new DOMRect()
+    }),
+  ]
+  onTestFinished(() => spies.forEach(spy => void spy.mockRestore()))
+  const overlay = caretOverlay(root, () => [root, offset], undefined)
+  onTestFinished(overlay.destroy)
+  overlay.draw([bob(0, 0)])
+  paint()
+  expect((root.nextElementSibling!.firstChild as HTMLElement).style.left).toBe(left)
+})
+
+test('a selection has one box for each part of each line', () => {
+  const [paint, root] = [manualFrames(), mounted('div')]
+  root.getBoundingClientRect = () => new DOMRect(0, 0, 99, 99)
+  const boxes = [new DOMRect(10, 0, 9, 5), new DOMRect(20, 0, 9, 5), new DOMRect(0, 0, 9, 5), new DOMRect(0, 5, 9, 5)]
+  const layout = vi.spyOn(Range.prototype, 'getClientRects').mockReturnValue(boxes as never)
+  onTestFinished(() => layout.mockRestore())
+  const overlay = caretOverlay(root, () => [root, 0], undefined)
+  onTestFinished(overlay.destroy)
+  overlay.draw([bob(0, 1)])
+  paint()
+  expect(root.nextElementSibling?.querySelectorAll('.meldkit-selection')).toHaveLength(4)
+})
+
+test.each([
+  ['textarea', ''],
+  ['input', 'pre'],
+] as const)('the mirror of the element %s follows its scrolling, and is cut at each selection', (tag, whiteSpace) => {
+  const [paint, element] = [manualFrames(), mounted(tag)]
+  vi.stubGlobal('getComputedStyle', () => [])
+  element.value = 'teapot'
+  const mirror = caretMirror(element)
+  onTestFinished(mirror.remove)
+  mirror.draw([bob(4, 2), bob(5, 5)])
+  paint()
+  const frame = element.nextElementSibling as HTMLElement
+  frame.getBoundingClientRect = () => new DOMRect(2, 3, 0, 0)
+  Object.assign(element, { scrollLeft: 7, scrollTop: 8 })
+  for (const type of ['scroll', 'input']) fire(element, type)
+  expect(paint()).toBe(1)
+  const copy = frame.firstElementChild as HTMLElement
+  const pieces = [...copy.querySelectorAll<HTMLElement>(':scope > :not(.meldkit-caret)')]
+  expect([frame.style.translate, copy.style.translate, copy.style.whiteSpace]).toEqual([
+    '-2px -3px',
+    '-7px -8px',
+    whiteSpace,
+  ])
+  expect(pieces.map(piece => piece.textContent)).toEqual(['te', 'ap', 'o', 't'])
+})

@@ -175,3 +175,119 @@ test.each([true, false])('unbinding stores a pending edit, and restores editable
   destroy()
   expect([editor.isEditable(), note.value]).toEqual([isEditable, 'teapot'])
 })
+
+test('selected images are selected again by undo, and stay selected through a change of the store', async () => {
+  const image = (src: string) => embed('image', { src })
+  const { store } = await storeWith([['x\n'], image('/a'), image('/b'), image('/c'), image('/d'), ['\n']])
+  const { editor, binding, edit } = bound(store.page)
+  const selected = () =>
+    editor.read(() =>
+      lexical
+        .$getSelection()
+        ?.getNodes()
+        .map(node => Object(node).src)
+        .sort(),
+    )
+  edit(() => {
+    const selection = lexical.$createNodeSelection()
+    const images = lexical.$getRoot().getLastChildOrThrow<lexical.ElementNode>().getChildrenKeys()
+    for (const i of [2, 1]) selection.add(images[i]!)
+    lexical.$setSelection(selection)
+  })
+  edit(() =>
+    lexical
+      .$getSelection()
+      ?.getNodes()
+      .forEach(node => void node.remove()),
+  )
+  binding.undo()
+  expect(selected()).toEqual(['/b', '/c'])
+  store.page.change(page => page.insert(0, 'y'))
+  await tick()
+  expect(selected()).toEqual(['/b', '/c'])
+})
+
+test('a remote change leaves a caret on its side of a link, and adds no selection', async () => {
+  const { store } = await storeWith([['a', { link: '/a' }], ['b\nc\n']])
+  const { editor, edit } = bound(store.page)
+  async function anchorAfterChange() {
+    store.page.change(page => page.insert(4, 'x'))
+    await tick()
+    return editor.read(() =>
+      lexical
+        .$getSelection()
+        ?.getStartEndPoints()
+        ?.map(point => point.getNode().getTextContent()),
+    )
+  }
+  expect(await anchorAfterChange()).toBeUndefined()
+  for (const [index, offset, text] of [
+    [0, 1, 'a'],
+    [1, 0, 'b'],
+  ] as const) {
+    edit(() => lexical.$getRoot().getAllTextNodes()[index]?.select(offset, offset))
+    expect(await anchorAfterChange()).toEqual([text, text])
+  }
+})
+
+test('a historic update is stored but not undone', async () => {
+  const { note } = await sharedNote('tea')
+  const { editor, binding } = bound(note)
+  editor.update(() => $select(3).insertText('pot'), { discrete: true, tag: lexical.HISTORIC_TAG })
+  binding.undo()
+  expect(note.value).toBe('teapot')
+})
+
+test('a caret that the browser has not reported yet survives a remote change, and a blur withdraws it', async () => {
+  const [{ note, options, receive, published }, root] = [await sharedNote('teapot'), mounted('div')]
+  const { editor, edit } = bound(note, options)
+  root.contentEditable = 'true'
+  editor.setRootElement(root)
+  onTestFinished(() => editor.setRootElement(null))
+  root.focus()
+  edit(() => $select(1))
+  expect(await published()).toEqual([1, 1])
+  const hide = (event: Event) => event.stopImmediatePropagation()
+  window.addEventListener('selectionchange', hide, true)
+  getSelection()?.collapse(root.querySelector('span')!.firstChild, 4)
+  window.removeEventListener('selectionchange', hide, true)
+  await receive(0, 'my ')
+  expect(await published()).toEqual([7, 7])
+  root.blur()
+  expect(await published()).toEqual([])
+})
+
+test('remote carets are drawn in their text or after a line break, and again after a local edit', async () => {
+  const { note, options, selectAsBob } = await sharedNote('tea\n')
+  const [paint, root] = [manualFrames(), mounted('div')]
+  const { editor, edit } = bound(note, options)
+  editor.setRootElement(root)
+  onTestFinished(() => editor.setRootElement(null))
+  const points: string[] = []
+  const layout = vi.spyOn(Range.prototype, 'getClientRects').mockImplementation(function (this: Range) {
+    points.push(`${this.startContainer.nodeName} ${this.startOffset}`)
+    return [new DOMRect()] as never
+  })
+  onTestFinished(() => layout.mockRestore())
+  for (const at of [4, 2]) {
+    selectAsBob(at, at)
+    await tick()
+    paint()
+  }
+  edit(() => $select(3).insertText('s'))
+  paint()
+  expect(points).toEqual(['P 2', '#text 2', '#text 2'])
+})
+
+test('removing the root ends a composition', async () => {
+  const [{ note, receive }, root] = [await sharedNote('tea'), mounted('div')]
+  const { editor } = bound(note)
+  const text = () => editor.read(() => lexical.$getRoot().getTextContent())
+  editor.setRootElement(root)
+  root.dispatchEvent(new Event('compositionstart'))
+  await receive(0, 'my ')
+  expect(text()).toBe('tea')
+  editor.setRootElement(null)
+  await tick()
+  expect(text()).toBe('my tea')
+})

@@ -170,3 +170,63 @@ test.each([
   state.isShown = false
   expect(bind).toThrow('with a model')
 })
+
+test('a model that already has the text is not reset', async () => {
+  const { state, binding, bind } = await bound('tea')
+  binding.destroy()
+  const { version } = state
+  bind().destroy()
+  expect(state.version).toBe(version)
+})
+
+test('an edit with other line endings resets them, and a large deletion stays where it was made', async () => {
+  const { note, change, state } = await bound('a'.repeat(1200))
+  const { version } = note
+  change([[1, 1100, '']])
+  expect(note.changesSince(version)).toEqual([{ retain: 1 }, { delete: 1099 }])
+  state.eol = '\r\n'
+  change([[0, 101, 'b']])
+  expect([state.eol, note.value]).toEqual(['\n', 'b'])
+})
+
+test('a remote change keeps further cursors, and does not set a selection that is right', async () => {
+  const { editor, select, receive } = await bound('teapot')
+  const set = vi.spyOn(editor, 'setSelections')
+  select(1, 1)
+  for (const isRight of [true, false]) {
+    editor.getSelections = () => [{ equalsSelection: () => isRight }, 'second'] as never
+    await receive(0, 'x')
+  }
+  expect(set.mock.calls).toMatchObject([[[{ positionColumn: 3 }, 'second']]])
+})
+
+test('a hidden model follows the store and can undo, and leaves the editor to the other model', async () => {
+  const { binding, change, select, receive, published, state, events, input, model } = await bound('tea')
+  change([[3, 3, 's']])
+  select(1, 1)
+  Object.assign(state, { isShown: false, readOnly: true })
+  events.emit('model')
+  select(2, 2)
+  await receive(0, 'my ')
+  expect(input.dispatchEvent(new KeyboardEvent('keydown', { key: 'z', ctrlKey: true, cancelable: true }))).toBe(true)
+  expect([state.value, await published(), Object(model).canUndo()]).toEqual(['my teas', [], true])
+  binding.undo()
+  expect([state.value, state.head]).toEqual(['my tea', 2])
+})
+
+test('a change of the model ends a composition', async () => {
+  const { receive, state, events, input } = await bound('tea')
+  input.dispatchEvent(new Event('compositionstart'))
+  await receive(0, 'my ')
+  expect(state.value).toBe('tea')
+  events.emit('model')
+  await tick()
+  expect(state.value).toBe('my tea')
+})
+
+test("a remote selection has a class with its user's color", async () => {
+  const { selectAsBob, widgets, decorations } = await bound('tea')
+  selectAsBob(0, 2)
+  const rules = [...widgets].map(widget => widget.getDomNode().querySelector('style')?.textContent)
+  expect(rules).toEqual([expect.stringContaining(`.${Object(decorations[0]).options.className}{background:`)])
+})

@@ -5,7 +5,10 @@ import { proseMirror } from 'meldkit/editor/prosemirror'
 import { Schema } from 'prosemirror-model'
 import { EditorState, TextSelection } from 'prosemirror-state'
 import { EditorView } from 'prosemirror-view'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { built } from '../../../src/edit/bindings/prosemirror-build'
+import { translator } from '../../../src/edit/bindings/prosemirror-schema'
+import { changedLines } from '../../../src/edit/blocks-lines'
 import { endIn, type Spans } from '../../system/editors/support/documents'
 import { embed, end, mounted, sharedNote } from './dom-support'
 import { listSchema } from './prosemirror-editors'
@@ -69,3 +72,42 @@ test('selections are exchanged in the positions of the document', async () => {
   view.dispatch(view.state.tr.setSelection(TextSelection.create(view.state.doc, 2, 6)))
   expect([await published(), binding.positions()?.[2]?.(4)]).toEqual([[1, 4], 6])
 })
+
+test.each<[string, Spans, string, string[], boolean, string[]]>([
+  ['paragraph+', [['a\nb\n']], 'paragraph("a"),paragraph("b")', ['a', 'b'], true, []],
+  ['heading paragraph rule', [['a\n']], 'heading,paragraph("a"),rule', ['+', 'a', '+'], true, []],
+  ['paragraph', [['a\nb\nc\n']], 'paragraph("a")', ['a', 'b', 'c'], false, ['paragraph']],
+  ['heading', [['a\n']], 'heading("a")', ['a'], true, []],
+  ['paragraph+', [['a'], end('poll')], 'paragraph("a")', ['a'], true, ['poll']],
+  ['paragraph+', [['a'], end('blockquote')], 'paragraph("a")', ['a'], true, ['blockquote']],
+  [
+    'paragraph+',
+    [['a'], endIn('callout', 0), ['b'], endIn('callout', 0)],
+    'paragraph("a"),paragraph("b")',
+    ['a', 'b'],
+    true,
+    ['callout'],
+  ],
+  ['(paragraph | rule)+', [['a'], endIn('rule', 0)], 'paragraph("a")', ['a'], true, ['rule']],
+  ['(paragraph | heading)+', [['a'], endIn('heading', 0)], 'paragraph("a")', ['a'], true, ['heading']],
+  ['(paragraph | rule)+', [['a'], end('rule')], 'paragraph("a"),rule', ['+a', ''], true, []],
+  ['(blockquote | heading)+', [['a'], end('poll')], 'heading("a")', ['a'], true, ['poll']],
+  ['blockquote+', [['a'], end('poll')], 'blockquote(paragraph("a"))', ['a'], true, ['poll']],
+])(
+  '"%s" builds nodes from %j, accounts for each line, and reports what it lacks',
+  (content, spans, nodes, lines, isWhole, lacks) => {
+    const [schema, report] = [schemaWith(content), vi.fn()]
+    const [, , stored] = changedLines(
+      [],
+      spans.map(([insert, marks = {}]) => ({ insert, marks })),
+    )
+    const top = schema.topNodeType
+    const result = built(translator(schema, {}, undefined, report), stored, top, top.contentMatch, true)
+    expect([
+      result.nodes.join(),
+      result.lines.map(({ text, isFiller }) => (isFiller ? `+${text}` : text)),
+      !!result.match,
+      report.mock.calls.map(([, type]) => type),
+    ]).toEqual([nodes, lines, isWhole, lacks])
+  },
+)

@@ -5,7 +5,13 @@ import { Transform } from 'prosemirror-transform'
 import { expect, test, vi } from 'vitest'
 import { lineAround, positionIn, shownLines } from '../../../src/edit/bindings/prosemirror-lines'
 import { translator } from '../../../src/edit/bindings/prosemirror-schema'
-import { patchBlocks, rewrap } from '../../../src/edit/bindings/prosemirror-steps'
+import {
+  type InlinePatch,
+  patchBlocks,
+  patchInline,
+  type Range,
+  rewrap,
+} from '../../../src/edit/bindings/prosemirror-steps'
 import type { Values } from '../../../src/edit/blocks'
 
 const schema = new Schema({
@@ -108,4 +114,107 @@ test.each<[Values, Values, string]>([
   const { inlineOf, spansOf } = translator(schema, {}, undefined, report)
   expect(spansOf(inlineOf([{ text: '\ufffc', marks }], p().type))[0]?.marks).toEqual(shown)
   expect(report.mock.calls.flat().join(' ')).toBe(reported)
+})
+
+/** The stored line of a block is the first letter of its text. */
+const sideOf = (top: Node) => [top.content, 0, (at: number) => top.resolve(at).parent.textContent[0]] as const
+
+test.each<[string, Node, Node, string]>([
+  [
+    'a block between two edited ones',
+    doc(p('a'), p('c')),
+    doc(p('a!'), p('b'), p('c!')),
+    'replace 5-5,replace 3-3,replace 2-2',
+  ],
+  ['a removed first block', doc(p('a'), p('b')), doc(p('b!')), 'replace 5-5,replace 0-3'],
+  ['a block before an edited quote', doc(quote(p('b'))), doc(p('a'), quote(p('b!'))), 'replace 3-3,replace 0-0'],
+  ['a block in a quote', doc(quote(p('b'))), doc(quote(p('a'), p('b!'))), 'replace 3-3,replace 1-1'],
+  [
+    'a new mark between two edits',
+    doc(rule, p('a one b two')),
+    doc(rule, p('ax one ', bold, ' two y')),
+    'replace 13-13,addMark 8-9,replace 3-3',
+  ],
+  ['two edits in a line', doc(p('a one b')), doc(p('ax one b y')), 'replace 8-8,replace 2-2'],
+])('%s leaves the rest in place', (_, older, newer, steps) => {
+  const tr = new Transform(older)
+  patchBlocks(tr, sideOf(older), sideOf(newer))
+  expect([stepsOf(tr), tr.doc.toJSON()]).toEqual([steps, newer.toJSON()])
+})
+
+test('blocks whose lines are all new are recognized by their texts', () => {
+  const [older, newer] = [doc(p('a'), p('b'), p('c')), doc(h1('a'), p('x'), h1('b'), h1('c'))]
+  const tr = new Transform(older)
+  patchBlocks(tr, [older.content, 0, () => 'old'], [newer.content, 0, () => 'new'])
+  expect([tr.doc.toJSON(), [1, 4, 7].map(at => tr.mapping.map(at))]).toEqual([newer.toJSON(), [1, 7, 10]])
+})
+
+test('the marks of a block are replaced without its content', () => {
+  const marked = new Schema({
+    nodes: { doc: { content: 'paragraph', marks: '_' }, paragraph: { content: 'text*' }, text: {} },
+    marks: { strong: {}, em: {} },
+  })
+  const docWith = (mark: string) =>
+    marked.node('doc', null, marked.node('paragraph', null, marked.text('a'), [marked.mark(mark)]))
+  const tr = new Transform(docWith('strong'))
+  patchBlocks(tr, sideOf(tr.doc), sideOf(docWith('em')))
+  expect([stepsOf(tr), tr.doc.toJSON()]).toEqual(['removeNodeMark 0,addNodeMark 0', docWith('em').toJSON()])
+})
+
+test.each([
+  [50, 100],
+  [51, 1],
+])('twice %i inline patches take %i steps, and leave the other blocks', (count, steps) => {
+  const docWith = (word: string) =>
+    doc(p('first'), quote(p(`<${`${word} `.repeat(count)}>`)), rule, ...Array(count).fill(p(word)), p('last'))
+  const tr = new Transform(docWith('x'))
+  const patches: InlinePatch[] = []
+  tr.doc.descendants((node, at) => {
+    for (const { index } of node.text?.matchAll(/x/g) ?? [])
+      patches.push({ at: at + index, older: p('x').content, newer: p('yz').content })
+  })
+  patchInline(tr, patches)
+  expect([tr.steps.length, `${tr.doc}`]).toEqual([steps, `${docWith('yz')}`])
+  expect([tr.doc.firstChild === tr.before.firstChild, tr.doc.lastChild === tr.before.lastChild]).toEqual([true, true])
+})
+
+test('a document without blocks takes many inline patches as one step', () => {
+  const plain = new Schema({ nodes: { doc: { content: 'text*' }, text: {} } })
+  const docOf = (text: string) => plain.node('doc', null, plain.text(text))
+  const tr = new Transform(docOf('x '.repeat(101)))
+  patchInline(
+    tr,
+    Array.from({ length: 101 }, (_, i) => ({ at: 2 * i, older: docOf('x').content, newer: docOf('y').content })),
+  )
+  expect([tr.steps.length, tr.doc.textContent]).toEqual([1, 'y '.repeat(101)])
+})
+
+test.each<[string, Node[], Node[], Range, Range]>([
+  [
+    'lifts the middle of a quote',
+    [quote(p('a'), p('b'), p('c'))],
+    [quote(p('a')), p('b'), quote(p('c'))],
+    [5, 8],
+    [6, 9],
+  ],
+  [
+    'moves a block into the quote before it',
+    [quote(p('a')), p('b'), rule],
+    [quote(p('a'), p('b')), rule],
+    [6, 9],
+    [5, 8],
+  ],
+  ['moves a block into the quote after it', [p('a'), quote(p('b'))], [quote(p('a'), p('b'))], [1, 4], [2, 5]],
+])('rewrap %s, and positions follow', (_, older, newer, was, now) => {
+  const tr = new Transform(doc(rule, ...older))
+  expect(rewrap(tr, 1, doc(...older).content, doc(...newer).content, was, now)).toBe(true)
+  expect([`${tr.doc}`, tr.mapping.map(was[0] + 1)]).toEqual([`${doc(rule, ...newer)}`, now[0] + 1])
+})
+
+test('rewrap declines blocks that are not siblings', () => {
+  const tr = new Transform(doc(p('a'), p('b')))
+  expect([rewrap(tr, 0, tr.doc.content, doc(quote(p('a')), p('b')).content, [0, 6], [1, 8]), tr.steps]).toEqual([
+    false,
+    [],
+  ])
 })

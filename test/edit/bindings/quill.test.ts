@@ -1,16 +1,18 @@
 // @vitest-environment dom
 // The Quill binding in a DOM without layout. test/system/editors/ has the tests in a browser.
 
-import type { EditorOptions, TextHandle } from 'meldkit/edit'
+import type { Changes, EditorOptions, TextHandle } from 'meldkit/edit'
 import { bindQuill } from 'meldkit/editor/quill'
 import Quill, { type Op, type QuillOptions } from 'quill'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { quillDocument } from '../../../src/edit/bindings/quill-document'
 import { quillFormats } from '../../../src/edit/bindings/quill-formats'
 import { type Block, paragraph, type Values } from '../../../src/edit/blocks'
 import { lineOf } from '../../../src/edit/blocks-lines'
+import { applied } from '../../../src/edit/changes'
 import { slow } from '../../support/depth'
 import { endIn, foreign, type Spans } from '../../system/editors/support/documents'
-import { embed, end, mounted, sharedNote, storeWith, tick } from './dom-support'
+import { embed, end, manualFrames, mounted, sharedNote, storeWith, tick } from './dom-support'
 
 function bound(handle: TextHandle, options: EditorOptions = {}, own: QuillOptions = {}) {
   const quill = new Quill(mounted('div'), own)
@@ -224,4 +226,98 @@ test('an imported exponent shows as one, and can be changed or removed', async (
   quill.formatText(4, 1, 'script', false, 'user')
   await tick()
   expect(spans()).toEqual([['10'], ['6', { superscript: true }], ['7', { script: 'sub' }], ['8\n']])
+})
+
+/** Returns an editor with a text, and a function that shows changes in it and checks the delta that it returns. */
+function showing(text: string) {
+  const quill = new Quill(document.createElement('div'))
+  const content = quillDocument(quill, quillFormats(quill))
+  function show(...changes: Changes) {
+    const before = quill.getContents()
+    const delta = content.show(changes)!
+    expect([before.compose(delta), content.edited()]).toEqual([quill.getContents(), undefined])
+    return delta.ops
+  }
+  show({ insert: text })
+  return { quill, content, show }
+}
+
+test.each<[string, Changes, Op[]]>([
+  ['typing', [{ retain: 5 }, { insert: 'x' }], [{ retain: 5 }, { insert: 'x' }]],
+  ['a split', [{ retain: 5 }, { insert: '\n' }], [{ retain: 5 }, { insert: '\n' }]],
+  ['a join', [{ retain: 6 }, { delete: 1 }], [{ retain: 6 }, { delete: 1 }]],
+  ['an emptied line', [{ retain: 4 }, { delete: 2 }], [{ retain: 4 }, { delete: 2 }]],
+  [
+    'a heading',
+    [{ retain: 6 }, { retain: 1, marks: end('heading')[1] }],
+    [{ retain: 6 }, { retain: 1, attributes: { header: 1 } }],
+  ],
+  ['2,000 characters', [{ retain: 5 }, { insert: 'x'.repeat(2000) }], [{ retain: 5 }, { insert: 'x'.repeat(2000) }]],
+  ['2,001 characters', [{ insert: 'x'.repeat(2001) }], [{ insert: `${'x'.repeat(2001)}a\nb\ncd\ne\n` }, { delete: 9 }]],
+])('%s is patched in, unless it is too large', (_, changes, ops) => {
+  expect(showing('a\nb\ncd\ne\n').show(...changes)).toEqual(ops)
+})
+
+test('a format of over 200 lines is reported as a format, and an inline one keeps the elements', () => {
+  const { quill, show } = showing('ab\n'.repeat(201))
+  const each = (...steps: Changes) => Array.from({ length: 201 }, () => steps).flat()
+  const last = quill.root.lastChild
+  const ops = show(...each({ retain: 1 }, { retain: 1, marks: { bold: true } }, { retain: 1 }))
+  expect([ops.filter(op => !op.retain), quill.root.innerHTML]).toEqual([[], '<p>a<strong>b</strong></p>'.repeat(201)])
+  expect(quill.root.lastChild).toBe(last)
+})
+
+test('edits are fetched once, and a composed word keeps the marks before it, but not an embed', () => {
+  const { quill, content, show } = showing('a\nb\nc\n')
+  quill.insertText(3, 'b')
+  expect([content.edits(3), content.edits(), content.composed(document.body)]).toEqual([
+    [{ retain: 2 }, expect.objectContaining({ insert: 'b' })],
+    [],
+    [],
+  ])
+  show({ insert: '\ufffc', marks: { bold: true, ...embed('image', { src })[1] } })
+  const text = quill.root.firstChild!.lastChild!
+  text.nodeValue = '漢\ufeffa'
+  const changes = content.composed(text)
+  expect([applied('\ufffca', changes), changes.at(-1)]).toEqual(['\ufffc漢a', { insert: '漢', marks: { bold: true } }])
+})
+
+test('listeners get a remote change, which composes with the content before it', async () => {
+  const { note, receive } = await sharedNote('tea')
+  const { quill } = bound(note)
+  await tick()
+  const events: unknown[] = []
+  quill.on('text-change', (delta, before, source) => events.push([source, before.compose(delta).ops]))
+  quill.on('editor-change', name => events.push(name))
+  await receive(0, 'my ')
+  quill.update()
+  expect(events).toEqual(['text-change', ['api', [{ insert: 'my tea\n' }]]])
+})
+
+test('a backward selection stays so, and is withdrawn at a blur', async () => {
+  const { note, options, published, receive } = await sharedNote('teapot')
+  const { quill } = bound(note, options)
+  quill.setSelection(0, 0)
+  const text = quill.root.firstChild!.firstChild!
+  getSelection()?.setBaseAndExtent(text, 3, text, 1)
+  quill.update()
+  await receive(0, 'my ')
+  expect([await published(), getSelection()?.anchorOffset]).toEqual([[6, 4], 6])
+  quill.root.blur()
+  expect(await published()).toEqual([])
+})
+
+test('remote carets are drawn, and again after a local edit', async () => {
+  const { note, options, selectAsBob } = await sharedNote('teapot')
+  const [paint, renderCaret] = [manualFrames(), vi.fn()]
+  const { quill, binding } = bound(note, { ...options, renderCaret })
+  selectAsBob(6, 6)
+  await tick()
+  paint()
+  expect(renderCaret.mock.calls).toMatchObject([[{ head: 6 }]])
+  quill.deleteText(0, 2)
+  paint()
+  expect(renderCaret).toHaveBeenCalledTimes(2)
+  binding.destroy()
+  expect(quill.container.querySelector('.meldkit-caret')).toBe(null)
 })

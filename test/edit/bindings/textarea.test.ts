@@ -6,9 +6,9 @@ import { causal, text } from 'meldkit'
 import { editing } from 'meldkit/edit'
 import { bindTextarea } from 'meldkit/editor/textarea'
 import { open } from 'meldkit/store'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { slow } from '../../support/depth'
-import { fakeEditMenu, mounted, sharedNote } from './dom-support'
+import { fakeEditMenu, manualFrames, mounted, sharedNote, tick } from './dom-support'
 
 async function bound(tag: 'textarea' | 'input', content: string) {
   const store = await open({ note: causal(text()) })
@@ -99,4 +99,76 @@ test("the selection survives a remote change, the context menu and the browser's
   binding.destroy()
   await receive(0, '!')
   expect([element.value, element.readOnly]).toEqual(['my teapot', false])
+})
+
+test.each([
+  ['a😀', 0, 'a😁', 3, [{ retain: 1 }, { insert: '😁' }, { delete: 2 }]],
+  ['😀a', 0, '🈀a', 0, [{ insert: '🈀' }, { delete: 2 }]],
+  ['aa', 0, 'aaa', 1, [{ insert: 'a' }]],
+  ['aaa', 3, 'aa', 2, [{ retain: 2 }, { delete: 1 }]],
+  ['ab', 0, 'abab', 0, [{ retain: 2 }, { insert: 'ab' }]],
+  ['abab', 0, 'ab', 2, [{ retain: 2 }, { delete: 2 }]],
+])(
+  'from %s at %i to %s at %i, whole characters change, and only once',
+  async (before, start, after, caret, changes) => {
+    const { note, input } = await bound('textarea', before)
+    const { version } = note
+    input(before, start)
+    input(after, caret)
+    expect(note.changesSince(version)).toEqual(changes)
+  },
+)
+
+test('a textarea shows line breaks, several remote edits, and remote carets until it is unbound', async () => {
+  const [{ note, options, selectAsBob }, element, paint] = [
+    await sharedNote('a tea b'),
+    mounted('textarea'),
+    manualFrames(),
+  ]
+  const binding = bindTextarea(note, element, options)
+  onTestFinished(binding.destroy)
+  vi.stubGlobal('getComputedStyle', () => [])
+  await vi.dynamicImportSettled()
+  note.reconcile('tea\nb!')
+  await tick()
+  selectAsBob(1, 1)
+  await tick()
+  paint()
+  expect([element.value, element.nextSibling?.textContent]).toEqual(['tea\nb!', expect.stringContaining('tBobea')])
+  binding.destroy()
+  await tick()
+  expect(element.nextSibling).toBe(null)
+})
+
+test.each(['readOnly', 'disabled'])('an element that is %s does not undo', async name => {
+  const { note, element, binding, input } = await bound('textarea', 'tea')
+  input('teas', 4)
+  Object.assign(element, { [name]: true })
+  binding.undo()
+  expect(note.value).toBe('teas')
+})
+
+test('enabling the context menu needs the focus, and leaves the value and the selection', async () => {
+  const [{ note }, element, commands] = [await sharedNote('tea'), mounted('textarea'), fakeEditMenu()]
+  onTestFinished(bindTextarea(note, element).destroy)
+  element.value = 'teapot'
+  for (const type of ['input', 'contextmenu']) element.dispatchEvent(new Event(type))
+  expect(commands).toEqual([])
+  element.focus()
+  element.setSelectionRange(1, 3)
+  const replaced: number[] = []
+  document.execCommand = () => {
+    if (document.activeElement !== element) return false
+    replaced.push(element.selectionEnd - element.selectionStart)
+    element.setRangeText('.', element.selectionStart, element.selectionEnd, 'end')
+    return element.dispatchEvent(new Event('input'))
+  }
+  element.dispatchEvent(new Event('contextmenu'))
+  expect([replaced[0], element.value, note.value, element.selectionStart, element.selectionEnd]).toEqual([
+    0,
+    'teapot',
+    'teapot',
+    1,
+    3,
+  ])
 })
