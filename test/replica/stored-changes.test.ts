@@ -230,6 +230,9 @@ test.each([
   null,
   { ann: 1 },
   { ids: ['ann'], values: [] },
+  { ids: ['ann'] },
+  { ids: [1], values: [[1, 1]] },
+  { ids: [''], values: [[1, 1]] },
   { ids: ['ann'], values: [1] },
   { ids: ['ann'], values: [[1]] },
   { ids: ['ann'], values: [[2, 1]] },
@@ -262,5 +265,124 @@ test.each<[string, AnyCrdt, unknown[]]>([
     const server = loaded(type, version)
     for (const client of versions.slice(0, i))
       expect(hexOf(type, merge(type, client, changesSince(type, server, client.seen).delta))).toBe(hexOf(type, server))
+  })
+})
+
+describe('a short history', () => {
+  const script = <T extends AnyCrdt>(type: T, ...steps: ((edit: Edit<T>) => unknown)[]) => ({ type, steps })
+  const [keep, Note] = [{ onConflict: 'keep' } as const, struct({ note: text(), tags: Tags })]
+  const Rich = struct({ body: richText({ bold: {} }), tags: Tags })
+  const scripts: Record<string, { readonly type: AnyCrdt; readonly steps: readonly ((edit: never) => unknown)[] }> = {
+    registers: script(
+      Row,
+      r => r.title.set('a'),
+      r => r.likes.increment(),
+      r => r.title.set('b'),
+      r => r.likes.increment(),
+    ),
+    counters: script(
+      orMap(pnCounter()),
+      m => m.at('a').increment(),
+      m => m.at('b').increment(),
+      m => m.delete('a'),
+      m => m.at('c').increment(),
+    ),
+    'kept rows': script(
+      orMap(Tags, keep),
+      m => m.at('a').add('x'),
+      m => m.at('a').add('y'),
+      m => m.at('a').add('z'),
+      m => m.at('a').remove('y'),
+      m => m.delete('a'),
+    ),
+    text: script(
+      Note,
+      d => d.note.insert(0, 'abcd'),
+      d => d.tags.add('x'),
+      d => d.note.delete(1, 2),
+      d => d.tags.remove('x'),
+      d => d.note.insert(1, 'e'),
+    ),
+    'rich text': script(
+      Rich,
+      d => d.body.insert(0, 'abcd'),
+      d => d.body.delete(1, 1),
+      d => d.tags.add('x'),
+      d => d.tags.remove('x'),
+    ),
+    'list rows': script(
+      list(Row),
+      l => l.push().title.set('a'),
+      l => l.push().title.set('b'),
+      l => l.at(1).title.set('c'),
+      l => l.delete(0, 1),
+      l => l.push(),
+    ),
+    'moved items': script(
+      movableList<number>(),
+      l => [l.push(1), l.push(2)],
+      l => l.push(3),
+      l => l.move(0, 1),
+      l => l.delete(0, 1),
+    ),
+  }
+
+  test.each(Object.entries(scripts))(
+    'of %s gives each earlier version an exact join of changes',
+    (_, { type, steps }) => {
+      const empty = replica(type, 'empty')
+      for (const isAlone of [true, false]) {
+        const versions = [empty]
+        const deltas: Delta<AnyCrdt>[] = []
+        for (const [i, step] of steps.entries()) {
+          const [version, delta] = change(
+            type,
+            isAlone ? versions[i]! : replica(type, `w${i}`, versions[i]),
+            step as never,
+          )
+          deltas.push(delta)
+          const server = loaded(type, version)
+          for (const client of versions.slice(1)) {
+            const answer = changesSince(type, server, client.seen).delta
+            const claimed = deltas.filter(each => !contextsDisjoint(each.seen, answer.seen))
+            const joined = claimed.reduce((all, each) => merge(type, all, each), empty)
+            expect(toJson(type, merge(type, empty, answer)).state).toEqual(toJson(type, joined).state)
+            expect(contextLeq(version.seen, merge(type, client, answer).seen)).toBe(true)
+          }
+          versions.push(version)
+        }
+      }
+    },
+  )
+
+  const Mixed = struct({ note: text(), body: richText({}), rows: list(Row), likes: pnCounter(), tags: Tags })
+  type Step = (doc: Edit<typeof Mixed>) => unknown
+  const tag: Step = doc => doc.tags.add('new')
+
+  test.each<[string, Step[]]>([
+    ['deleted text', [doc => doc.note.insert(0, 'abcdef'), doc => doc.note.delete(2, 2), doc => doc.note.delete(0, 1)]],
+    ['deleted rich text', [doc => doc.body.insert(0, 'abcdef'), doc => doc.body.delete(2, 2)]],
+    ['edited list rows', [doc => [doc.rows.push(), doc.rows.push()], doc => doc.rows.at(1).title.set('a')]],
+    ['a count', [doc => doc.likes.increment()]],
+  ])('with %s removes nothing, so only the missing change is sent', (_, steps) => {
+    const client = steps.reduce((version, step) => change(Mixed, version, step)[0], replica(Mixed, 'ann'))
+    const [more] = change(Mixed, client, doc => doc.tags.add('more'))
+    const [server] = change(Mixed, more, tag)
+    expect(changesSince(Mixed, loaded(Mixed, server), client.seen).delta.seen).toEqual(
+      subtractContexts(server.seen, client.seen),
+    )
+  })
+
+  test.each([
+    [8, 'delta'],
+    [9, 'state'],
+  ])('with a removal, and then the first changes of %i writers, is answered with a %s', (writers, kind) => {
+    const { version: client } = line(
+      tags => ['a', 'b'].map(tags.add),
+      tags => tags.remove('a'),
+    )
+    let server = client
+    for (let i = 0; i < writers; i++) [server] = change(Tags, replica(Tags, `w${i}`, server), tags => tags.add(`${i}`))
+    expect(changesSince(Tags, loaded(Tags, server), client.seen).kind).toBe(kind)
   })
 })

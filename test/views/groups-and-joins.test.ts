@@ -1,14 +1,17 @@
 import {
   addWinsSet,
   change,
+  changedRows,
   count,
   type Edit,
   filter,
   groupBy,
+  groupByEach,
   join,
   lwwMap,
   mapValues,
   query,
+  reconcile,
   replica,
   sortBy,
   struct,
@@ -207,4 +210,46 @@ test('a joined query follows removals on both sides, and rows without a key', ()
   expect(order('a', '')).toStrictEqual({ a: undefined, b: 'Amy' })
   expect(after(({ orders }) => orders.delete('b'))).toStrictEqual({ a: undefined })
   expect(rename('Ada')).toStrictEqual({ a: undefined })
+})
+
+/** Returns the views of a map that takes each value in turn. */
+function versionsOf<Value extends string | number | readonly string[]>(...values: readonly Record<string, Value>[]) {
+  const type = lwwMap<Value>()
+  let version = replica(type, 'a')
+  return values.map(value => {
+    ;[version] = reconcile(type, version, value)
+    return view(type, version)
+  })
+}
+
+test('a join finds a changed row under the other spelling of a numeric id', () => {
+  const ids: Record<string, number | bigint | string> = { number: 7, bigint: 7n, huge: 2n ** 60n + 1n, padded: '07' }
+  const [left] = versionsOf(Object.fromEntries(Object.keys(ids).map(name => [name, name])))
+  const joined = join(
+    (name: string) => ids[name],
+    (_, match: string | undefined) => match ?? null,
+  )
+  const rights = versionsOf<string>({}, { 7: 'Ann', [`${ids.huge}`]: 'Bob' }, { 7: 'Cy' })
+  expect(rights.map(right => Object.fromEntries(joined(left!, right)))).toEqual([
+    { number: null, bigint: null, huge: null, padded: null },
+    { number: 'Ann', bigint: 'Ann', huge: 'Bob', padded: null },
+    { number: 'Cy', bigint: 'Cy', huge: null, padded: null },
+  ])
+})
+
+test('groups have the right size when several rows enter, stay and leave at once', () => {
+  const byTag = groupByEach((tags: readonly string[]) => tags)
+  const versions = versionsOf({ a: ['x'] }, { a: ['x', 'x', 'y'], b: ['x'], c: ['x'] }, { a: ['y'], b: ['y'] })
+  const sizes = versions.map(each => Object.fromEntries([...byTag(each)].map(([tag, rows]) => [tag, rows.size])))
+  expect(sizes).toEqual([{ x: 1 }, { x: 3, y: 1 }, { y: 2 }])
+})
+
+test('a group that a row has entered and left is unchanged, and -0 is in the group 0', () => {
+  const byValue = groupBy((n: number) => -n)
+  const [first, , last] = versionsOf({ a: 0, b: 1 }, { a: 0, b: 0 }, { a: 0, b: 2 }).map(each => byValue(each))
+  expect(changedRows(first, last!).map(({ kind, key }) => [kind, key])).toEqual([
+    ['added', -2],
+    ['removed', -1],
+  ])
+  expect([...last!.keys()].sort()).toEqual([-2, 0])
 })

@@ -75,6 +75,30 @@ const schema = {
   stock: strong(register(10)),
 }
 
+test('waiting calls, bytes, engine calls and the totals of closed servers are reported', async () => {
+  const { observer, series, spans } = collector()
+  for (const change of [1, 1, 1, -1]) observer.waiting?.(change, 'strong')
+  observer.transferred?.('sent', 3)
+  observer.transferred?.('received', 5)
+  const sums = { rooms: 0, clients: 0, unsavedWrites: 0, feedsBehind: 0, memoryBytes: 0, memoryBytesMax: 0 }
+  const status = () => ({ ...sums, isReady: true, takeovers: 2, throttled: 7, refusals: {} }) as never
+  for (let i = 0; i < 2; i++) observer.served?.(status)()
+  for (const kind of ['ok', 'failed', 'unknown', 'other'])
+    await observer.call?.({ capability: 'strong', name: 'read', label: 'Postgres shop' }, async () => ({ kind }))
+  expect(await series('meldkit.calls.waiting')).toEqual({ strong: 2 })
+  expect(await series('meldkit.sync.io')).toEqual({ transmit: 3, receive: 5 })
+  const totals = (['ready', 'takeovers', 'throttled'] as const).map(name => series(`meldkit.rooms.${name}`))
+  expect(await Promise.all(totals)).toEqual([{ '': 0 }, { '': 4 }, { '': 14 }])
+  expect(
+    spans.getFinishedSpans().map(span => [span.name, span.attributes['meldkit.outcome'], span.status.code]),
+  ).toEqual([
+    ['read postgresql', 'ok', SpanStatusCode.UNSET],
+    ['read postgresql', 'failed', SpanStatusCode.ERROR],
+    ['read postgresql', 'unknown', SpanStatusCode.ERROR],
+    ['read postgresql', undefined, SpanStatusCode.UNSET],
+  ])
+})
+
 describe('a store with peers', () => {
   test('reports reads, changes, operations with their outcomes, rounds, bytes and lagging peers', async () => {
     const { observer, series, metrics } = collector()

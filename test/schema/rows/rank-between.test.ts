@@ -78,3 +78,23 @@ test.each<[unknown, unknown, unknown, string]>([
     expect.objectContaining({ code: 'argument', message: expect.stringContaining(text) }),
   )
 })
+
+test.each([undefined, 'row'])('ranks with carries and common prefixes have room around them, with the key %s', key => {
+  const ranks = ['001', '01', '01z', '0zz', '1', '11', 'i', 'i01', 'i1', 'iz', 'izz', 'j', 'y', 'z', 'z0z', 'zyz', 'zz']
+  const bounds = [undefined, ...ranks, undefined]
+  const misplaced = bounds.flatMap((low, i) =>
+    bounds.slice(i + 1).flatMap(high => {
+      const made = rankBetween(low, high, key)
+      return (low ?? '') < made && made < (high ?? '~') && /^[0-9a-z]*[1-9a-z]$/.test(made) ? [] : [[low, made, high]]
+    }),
+  )
+  expect(misplaced).toEqual([])
+})
+
+test('a wide gap needs no further digit, and 300 insertions at either end need three', () => {
+  let [first, last] = ['i', 'i']
+  for (let i = 0; i < 300; i++) [first, last] = [rankBetween(undefined, first), rankBetween(last, undefined)]
+  expect([rankBetween('a', 'e'), first.length <= 3, last.length <= 3]).toEqual(['c', true, true])
+  const keyed = Array.from({ length: 100 }, (_, i) => rankBetween('a', 'e', `row ${i}`))
+  expect(keyed.filter(rank => !/^c[0-9a-z]{4}[1-9a-z]$/.test(rank))).toEqual([])
+})

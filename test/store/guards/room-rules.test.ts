@@ -133,6 +133,21 @@ describe.each(guarantees)('%s maps', of => {
   })
 })
 
+test('a written row needs a readable parent, and a new parent needs a key without orphans', async () => {
+  const { ann, change, keys } = await tracker('eventual')
+  const steps: [Recipe, RegExp][] = [
+    [e => e.issues.set('h', { team: 'ENG' }), hidden],
+    [e => e.comments.set('c', { issue: 'h' }), noParent],
+    [e => e.comments.set('c', {} as never), noParent],
+    [e => [e.issues.delete('e'), e.comments.set('c', { issue: 'e' })], noParent],
+    [e => ['n', 'x'].map(key => e.issues.set(key, { team: 'ENG' })), orphans],
+    [e => [e.issues.set('n', { team: 'ENG' }), e.comments.set('n1', { issue: 'n' })], ok],
+    [e => [e.issues.set('e', { team: 'HR' }), e.comments.set('e2', { issue: 'e' })], ok],
+  ]
+  for (const [recipe, verdict] of steps) expect(await change(ann, recipe), `${recipe}`).toMatch(verdict)
+  expect(await keys(ann)).toBe('n | n1 | ')
+})
+
 function caught(read: () => unknown): object {
   try {
     read()
