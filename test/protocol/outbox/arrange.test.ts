@@ -2,11 +2,20 @@
 
 import { view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { contactOf, setContact, setDisk, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
+import {
+  contactOf,
+  setContact,
+  setDisk,
+  setFollower,
+  setOutbox,
+  syncedOf,
+} from '../../../src/protocol/kernel/outbox-context'
 import { arrangeAll, meet } from '../../../src/protocol/outbox/arrange'
 import { assumedHello } from '../../../src/protocol/outbox/client/roles'
 import { startOver, updateDirect } from '../../../src/protocol/outbox/peers/direct-peers'
 import type { Contact, OutboxState, Topology } from '../../../src/protocol/state/outbox-state'
+import { paged } from '../../../src/protocol/state/pages'
+import { changesFrom } from '../../../src/protocol/sync/core/queries'
 import type { Hello } from '../../../src/protocol/wire/outbox-messages'
 import { dots, first, none, of, openStep, second, type } from './open-step'
 
@@ -143,6 +152,19 @@ describe('a store that does not decide', () => {
     expect(syncedOf(context, of)).toMatchObject({ id, seen: dots(1, 2) })
     expect(view(type, syncedOf(context, of)).cells.get('a')).toBe(1)
     expect(context.outbox[of]).toMatchObject({ follower: undefined, ledger: { voids }, disk: { isLedgerDirty: true } })
+  })
+
+  test('that becomes an equal syncs with all equals, and offers the changes of its latest page one by one', () => {
+    const step = withoutServer()
+    step.enqueue(first, second)
+    setFollower(step.context, of, { outbox: paged(type, step.follower().outbox) })
+    for (const peer of ['one', 'two']) step.add(peer, { role: 'equal' })
+    step.arrange('two')
+    expect(['one', 'two'].map(peer => contactOf(step.context, peer).isDirect)).toEqual([true, true])
+    expect(Array.from(changesFrom(step.context[of].sync, 1).changes, ({ delta }) => delta.seen)).toEqual([
+      dots(1),
+      dots(2),
+    ])
   })
 
   test.each([true, false])('asks a new peer for its role with its first message (%s)', isAsking => {

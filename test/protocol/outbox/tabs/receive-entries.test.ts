@@ -79,6 +79,16 @@ describe('a tab', () => {
     expect(step.receive([second], { version: dots(1) })).toEqual(outcome('open', dots(2)))
   })
 
+  test.each([
+    ['has them', none, 'behind'],
+    ['lacks them too', dots(1), 'open'],
+  ])('waits for the content of lost changes or not if the sender %s', (_, missing, state) => {
+    const step = tab()
+    step.confirm(first)
+    setClass(step.context, of, { ledger: { ...emptyLedger, missingElsewhere: dots(1) } })
+    expect(step.receive([second], { version: dots(1), missing }).state).toBe(state)
+  })
+
   test('takes nothing from a sender that still builds on a rejected change', () => {
     const step = tab()
     step.receive([])

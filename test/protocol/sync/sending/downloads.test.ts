@@ -9,13 +9,13 @@ import { copyStream, flightOf, type OutStream } from '../../../../src/protocol/s
 import { copyPeer, copyState, type Peer } from '../../../../src/protocol/sync/core/sync-state'
 import { keepProgress, resumeProgress } from '../../../../src/protocol/sync/sending/absent-peers'
 import { bytesAfterStage, pin, trimDownload } from '../../../../src/protocol/sync/sending/download'
-import { planBeforeDrop, planChanges, sendStage } from '../../../../src/protocol/sync/sending/stages'
+import { lackedChanges, planBeforeDrop, planChanges, sendStage } from '../../../../src/protocol/sync/sending/stages'
 
 const type: AnyCrdt = lwwMap<string>()
 
 /** Returns the versions and changes of a writer that sets each key to 10 KB. Three such changes fill a stage. */
-function historyOf(keys: string) {
-  const versions: Replica<AnyCrdt>[] = [replica(type, 'server')]
+function historyOf(keys: string, writer = 'server') {
+  const versions: Replica<AnyCrdt>[] = [replica(type, writer)]
   const deltas = Array.from(keys, key => {
     const [next, delta] = change(type, versions.at(-1)!, map => void map.set(key, key.repeat(10_000)))
     versions.push(next)
@@ -101,6 +101,46 @@ describe('the stages of a download', () => {
     const later = stepWith(8)
     later.state.peers = state.peers
     expect(stagesOf(downloading(later.step))).toEqual(['abc', 'def', 'gh'])
+  })
+
+  test('omit the changes that the same session of the peer has sent', () => {
+    const sources = [
+      ['ann', 1],
+      ['ann', 2],
+      ['bob', 1],
+    ] as const
+    const entries = sources.map(([from, life], at) => ({ delta: history.deltas[at]!, bytes: undefined, from, life }))
+    expect(lackedChanges(stepWith().step, peerWith(0), entries, 1).map(({ upTo }) => upTo)).toEqual([3, 4])
+  })
+
+  test.each([
+    ['client', ['axy']],
+    ['server', ['a', 'xy']],
+  ] as const)('keep writers apart only for a peer that may reject one: a %s gets %j', (role, expected) => {
+    const other = historyOf('xy', 'other')
+    const { step } = stepWith(3, {}, { ...history, deltas: [history.deltas[0]!, ...other.deltas] })
+    const peer = peerWith(0, {}, { role })
+    planChanges(step, peer, 1)
+    expect(stagesOf(peer)).toEqual(expected)
+  })
+
+  test('include even a short change that a resumed download has missed', () => {
+    const peer = downloading(stepWith(3).step)
+    const isPlanned = [4, 5].map(goal => {
+      peer.download = { ...peer.download!, goal }
+      return planChanges(stepWith(4).step, peer, 4)
+    })
+    expect([isPlanned, stagesOf(peer)]).toEqual([
+      [false, true],
+      ['abc', 'd'],
+    ])
+  })
+
+  test('end at the position of the download, even if the peer has its last changes', () => {
+    const { step } = stepWith(3)
+    const peer = downloading(step)
+    peer.download = { ...peer.download!, stages: [] }
+    expect([sendStage(step, peer), peer.out.next, step.effects]).toEqual([false, 4, []])
   })
 
   test('leave in order, each with an estimate of the rest', () => {
