@@ -87,6 +87,12 @@ describe('operations', () => {
     expect(parseHistory(line({}).replace('{', '{"__proto__":{"input":1},'))).toEqual(parseHistory(line({})))
   })
 
+  test('get null for an undefined output only if they are answered reads', () => {
+    const read = { process: 'a', key: '', name: 'read', output: undefined, outcome: 'ok', call: 1 } as const
+    const history = [read, { ...read, name: 'add' }, { ...read, outcome: 'unknown' } as const]
+    expect(parseHistory(historyText(history)).map(({ output }) => output)).toEqual([null, undefined, undefined])
+  })
+
   test("accept outcomes in any case, and under Jepsen's names", () => {
     const outcomes = ['OK', 'Failed', 'fail', ' UNKNOWN', 'Info'].map(
       outcome => parseHistory(line({ outcome }))[0]?.outcome,
@@ -130,6 +136,13 @@ describe('operations', () => {
     ['seen with a fraction', line({ seen: { a: 0.5 } }), 'counters by replica as seen'],
     ['half a dot', line({ dot: ['a'] }), '[replica, counter] as dot'],
     ['a reversed dot', line({ dot: [1, 'a'] }), '[replica, counter] as dot'],
+    ['a dot without a replica', line({ dot: [1, 1] }), 'as dot'],
+    ['a dot without a counter', line({ dot: ['a', 'b'] }), 'as dot'],
+    ['a version without a writer', line({ version: [1, 1] }), 'as version'],
+    ['a version without a counter', line({ version: ['a', 'b'] }), 'as version'],
+    ['an array after a comment', '# a note\n[\n7]', 'line 3:'],
+    ['an array after an operation', `${line({})}\n[${line({})}]`, 'line 2: expected a JSON object'],
+    ['an object that was cut off', '{\n"process": "a"', 'line 1: expected a JSON object'],
     ['a reversed version', line({ version: ['a', 1] }), '[counter, writer] as version'],
     [
       'an event among operations',

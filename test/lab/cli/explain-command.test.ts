@@ -143,3 +143,17 @@ test('help covers both commands and every question', async () => {
   const { out: questions } = await meldkit('help recommend')
   expect(questions).toContain('May a reply appear before the message it answers?')
 })
+
+test('explain numbers its members, and skips exports that only resemble declarations', async () => {
+  const likes = eventual(pnCounter())
+  const odd = { nothing: null, unknown: { ...likes, guarantee: 'magic' }, typeless: { guarantee: 'weak' } }
+  const machine = { modules: { 'm.ts': { likes, ...odd, mixed: { other: likes, number: 1 } } } }
+  const { topology, data } = JSON.parse((await meldkit('explain m.ts --members 1 --json', machine)).out)
+  expect([topology.members, data]).toMatchObject([['m1'], [{ name: 'likes' }]])
+})
+
+test('recommend shows each question with numbered answers, and asks again after an empty or unknown line', async () => {
+  const { err, code } = await meldkit('recommend', { lines: ['', '99', 'set'] })
+  expect(err).toMatch(/\?\n +1 +value.*\n +2 +flag/)
+  expect([code, err.match(/Enter one of/g)?.length]).toEqual([130, 2])
+})

@@ -224,3 +224,65 @@ describe('help', () => {
     expect((await meldkit('--version')).out).toBe('1.2.3\n')
   })
 })
+
+describe('with scenarios that do nothing', () => {
+  const idle = {
+    name: 'idle',
+    nodes: 1,
+    faults: [],
+    protocol: () => ({ initial: 0, step: () => ({ state: 0, effects: [] }) }),
+  }
+  const broken = { ...idle, name: 'broken', settled: () => 'never' }
+  const run = (line: string, exports: Record<string, unknown>, machine: FakeMachine = {}) =>
+    meldkit(`simulate m.mjs ${line}`, { modules: { 'm.mjs': exports }, ...machine })
+  const results = async (...call: Parameters<typeof run>): Promise<{ scenario: string; schedules: number }[]> =>
+    JSON.parse((await run(...call)).out).scenarios
+
+  test('finds each scenario of a CommonJS module once, and prefers a named export', async () => {
+    const exports = {
+      default: { idle: broken, other: { ...idle, name: 'other' } },
+      idle,
+      again: idle,
+      'module.exports': broken,
+    }
+    expect(await results('--seeds 2 --json', exports)).toMatchObject([
+      { scenario: 'idle', schedules: 2 },
+      { scenario: 'other', schedules: 2 },
+    ])
+    expect((await run('--export a', { a: 1 })).err).toMatch(/export a is not a scenario.*exports no scenario/)
+  })
+
+  test('shares the time among the scenarios, and Ctrl-C skips the remaining ones', async () => {
+    const exports = { idle, other: { ...idle } }
+    const [first, second] = await results('--minutes 0.002 --json', exports, { tickMs: 5 })
+    expect(Math.min(first!.schedules, second!.schedules)).toBeGreaterThan(6)
+    expect(first!.schedules + second!.schedules).toBeLessThan(24)
+    const handled: boolean[] = []
+    const onBreathe: FakeMachine['onBreathe'] = ({ interrupt }) => void handled.push(interrupt(), interrupt())
+    const { out, code } = await run('--seeds 3 --json', exports, { tickMs: 50, onBreathe })
+    expect([code, handled]).toEqual([130, [true, false]])
+    expect(JSON.parse(out)).toMatchObject({ stopped: true, scenarios: [{ schedules: 1 }] })
+  })
+
+  test('prints a passing run only for --text, and no table without faults', async () => {
+    const { out, code, shell } = await run('--seed 3 --faults=', { idle })
+    expect([code, out, shell.interrupt()]).toEqual([
+      0,
+      expect.stringMatching(/^idle: 1 schedule \(seed 3\).*\n$/),
+      false,
+    ])
+    expect((await run('--seed 3 --text', { idle })).out).toMatch(/n1.*start/s)
+    expect((await run('--from 3 --seeds 2', { idle, b: { ...idle } })).out).toMatch(/^idle.*3 to 4.*\n\nidle.*\n$/)
+  })
+
+  test('prints a command that replays a failure, and the replay neither shrinks nor saves a schedule', async () => {
+    const { out, written } = await run("--seed 3 --out it's", { broken })
+    const [path, text] = [...written][0]!
+    expect(out).toMatch(/a problem at seed 3.*never.*Smallest.*0 of 0 actions.*n1.*start.*Wrote/s)
+    expect(out).toContain(`simulate m.mjs --schedule '${path.replace("'", "'\\''")}'`)
+    const again = await run('--schedule s.json --text', { idle, broken }, { files: { 's.json': text } })
+    expect([again.code, again.err, again.written.size]).toEqual([1, '', 1])
+    expect(again.out).toMatch(/^broken: 1 schedule \(seed 3\).*never.*n1.*start.*--schedule s.json\n$/s)
+    expect(again.out).not.toMatch(/Smallest|and s.json/)
+  })
+})

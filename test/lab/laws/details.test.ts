@@ -62,6 +62,35 @@ const swallowing: Verbs['change'] = (type, from, recipe) => {
   }
 }
 
+const replacingErrors: Verbs['change'] = (...args) => {
+  try {
+    return change(...args)
+  } catch {
+    return crash()
+  }
+}
+
+/** A merge into the result of a merge loses that result. */
+const mergeResults = new WeakSet<object>()
+const forgetting: Partial<Verbs> = {
+  merge(type, to, from) {
+    if (mergeResults.has(to)) return from as typeof to
+    const merged = { ...merge(type, to, from) }
+    mergeResults.add(merged)
+    return merged
+  },
+}
+
+const clamping: Verbs['decode'] = (...args) => {
+  const value = decode(...args)
+  return { ...value, stamp: Math.min(value.stamp, 1) as never }
+}
+
+const cloningState: Verbs['merge'] = (type, to, from) => {
+  const merged = merge(type, to, from)
+  return merged === to ? to : { ...merged, state: structuredClone(to.state) }
+}
+
 test.each<[string, string, Partial<Verbs>]>([
   ['bottom', 'the empty delta is a new object', copying],
   ['inflation', 'after ⊔ before is a new object', copying],
@@ -121,9 +150,23 @@ test.each<[string, string, Partial<Verbs>]>([
   ['compaction', 'after and before', { compact: (type, from) => change(type, from, edit => subject.apply(edit, 'c')) }],
   ['observed remove', 'in reverse order', { merge: (_, target) => target }],
   ['compaction', 'second compaction', { compact: (type, from, stable) => compact(type, { ...from }, stable) }],
+  ['associative', 'from the left and from the right', forgetting],
+  ['delta groups', '), and (change', forgetting],
+  ['delta groups', 'one by one', { merge: (type, to, from) => ('id' in to ? merge(type, to, from) : to) }],
+  ['revival', 'after decoding', { decode: (...args) => ({ ...decode(...args), stamp: 7 as never }) }],
+  ['round trip', 'west after step 1: the stamp', { decode: (...args) => ({ ...decode(...args), stamp: 7 as never }) }],
+  ['round trip', 'diff(', { diff: (...args) => ({ ...diff(...args), stamp: 7 as never }), decode: clamping }],
+  ['no-op', 'throws Error: crash', { change: replacingErrors }],
+  ['stable references', 'an equal state', { merge: cloningState }],
 ])('%s reports "%s"', (name, detail, verbs) => {
   expect(detailOf(name, subject)).toBeUndefined()
   expect(detailOf(name, { ...subject, verbs })).toContain(detail)
+})
+
+test('independence reports a change that depends on an earlier one from the same version', () => {
+  let others = 0
+  const apply: AnySubject['apply'] = (edit, tag) => edit.add(tag === 'a' ? `a${others}` : `b${others++}`)
+  expect(detailOf('independence', { ...subject, apply })).toContain('before and after another one')
 })
 
 test('an asynchronous apply breaks a law', () => {

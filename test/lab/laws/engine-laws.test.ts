@@ -268,3 +268,38 @@ describe('timing', () => {
     }),
   )
 })
+
+describe('the laws of stores', () => {
+  test(
+    'report an engine that acknowledges a write and loses it',
+    inVirtualTime(async ({ wait }) => {
+      const forgetful: Patch = engine => {
+        let calls = 0
+        return {
+          compareAndSet: async (writes, by) =>
+            ++calls === 10 ? ok({ kind: 'swapped', entries: writes }) : engine.compareAndSet(writes, by),
+        }
+      }
+      await expect(wait(run('strong: stores count right', forgetful))).rejects.toThrow('45 increments returned')
+    }),
+  )
+})
+
+test.each(['strong: linearizable under', 'strong: a watch goes on', 'strong: deadlines', 'relay: deadlines'])(
+  '"%s…" cuts the network, and heals it before it goes on',
+  inVirtualTime(async ({ wait }, prefix) => {
+    const server = memoryEngine()
+    const events: string[] = []
+    const logged = (name: 'cut' | 'stall' | 'heal') => () => {
+      events.push(name)
+      return server[name]()
+    }
+    const faults = { cut: logged('cut'), stall: logged('stall'), heal: logged('heal') }
+    await wait(
+      engineLaws({ strong: server.strong, relay: server.relay, faults })
+        .find(({ name }) => name.startsWith(prefix))!
+        .run(),
+    )
+    expect(events.join()).toContain('cut,heal,')
+  }),
+)

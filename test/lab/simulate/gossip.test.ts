@@ -1,7 +1,14 @@
 // Drives the gossip protocol with hand-written events.
 
-import { addWinsSet, DecodeError, type Machine, operationId, runMachine, type Step, view } from 'meldkit'
-import { type GossipOptions, type GossipRecord, type GossipState, gossip, gossipScenario } from 'meldkit/simulate'
+import { addWinsSet, DecodeError, type Machine, operationId, randomFrom, runMachine, type Step, view } from 'meldkit'
+import {
+  type GossipOptions,
+  type GossipRecord,
+  type GossipScenarioOptions,
+  type GossipState,
+  gossip,
+  gossipScenario,
+} from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
 
 const Tags = addWinsSet<string>()
@@ -244,5 +251,54 @@ describe('the checks of gossipScenario', () => {
     expect(check!([got('a', 1), got('a', 1), got('b', 2)]).kind).toBe('ok')
     expect(check!([got('a', 1), got('b', 1)])).toMatchObject({ anomaly: 'divergent read' })
     expect(check!([edit, edit])).toMatchObject({ anomaly: 'dot used twice' })
+  })
+})
+
+test('a node sends nothing without peers or saved edits, and does not save a state that it already has', () => {
+  const saved = [start(), ask(1, { add: 'a' }), persisted(1)]
+  const alone: Event = { ...moment, kind: 'members', members: ['n1'], epoch: 1 }
+  expect(kinds(ran('n1', [...saved, alone, tick]).effects)).not.toContain('send')
+  const news = message('n1', ran('n1', [...saved, tick]).effects)
+  const { effects } = ran('n2', [start(), tick, persisted(0), news, persisted(1), news])
+  expect(kinds(effects)).toEqual(['timer', 'timer', 'persist'])
+})
+
+describe('the options of gossipScenario', () => {
+  const subject = { name: 'tags', type: Tags, edits: ['a', 'b'], apply() {} }
+  const stateOf = (...events: Event[]) => ran('n1', [start(), ...events]).state
+  const [a, b] = ['a', 'b'].map(add => stateOf(ask(1, { add }))) as [State, State]
+
+  test('a quarter of the requests are reads, and the others take their edits from a list or a function', () => {
+    const drawn = (edits: Parameters<typeof gossipScenario<typeof Tags, string>>[0]['edits']) => {
+      const { request, operation } = gossipScenario({ ...subject, edits }).workload!
+      return Array.from({ length: 60 }, (_, seed) => operation(request(randomFrom(seed), 7)[0], 7))
+    }
+    const texts = drawn(subject.edits).map(({ name, input }) => `${name} ${input}`)
+    expect(new Set(texts)).toEqual(new Set(['read undefined', 'edit a', 'edit b']))
+    expect(texts.filter(text => text.startsWith('read')).length).toBeLessThan(30)
+    expect(drawn((random, number) => [`#${number}`, random])).toContainEqual({ name: 'edit', input: '#7' })
+  })
+
+  test('a node must not show another value for the dots that it had earlier, unless kept ids reuse unsaved dots', () => {
+    const problems = (options: GossipScenarioOptions) => {
+      const { always } = gossipScenario(subject, options)
+      const cluster = new Map<string, State>()
+      return [a, a, b].map(state => always!(cluster.set('n1', state), 'n1', 0))
+    }
+    expect(problems({})).toEqual([undefined, undefined, expect.stringMatching(/as n1 earlier.*"b".*"a"/)])
+    expect(problems({ incarnation: 'kept', faults: ['crash'] })).toEqual([undefined, undefined, undefined])
+  })
+
+  test('equal views need equal bytes', () => {
+    const { always } = gossipScenario({ ...subject, plain: () => 'same' })
+    expect(always!(new Map(Object.entries({ n1: a, n2: b })), 'n1', 0)).toContain('different bytes')
+  })
+
+  test('a detected fork excuses divergence only if ids are kept and data can be lost', () => {
+    const settled = (options: GossipScenarioOptions, forked: string[]) =>
+      gossipScenario(subject, options).settled!(new Map([['n1', { ...a, forked }]]), []) === undefined
+    const kept = { incarnation: 'kept' } as const
+    expect(gossipScenario(subject, kept).always).toBeUndefined()
+    expect([settled(kept, ['n2']), settled(kept, []), settled({}, ['n2'])]).toEqual([true, false, false])
   })
 })
