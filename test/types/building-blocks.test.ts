@@ -1,6 +1,7 @@
 // The small functions that several types share: lattices, layouts, counter rows and view comparison.
 
 import { expect, test } from 'vitest'
+import { checkValue } from '../../src/codec/check-value'
 import { jsonReader } from '../../src/codec/json'
 import {
   type AnyCrdt,
@@ -13,6 +14,7 @@ import {
   growOnlySet,
   hasFacets,
   InvariantError,
+  type Lattice,
   latticeRegister,
   lexicographicLattice,
   list,
@@ -35,12 +37,14 @@ import {
   text,
   unionLattice,
   upcast,
+  view,
 } from '../../src/index'
 import { type CounterRow, makeRow } from '../../src/types/counter-rows'
 import { looksSame } from '../../src/types/looks-same'
 import { attempt } from '../../src/types/record-fields'
 import { isLayout, recordDepthMax } from '../../src/types/shape'
 import { showsSame } from '../../src/types/shows-same'
+import { errorNaming } from '../support/naming'
 
 const a = replicaId('a')
 
@@ -55,6 +59,74 @@ test.each([
   { lattice: recordLattice(maxLattice), valid: [{}, { a: 1 }], invalid: [null, [], { a: 1, b: 'x' }] },
 ])('the lattice $lattice.name accepts only its own values', ({ lattice, valid, invalid }) => {
   expect([...valid, ...invalid].filter(lattice.accepts)).toEqual(valid)
+})
+
+test.each<[Lattice<never>, value: unknown, covered: unknown, other: unknown, joined: unknown]>([
+  [unionLattice(), [1, 3], [3], [2, 3], [1, 2, 3]],
+  [productLattice(maxLattice, minLattice), [2, 2], [1, 3], [3, 3], [3, 2]],
+  [productLattice(maxLattice, minLattice), [2, 2], [null, 2], [1, 1], [2, 1]],
+  [recordLattice(unionLattice()), { b: [1], c: [1] }, { b: [1] }, { a: [], b: [2] }, { a: [], b: [1, 2], c: [1] }],
+] as never)('the lattice $name returns its first value itself unless the second adds to it', (lattice, ...values) => {
+  const [value, covered, other, joined] = values as never[]
+  expect(lattice.join(value!, covered!)).toBe(value)
+  expect(JSON.stringify(lattice.join(value!, other!))).toBe(JSON.stringify(joined))
+})
+
+test('a lattice register only grows, and reads only values of its lattice', () => {
+  const type = latticeRegister(unionLattice<number>())
+  const [version] = reconcile(type, replica(type, 'a'), [1, 2])
+  expect(() => reconcile(type, version, [2, 3])).toThrow(errorNaming('value', '[1,2]'))
+  expect(view(type, reconcile(type, version, [1, 2, 3])[0])).toEqual([1, 2, 3])
+  expect(type.since(version.state, [1, 2, 3], undefined as never)).toBe(type.bottom)
+  expect(type.read(jsonReader([[]]))).toBe(type.bottom)
+  expect(type.read(jsonReader([[1]]))).toEqual([1])
+  expect(() => type.read(jsonReader([[2, 1]]))).toThrow(/union/)
+})
+
+test('a lattice register stores the result of a custom join frozen and sorted, and copies nothing that already is', () => {
+  const stored = <T>(result: T, first: unknown = null) => {
+    const type: AnyCrdt = latticeRegister({
+      name: 'fixed',
+      bottom: null,
+      join: () => result as never,
+      accepts: () => true,
+    })
+    return type.join(first, null, emptyContext(), emptyContext(), null) as T
+  }
+  const { freeze } = Object
+  const [bytes, date] = [Uint8Array.of(1), new Date(5)]
+  for (const value of [{ a: 1, b: 2 }, [1], { a: [{}] }, bytes, [bytes], date, { a: date }].map(value =>
+    checkValue(value),
+  ))
+    expect(stored(value)).toBe(value)
+  expect(Object.keys(stored(freeze({ b: 1, a: 2 })))).toEqual(['a', 'b'])
+  expect([stored({ a: 1 }), stored(freeze({ a: [1] })).a].map(Object.isFrozen)).toEqual([true, true])
+  for (const value of [bytes, date]) {
+    expect(stored(value)).not.toBe(value)
+    expect(+stored(value)).toBe(+value)
+  }
+  const first = checkValue([1])
+  expect(stored([1], first)).toBe(first)
+})
+
+test('an upcast leaves frozen values and instances of classes as they are, and freezes a copy of the rest', () => {
+  const parts = { frozen: Object.freeze([1]), instance: new (class Point {})(), plain: [1], none: null }
+  const type = upcast(pnCounter(), () => parts)
+  const shown = view(type, replica(type, 'a'))
+  expect(shown).toEqual(parts)
+  expect(Object.entries(parts).flatMap(([name, part]) => (Reflect.get(shown, name) === part ? [] : name))).toEqual([
+    'plain',
+  ])
+  expect([shown, shown.plain].map(Object.isFrozen)).toEqual([true, true])
+})
+
+test('reconcile writes through an upcast only if the converted value differs', () => {
+  const type = upcast(lwwRegister<string | readonly string[]>('a,b'), tags =>
+    typeof tags === 'string' ? tags.split(',') : tags,
+  )
+  const empty = replica(type, 'a')
+  expect(reconcile(type, empty, ['a', 'b'])[0]).toBe(empty)
+  expect(view(type, reconcile(type, empty, ['c'])[0])).toEqual(['c'])
 })
 
 test('a lexicographic lattice merges the second parts only on a tie', () => {

@@ -2,8 +2,6 @@
 
 import {
   type AnyCrdt,
-  change,
-  compact,
   decode,
   draft,
   type Edit,
@@ -13,9 +11,6 @@ import {
   merge,
   movableList,
   orMap,
-  type Replica,
-  reconcile,
-  record,
   redo,
   replica,
   richText,
@@ -23,58 +18,14 @@ import {
   text,
   tree,
   undo,
-  undoHistory,
-  versionOf,
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { cursorOf, indexOf } from '../../../src/types/sequences/cursor'
 import { textChanges } from '../../../src/types/sequences/text/text-changes'
+import { pair, User } from '../users'
 import { subjects } from './undo-subjects'
 import { undoWorld } from './undo-world'
-
-class User<T extends AnyCrdt> {
-  now: Replica<T>
-  history
-  constructor(
-    readonly type: T,
-    id: string,
-  ) {
-    this.now = replica(type, id)
-    this.history = undoHistory(type)
-  }
-  get view() {
-    return view(this.type, this.now)
-  }
-  keep([next]: readonly [Replica<T>, ...unknown[]]) {
-    this.history = record(this.type, this.history, this.now, next)
-    this.now = next
-    return this
-  }
-  edit(recipe: (edit: Edit<T>) => unknown) {
-    return this.keep(change(this.type, this.now, recipe))
-  }
-  set(value: unknown) {
-    return this.keep(reconcile(this.type, this.now, value as never))
-  }
-  undo(verb = undo) {
-    ;({ replica: this.now, history: this.history } = verb(this.type, this.now, this.history))
-    return this
-  }
-  hear(other: User<T>) {
-    this.now = merge(this.type, this.now, decode(this.type, encode(this.type, other.now)))
-    return this
-  }
-  compact() {
-    this.now = compact(this.type, this.now, versionOf(this.now.seen))[0]
-    return this
-  }
-}
-
-function pair<T extends AnyCrdt>(type: T, value: unknown): [User<T>, User<T>] {
-  const start = new User(type, 'start').set(value)
-  return [new User(type, 'ann').hear(start), new User(type, 'bob').hear(start)]
-}
 
 describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
   ['text', text(), letters => letters],

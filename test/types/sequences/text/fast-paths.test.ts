@@ -25,11 +25,15 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { versionOf } from '../../../../src/clocks/causal-context'
+import { counterMax } from '../../../../src/clocks/dot'
+import { stampMax } from '../../../../src/clocks/hlc'
+import { packMin } from '../../../../src/codec/byte-format'
 import { textContent } from '../../../../src/types/sequences/content'
 import { sequenceParts } from '../../../../src/types/sequences/sequence-parts'
 import { eachSpan } from '../../../../src/types/sequences/span-tree'
 import { makeState } from '../../../../src/types/sequences/state'
-import { editDelta, isEdit } from '../../../../src/types/sequences/text/edit-delta'
+import { readEdit, writeEditBytes } from '../../../../src/types/sequences/text/edit-bytes'
+import { type EditDelta, editDelta, isEdit } from '../../../../src/types/sequences/text/edit-delta'
 import { isTail } from '../../../../src/types/sequences/text/tail'
 import type { TextState } from '../../../../src/types/sequences/text/text'
 import { deepFreeze } from '../../../clocks/history'
@@ -273,6 +277,120 @@ describe('the fast paths of a text', () => {
     expect([isTail(now.state), isEdit(delta.state)]).toEqual([true, true])
     expect(view(Fast, JSON.parse(JSON.stringify(now)))).toBe(`green tea${padding}`)
     expect(view(Fast, merge(Fast, reader, JSON.parse(JSON.stringify(delta))))).toBe(`green tea${padding}`)
+  })
+})
+
+describe('the bytes of one edit', () => {
+  /** Writer 1 has typed three characters, and writer 2 has appended `own`. */
+  function streams(own: string) {
+    const [first, one] = change(Fast, replica(Fast, 'a'), edit => edit.insert(0, 'tea'))
+    const [second, two] = change(Fast, replica(Fast, 'b', first), edit => edit.insert(3, own))
+    let [out, into] = [deltaStream(), deltaStream()]
+    for (const delta of [one, two]) {
+      const [bytes, next] = encodeNext(Fast, out, delta)
+      ;[out, into] = [next, decodeNext(Fast, into, bytes)[1]]
+    }
+    return { second, out, into }
+  }
+  const backspaces = (count: number, gap: number) => (edit: TextEdit) => {
+    for (let i = 0; i < count; i++) edit.delete(100 - gap * i)
+  }
+
+  test.each<[string, (edit: TextEdit) => void, writesFast: boolean, readsFast: boolean]>([
+    ['typing on', edit => edit.insert(303, '\x7f'), true, true],
+    ['typing before the last character', edit => edit.insert(302, 'x'), true, true],
+    ['typing 64 characters back', edit => edit.insert(240, 'x'), true, true],
+    ['typing far back', edit => edit.insert(5, 'a longer phrase'), true, true],
+    ['typing the first character above ASCII', edit => edit.insert(303, '\x80'), false, true],
+    ['typing in the text of another writer', edit => edit.insert(1, 'x'), false, true],
+    ['the longest text that is never packed', edit => edit.insert(303, '.'.repeat(packMin - 1)), true, true],
+    ['a text that may be packed', edit => edit.insert(303, '.'.repeat(packMin)), false, true],
+    ['a deletion', edit => edit.delete(5, 200), true, true],
+    ['three separate deletions', backspaces(3, 7), false, true],
+    ['so many deletions that they may be packed', backspaces(packMin / 3, 2), false, false],
+    ['a replacement', edit => edit.replace(200, 3, 'xy'), true, true],
+    ['deleting the text of another writer', edit => edit.delete(0, 2), false, true],
+  ])('are those of the general code for %s', (_, recipe, writesFast, readsFast) => {
+    const { second, out, into } = streams(padding)
+    const [, delta] = change(Fast, second, recipe)
+    const [bytes] = encodeNext(Plain, out, delta)
+    const end = { counter: delta.seen.values[0]!.at(-1)!, stamp: delta.stamp }
+    const before = { counter: padding.length, stamp: second.stamp }
+    const written = isEdit(delta.state) ? writeEditBytes(2, before, end, delta.state as EditDelta) : undefined
+    expect(written).toEqual(writesFast ? bytes : undefined)
+    const { Counting, fastReads } = counting()
+    expect([outcome(Counting, into, bytes), fastReads()]).toEqual([outcome(Plain, into, bytes), Number(readsFast)])
+  })
+
+  test('list each range if one deletion covers several', () => {
+    const { second, out } = streams('cups')
+    const [third, typed] = change(Fast, second, edit => edit.insert(5, 'xy'))
+    const [, delta] = change(Fast, third, edit => edit.delete(3, 6))
+    const [, next] = encodeNext(Fast, out, typed)
+    expect(encodeNext(Fast, next, delta)[0]).toEqual(encodeNext(Plain, next, delta)[0])
+  })
+
+  // Messages of writer 2, whose next dot is 5. `write.ts` describes the format. Distances are zigzag numbers.
+  const typing = (parent: number[], text = [1, 2, 120]) => [2, 1, 1, 8, 1, 8, ...parent, ...text]
+  const deleting = (count: number, others: number[], ...columns: number[]) => [
+    2,
+    count,
+    1,
+    4,
+    1,
+    2,
+    ...others,
+    2 * columns.length,
+    ...columns,
+  ]
+  const varied = Array.from({ length: packMin }, (_, i) => 33 + (i % 94))
+  const varint = (n: number): number[] => (n < 128 ? [n] : [128 + (n % 128), ...varint(n >> 7)])
+  const long = (...head: number[]) =>
+    [2, packMin, 1, 8, 1, 8, 0, packMin, 2 * packMin, ...head, ...varied].flatMap(varint)
+
+  test.each<[string, number[], isFast: boolean]>([
+    ['a parent that is the first own character', typing([3, 2, 8]), true],
+    ['a parent before the first character', typing([3, 2, 10]), false],
+    ['the previous character as parent, in the long form', typing([3, 2, 2]), false],
+    ['a parent of another writer with the previous counter', typing([3, 1, 2]), true],
+    ['a parent of another writer with the same counter', typing([3, 1, 0]), true],
+    ['a character that is its own parent', typing([2, 2, 0]), false],
+    ['a parent of an unknown writer', typing([2, 3, 2]), false],
+    ['an unknown kind of parent', typing([4, 1, 4]), false],
+    ['an empty text', [2, 0, 1, 8, 1, 8, 0, 0, 0], false],
+    ['invalid UTF-8', typing([0], [1, 2, 128]), false],
+    ['a text of another length', typing([0], [1, 4, 120, 120]), false],
+    ['a number that is not in its shortest form', typing([128, 0]), false],
+    ['a number of more than 32 bits', typing([128, 128, 128, 128, 16]), false],
+    ['a long text that packing did not shorten', long(packMin + 1, 0), true],
+    ['a long text with a wrong packed size', long(packMin, 0), false],
+    ['a long text with another packing', long(packMin + 1, 1), false],
+    ['a deletion of all own characters', deleting(1, [0], 4, 9, 7), true],
+    ['a deletion that includes its own dot', deleting(1, [0], 4, 12, 7), false],
+    ['a deletion before the first character', deleting(1, [0], 4, 0, 9), false],
+    ['a deletion with a partial column', deleting(1, [0], 4, 0, 7, 0), false],
+    ['an empty list of deletions', [2, 1, 1, 12, 1, 2, 0, 0, 1, 8, 0, 1, 2, 120], false],
+    ['two separate deletions', deleting(2, [0], 4, 0, 0, 0, 7, 4), true],
+    ['two deletions that should be one entry', deleting(2, [0], 4, 0, 0, 0, 7, 2), false],
+    ['a deleted character and the adjacent range', deleting(2, [0], 4, 0, 0, 3, 7, 2), true],
+    ['two deletions of the text of another writer', deleting(2, [1, 1], 4, 0, 0, 0, 2, 4, 1, 1), true],
+    ['a deletion of later characters of another writer', deleting(1, [1, 1], 4, 0, 18, 1), true],
+    ['another writer that no deletion uses', deleting(1, [1, 1], 4, 0, 7, 0), false],
+    ['the author listed as another writer', deleting(1, [1, 2], 4, 0, 2, 1), false],
+    ['a missing list of other writers', deleting(1, [2], 4, 0, 7), false],
+    ['a deletion with a third writer', deleting(1, [1, 1], 4, 0, 2, 2), false],
+  ])('are read as by the general code with %s', (_, numbers, isFast) => {
+    const [{ into }, bytes] = [streams('cups'), Uint8Array.from(numbers)]
+    const { Counting, fastReads } = counting()
+    expect([outcome(Counting, into, bytes), fastReads()]).toEqual([outcome(Plain, into, bytes), Number(isFast)])
+  })
+
+  test('may reach the last dot and the last timestamp, but not pass them', () => {
+    const { ids } = streams('cups').into
+    const read = (counter: number, stamp: number) =>
+      readEdit(editDelta, Uint8Array.from(typing([0])), ids, ids[1]!, { counter, stamp })
+    expect(read(counterMax - 1, stampMax - 1)).toMatchObject({ counter: counterMax, stamp: stampMax })
+    expect([read(counterMax, 1), read(1, stampMax)]).toEqual([undefined, undefined])
   })
 })
 
