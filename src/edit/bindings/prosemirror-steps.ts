@@ -90,7 +90,7 @@ function withPatches(node: Node, start: number, stack: InlinePatch[]): Node {
 }
 
 function inlineSteps(tr: Target, at: number, older: Fragment, newer: Fragment): Fragment {
-  if ([older, newer].some(({ content }) => content.some(node => node.childCount))) {
+  if ([older, newer].some(({ content }) => content.some(node => !node.isLeaf))) {
     rangeStep(tr, at, older, newer)
     return newer
   }

@@ -64,6 +64,9 @@ test.each<[string, Node[], Node[], string]>([
   ['a former leaf', [rule], [p()], 'replace 1-2'],
   ['a split', [p('ab')], [p('a'), p('b')], 'replace 3-3'],
   ['a join', [p('a'), p('b')], [p('ab')], 'replace 3-5'],
+  ['a leaf that becomes an empty inline node', [p('a', image('/a'))], [p('a', note())], 'replace 3-4'],
+  ['an empty inline node that becomes a leaf', [p(note(), 'a')], [p(image('/a'), 'a')], 'replace 2-4'],
+  ['typing after an empty inline node', [p(note(), 'ac')], [p(note(), 'abc')], 'replace 5-5'],
   ['a repeated character in an inline node', [p(note('aa'))], [p(note('aaa'))], 'replace 5-5'],
 ])('%s takes the smallest step', (_, older, newer, steps) => {
   const tr = new Transform(doc(rule, ...older))
