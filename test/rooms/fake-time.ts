@@ -4,17 +4,36 @@ import type { Clock } from 'meldkit/store'
 import { vi } from 'vitest'
 import { fakeTimers } from './testing/support'
 
-/** Fakes the timers until the test ends. The time starts at 0. */
-export function fakeClock(): Clock {
-  fakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'], now: 0 })
+/** Fakes the timers until the test ends. The time starts at 0. `holding` counts those that keep the process alive. */
+export function fakeClock(...more: readonly 'setImmediate'[]): Clock & { readonly holding: () => number } {
+  fakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', ...more], now: 0 })
+  const holding = new Set<unknown>()
   return {
     wallMs: () => Date.now(),
     monotonicMs: () => Date.now(),
-    after(ms, run) {
-      const timer = setTimeout(run, ms)
-      return () => clearTimeout(timer)
+    holding: () => holding.size,
+    after(ms, run, isHolding) {
+      const timer = setTimeout(() => {
+        holding.delete(timer)
+        run()
+      }, ms)
+      if (isHolding) holding.add(timer)
+      return () => {
+        holding.delete(timer)
+        clearTimeout(timer)
+      }
     },
   }
+}
+
+/** Follows a promise. `state` is its error once it has rejected. */
+export function tracked(work: Promise<unknown>): { state: unknown } {
+  const result: { state: unknown } = { state: 'pending' }
+  work.then(
+    () => (result.state = 'done'),
+    error => (result.state = error),
+  )
+  return result
 }
 
 export const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms)

@@ -1,6 +1,7 @@
 // A server keeps the target room of a follow-up open only as long as it is useful. The rooms are fakes.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
+import * as entries from '../../src/guarantees/actions/calls'
 import * as calls from '../../src/guarantees/actions/handle-caller'
 import { targets } from '../../src/rooms/follow-up-targets'
 import { fakeClock, pass } from './fake-time'
@@ -28,7 +29,7 @@ function target() {
     lent,
     hold,
     close,
-    deliver: () => deliver({ room: 'a', operation: 'id' } as never, 'run'),
+    deliver: (mode: 'run' | 'look' = 'run') => deliver({ room: 'a', operation: 'id' } as never, mode),
   }
 }
 
@@ -74,4 +75,33 @@ test.each([true, false])('a closed room is opened again, unless it is deleted: %
   if (isDeleted) room.opened = undefined
   expect((await deliver()).result?.kind).toBe(isDeleted ? 'failed' : 'ok')
   expect(held.evict).toHaveBeenCalledOnce()
+})
+
+test.each([
+  ['run', { kind: 'ok', value: 1 }, { kind: 'ok', value: undefined }],
+  ['look', { kind: 'ok', value: 1 }, { kind: 'ok', value: undefined }],
+  ['look', { kind: 'unknown' }, undefined],
+] as const)('in the mode %s, the outcome %j becomes the result %j', async (mode, outcome, result) => {
+  const { deliver, caller, opened } = target()
+  const [call, look] = [caller.call.mockResolvedValue(outcome), vi.fn(async () => outcome)]
+  const spy = vi.spyOn(entries, 'entryOf').mockReturnValue(undefined)
+  onTestFinished(() => spy.mockRestore())
+  Object.assign(caller, { outcome: look })
+  Object.assign(opened.context, { state: () => ({}) })
+  expect((await deliver(mode)).result).toEqual(result)
+  expect([call.mock.calls.length, look.mock.calls.length]).toEqual(mode === 'run' ? [1, 0] : [0, 1])
+})
+
+test('a room that closes during a call is not acknowledged or shared, and stays held for its other users', async () => {
+  const { deliver, caller, opened, held, hold } = target()
+  const first = await deliver()
+  caller.call.mockImplementationOnce(async () => Object.assign(opened.context, { isClosed: true }) && { kind: 'ok' })
+  ;(await deliver()).done(true)
+  opened.context.isClosed = false
+  ;(await deliver()).done(false)
+  expect([caller.acknowledge.mock.calls, hold.mock.calls.length, held.release.mock.calls]).toEqual([[], 2, []])
+  first.done(false)
+  await pass()
+  await deliver()
+  expect([held.release.mock.calls.length, hold.mock.calls.length]).toEqual([1, 2])
 })

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { checkedFilter } from '../../src/rooms/options'
 import { limiter, Throttle } from '../../src/rooms/rate-limits'
 import { forwardedTicket } from '../../src/rooms/visit'
+import { frameOf } from '../../src/runtime/connections/frame'
 import { planOf } from '../../src/store/make-plan'
 import { fakeClock, pass } from './fake-time'
 import { two } from './members'
@@ -111,3 +112,18 @@ test.each([true, false])(
     expect([deliver.mock.calls.length, vi.getTimerCount()]).toEqual([2, 0])
   },
 )
+
+test('pieces of a long message count less than messages, dropped datagrams are counted, and reading resumes', async () => {
+  const [clock, setReading, deliver, counts] = [fakeClock(), vi.fn(), vi.fn(), { throttled: 0 }]
+  const connection = { setReading }
+  const bucket = limiter({ user: { messages: 5 } }, clock).user('ann')!
+  const throttle = new Throttle(connection as never, [bucket], { clock, counts }, deliver)
+  for (let i = 0; i < 16; i++) throttle.push(frameOf('piece', i, Uint8Array.of(1), 0))
+  for (let i = 0; i < 5; i++) throttle.push(frameOf('message', i, Uint8Array.of(1)))
+  expect([deliver.mock.calls.length, throttle.chargeIfFree(1), counts.throttled]).toEqual([20, false, 2])
+  expect(clock.holding()).toBe(0)
+  await pass(1000)
+  throttle.push(frameOf('message', 0, Uint8Array.of(1)))
+  for (const isReading of [false, true]) connection.setReading(isReading)
+  expect([deliver.mock.calls.length, setReading.mock.calls.flat()]).toEqual([22, [false, true, false, true]])
+})

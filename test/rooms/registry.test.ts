@@ -174,6 +174,46 @@ describe('the list of rooms with unfinished work', () => {
     expect(woken()).toEqual(['a'])
   })
 
+  test.each([true, false])('keeps the entry of a follow-up until its room has registered itself: %s', async isDone => {
+    const { due, names, room, clock } = listing(['a dead 1 0'])
+    Object.assign(room, { followUps: isDone ? { registered: async () => true } : undefined })
+    due.start()
+    await pass()
+    expect([names.size, due.waiting(), clock.holding()]).toEqual([isDone ? 0 : 1, 0, 0])
+  })
+
+  test('opens no room and reports no error once it has stopped', async () => {
+    const { due, woken, open, onError } = listing(Array.from({ length: 20 }, (_, i) => `room${i} dead 1`))
+    open.mockImplementation(() => new Promise((_, reject) => setTimeout(reject, 10, 'closed')))
+    due.start()
+    await pass()
+    const started = woken()
+    due.stop()
+    await pass(100)
+    expect([started.length > 1, started.length < 20, woken(), onError.mock.calls]).toEqual([true, true, started, []])
+  })
+
+  test('reports a list that cannot be read, and scans it again later', async () => {
+    const { due, entries, onError, woken } = listing(['a dead 1'])
+    vi.spyOn(entries, 'all').mockRejectedValueOnce('down')
+    due.start()
+    await pass(9999)
+    expect([onError.mock.calls, woken()]).toEqual([[['down']], []])
+    await pass(1)
+    expect(woken()).toEqual(['a'])
+  })
+
+  test('does not scan for a room that closes without work, or with work after the next scan', async () => {
+    const { due, entries, names } = listing([])
+    const all = vi.spyOn(entries, 'all')
+    due.start()
+    await pass()
+    due.register('a', 'feeds').end(false)
+    due.register('b', 'follow-ups').end(false, 10_000)
+    await pass(100)
+    expect([all.mock.calls.length, [...names]]).toEqual([1, ['b - 0 10000']])
+  })
+
   test('wakes a room for a follow-up that is due before the next scan', async () => {
     const { due, names, woken } = listing([])
     due.start()

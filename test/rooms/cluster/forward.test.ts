@@ -41,7 +41,7 @@ function dialing(isAlive = true) {
   }
   const pipes = new Map()
   const room = remoteRoom({ self: 'proxy', clock, processes: peers, pipes }, 'a', peers.get('owner'), onLost)
-  return { socket, dial, peers, ask, client, pipes, room, onLost, connecting: room.connect(client as never) }
+  return { clock, socket, dial, peers, ask, client, pipes, room, onLost, connecting: room.connect(client as never) }
 }
 
 async function connected(isAlive?: boolean) {
@@ -153,4 +153,25 @@ test.each(['pong', 'message'])('a connection that answers pings with a %s stays 
   expect([socket.ping.mock.calls.length, ask.mock.calls, client.close.mock.calls]).toEqual([6, [], []])
   await room.close()
   expect(client.close).toHaveBeenCalledOnce()
+})
+
+test('a request without the header comes from a client, and a client without datagrams is forwarded so', () => {
+  const [, , headers] = dialing().dial.mock.calls[0]!
+  expect([forwardedIn({}, 'a'), forwardedIn(headers!, 'a')!.ticket().hasDatagrams]).toEqual([undefined, false])
+})
+
+test('an opened connection and each message prove that the owner is alive, and no timer holds the process', async () => {
+  const { socket, peers, connecting, client, clock } = dialing()
+  const owner = peers.get('owner')
+  socket.readyState = socket.OPEN
+  client.bufferedBytes.mockReturnValue(2 ** 21)
+  for (const event of ['open', 'message']) {
+    owner.isDead = true
+    socket.emit(event, frame)
+    await connecting
+    expect([owner.isDead, clock.holding()]).toEqual([false, 0])
+  }
+  await pass(500)
+  ;(await connecting)!.closed('bye', undefined)
+  expect(clock.holding()).toBe(0)
 })

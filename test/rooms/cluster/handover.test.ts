@@ -1,16 +1,19 @@
 // The processes of a cluster claim rooms, hand them over and replace dead owners. These tests need no sockets.
 
+import { failed } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { RoomServerOptions } from 'meldkit/rooms'
 import { rulesOf, type Storage } from 'meldkit/store'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { lostWrites } from '../../../src/core/base/protocol'
 import { votePrefix } from '../../../src/guarantees/strong/consensus/vote-records'
 import { cluster } from '../../../src/rooms/cluster/cluster'
+import * as forward from '../../../src/rooms/cluster/forward'
 import { outranks, profileOf } from '../../../src/rooms/cluster/notices'
 import { revisionIn } from '../../../src/rooms/records'
 import type { RoomSession } from '../../../src/rooms/saved-storage'
 import { planOf } from '../../../src/store/make-plan'
+import { errorNaming } from '../../support/naming'
 import { fakeClock, finish, pass, stopwatch } from '../fake-time'
 import { schema } from '../schema'
 
@@ -28,6 +31,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
     let session: RoomSession | undefined
     const evict = vi.fn()
     const hooks = { retire: vi.fn(async () => session?.close()), reauthorizeHere: vi.fn(), tookOver: vi.fn() }
+    const listenApart = vi.fn(async () => 'ws://127.0.0.1:9')
     const process = cluster({
       ...{ options, plan, clock, ...hooks },
       engine: {
@@ -35,7 +39,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
         publish: (stream, ...rest) =>
           relay.publish(faults.dropsNotices && stream.includes('~') ? 'lost' : stream, ...rest),
       },
-      entrance: { url: () => `ws://127.0.0.1:${port}`, listenApart: async () => '' },
+      entrance: { url: () => `ws://127.0.0.1:${port}`, listenApart },
       onError: error => void errors.push(error as Error),
     })
     await finish(process.joined)
@@ -48,7 +52,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
       await pass(10)
       return session
     }
-    return { ...process, ...hooks, relay, faults, errors, evict, find, own }
+    return { ...process, ...hooks, relay, faults, errors, evict, find, own, listenApart }
   }
   const first = await start(1)
   const session = await first.own()
@@ -163,6 +167,131 @@ test('while the engine is down, no process is declared dead, and a write is retr
   expect([second.problem(), await finish(second.isAlive(first.self))]).toEqual([undefined, true])
   expect([keysOf(session), revisionIn(session.records)]).toEqual([['x', 'y'], 2])
   expect(first.errors).toMatchObject([{ code: 'failed', message: expect.stringContaining('cannot be reached') }])
+})
+
+describe('a process that forwards to an owner', () => {
+  async function forwarding() {
+    const all = await twoProcesses()
+    const spy = vi.spyOn(forward, 'remoteRoom')
+    onTestFinished(() => spy.mockRestore())
+    await all.second.find()
+    const [{ processes }, , owner, onLost] = spy.mock.lastCall!
+    return { ...all, processes, owner, onLost }
+  }
+
+  test('is accepted only for the rooms of that owner, until it shuts down', async () => {
+    const { first, second, processes, owner } = await forwarding()
+    const request = { from: second.self, to: first.self, signed: 'x', signature: processes.sign(owner, 'x') }
+    const status = (room: string) => first.screen(room, { ...request, ticket: vi.fn() })
+    expect([status('a'), status('b')]).toEqual([undefined, 409])
+    await finish(first.beginClosing())
+    expect(status('a')).toBe(409)
+  })
+
+  test('is refused for a room that the owner has closed, or has failed to claim', async () => {
+    const { first, second, session, processes, owner } = await forwarding()
+    const request = { from: second.self, to: first.self, signed: 'x', signature: processes.sign(owner, 'x') }
+    await finish(session.close())
+    expect(first.screen('a', { ...request, ticket: vi.fn() })).toBe(409)
+    vi.spyOn(first.relay, 'publish').mockResolvedValue(failed('down'))
+    await expect(first.find()).rejects.toThrow(errorNaming('failed', 'down'))
+    expect(first.screen('a', { ...request, ticket: vi.fn() })).toBe(409)
+  })
+
+  test.each([
+    [false, false, 0],
+    [true, false, 1],
+    [true, true, 0],
+  ])(
+    'takes the room after a failure (unreachable: %s, shutting down: %s)',
+    async (isUnreachable, isClosing, errors) => {
+      const { first, second, onLost } = await forwarding()
+      first.retire.mockImplementationOnce(async () => {})
+      if (isClosing) await finish(first.beginClosing())
+      onLost(isUnreachable)
+      expect(keysOf(await second.own())).toEqual(['x'])
+      expect(first.errors).toMatchObject(Array(errors).fill({ message: expect.stringContaining('ws://127.0.0.1:1') }))
+      expect(first.retire).toHaveBeenCalledTimes(2)
+    },
+  )
+
+  test.each([
+    [true, 1],
+    [false, 5],
+  ])('replaces a crashed owner sooner if its port is unreachable: %s', async (isUnreachable, seconds) => {
+    const { first, second, onLost } = await forwarding()
+    await first.relay.close()
+    onLost(isUnreachable)
+    const elapsed = stopwatch()
+    await second.own()
+    expect(Math.floor(elapsed() / 500)).toBe(2 * seconds)
+  })
+
+  test.each([
+    ['ws://127.0.0.1:1', false, 'ws://127.0.0.1:9'],
+    ['ws://127.0.0.1:1', true, 'ws://127.0.0.1:1'],
+    ['ws://127.0.0.1:5', false, 'ws://127.0.0.1:1'],
+  ])('finds another process at %s (a new port fails: %s), and then uses %s', async (shared, fails, address) => {
+    const { first, second, processes, owner } = await forwarding()
+    if (fails) first.listenApart.mockRejectedValue('no port')
+    expect(await finish(processes.answers(owner, 2, shared))).toBe(true)
+    expect([owner.address, first.errors, second.listenApart.mock.calls]).toEqual([
+      address,
+      fails ? ['no port'] : [],
+      [],
+    ])
+  })
+})
+
+test('of two processes that claim a free room at once, one gets it and the other forwards', async () => {
+  const { first, second } = await twoProcesses()
+  const found = await finish(Promise.all([first, second].map(({ open }) => open('b', () => {}))))
+  expect(found.map(each => 'connect' in each).sort()).toEqual([false, true])
+  for (const hook of [first.retire, second.retire, first.tookOver, second.tookOver]) expect(hook).not.toHaveBeenCalled()
+})
+
+test('a process that starts later learns the owner from notices, and makes no claim', async () => {
+  const { start } = await twoProcesses()
+  const third = await start(3)
+  const publish = vi.spyOn(third.relay, 'publish')
+  expect(await third.find()).toHaveProperty('connect')
+  expect(publish.mock.calls.filter(([stream]) => stream === 'rooms/a')).toEqual([])
+})
+
+test('a process that has run for long replaces an owner that it has never heard of after 1 s', async () => {
+  const { first, start } = await twoProcesses()
+  await first.relay.close()
+  const next = await start(3)
+  await pass(6000)
+  const elapsed = stopwatch()
+  await next.own()
+  expect(Math.floor(elapsed() / 500)).toBe(2)
+})
+
+test('an idle owner is notified when it is replaced, and leaves the room to the new one', async () => {
+  const { first, second } = await twoProcesses({ version: '2' })
+  await pass(6000)
+  first.faults.dropsNotices = true
+  first.retire.mockImplementation(async () => {})
+  await second.own()
+  expect([first.evict.mock.calls.length, first.errors.length, second.evict.mock.calls]).toEqual([1, 1, []])
+})
+
+test('replacing the records of a room takes it from its owner, and is no takeover', async () => {
+  const { first, second } = await twoProcesses()
+  await finish(second.replace('a', () => new Map([['y', Uint8Array.of(1)]])))
+  expect([keysOf(await finish(first.read('a'))), second.tookOver.mock.calls]).toEqual([['y'], []])
+})
+
+test('a process whose engine is down closes at once, and closes the engine', async () => {
+  const { engine, second } = await twoProcesses()
+  engine.cut()
+  await pass(10)
+  const elapsed = stopwatch()
+  await finish(second.beginClosing().then(second.close))
+  engine.heal()
+  expect(elapsed()).toBe(0)
+  expect(await finish(second.relay.loadSnapshot('a', { deadlineMs: 100 }))).toMatchObject({ kind: 'failed' })
 })
 
 describe('after the engine has lost its data', () => {

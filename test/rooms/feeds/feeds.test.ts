@@ -249,6 +249,65 @@ test('a journal lists at least the rows since each position that it knows, and s
   )
 })
 
+describe('a journal', () => {
+  const rows = (...keys: number[]) => new Map(keys.length > 0 ? [['rows', new Set(keys)]] : [])
+
+  function newJournal() {
+    const records = new Map<string, Uint8Array>()
+    function reopen(id: string, shape = 'shape', isTrusted = true) {
+      const journal = openJournal('sql', shape, id, records, isTrusted)
+      function write(keys: number[], acknowledged?: number) {
+        applyChanges(records, journal.append(rows(...keys), acknowledged))
+        return journal.last().position
+      }
+      return { ...journal, write }
+    }
+    const first = reopen('first')
+    const positions = [[0], [1], [], [2]].map(keys => first.write(keys))
+    return { records, reopen, first, positions }
+  }
+
+  test('knows the rows between its positions after a restart, until the feed has acknowledged later ones', () => {
+    const { records, reopen, positions } = newJournal()
+    expect(records.size).toBe(3)
+    const journal = reopen('second')
+    positions.push(journal.write([3]))
+    expect(positions.map(journal.numberOf)).toEqual([1, 2, 3, 4, 5])
+    expect([journal.between(1, 4), journal.between(2, 5)]).toEqual([rows(1, 2), rows(2, 3)])
+    expect([undefined, '5.first', '4.second', '6.second'].map(journal.numberOf)).toEqual(Array(4).fill(undefined))
+    journal.write([], 4)
+    expect(positions.map(journal.numberOf)).toEqual([undefined, undefined, undefined, 4, 5])
+    expect([records.size, journal.between(0, 9)]).toEqual([2, rows(3)])
+    expect(journal.append(rows(), 4)).toHaveLength(1)
+  })
+
+  test.each(['has another shape', 'is not trusted', 'is damaged'])('that %s forgets its positions', why => {
+    const { records, reopen, positions } = newJournal()
+    if (why === 'is damaged') records.set('feed/sql/2', Uint8Array.of(1))
+    const journal = reopen('first', why === 'has another shape' ? 'other' : 'shape', why !== 'is not trusted')
+    expect([positions.map(journal.numberOf), journal.between(0, 9)]).toEqual([Array(4).fill(undefined), rows()])
+    journal.write([])
+    expect([...records.keys()]).toEqual(['feed/sql/head'])
+  })
+
+  test('merges old entries while its feed is down, loses no row, and rewrites each only a few times', () => {
+    const { records, reopen, first } = newJournal()
+    const keys = Array.from({ length: 150 }, (_, i) => 10 + i)
+    const sizes = keys.map(key => {
+      const changes = first.append(rows(key), undefined)
+      applyChanges(records, changes)
+      return changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+    })
+    const { number } = first.last()
+    for (const journal of [first, reopen('second')]) {
+      expect(journal.between(1, number)).toEqual(rows(1, 2, ...keys))
+      expect(journal.between(number - 20, number)).toEqual(rows(...keys.slice(-20)))
+    }
+    expect(records.size).toBeLessThan(40)
+    expect(sizes.reduce((a, b) => a + b)).toBeLessThan(1.5 * keys.length * sizes[0]!)
+  })
+})
+
 describe('readRoom', () => {
   test('returns the saved values of a room in an engine, and writes nothing', async () => {
     const engine = memoryEngine()
