@@ -3,7 +3,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { emptyContext } from '../../../src/clocks/causal-context'
 import { operationIdParts } from '../../../src/core/base/outcome'
-import { type Call, entriesFrom, entryOf } from '../../../src/guarantees/actions/calls'
+import { type Call, dropOldResults, entriesFrom, entryOf, routeOf } from '../../../src/guarantees/actions/calls'
 import { absentPart } from '../../../src/guarantees/actions/calls-part'
 import { callerFor } from '../../../src/guarantees/actions/handle-caller'
 import {
@@ -196,6 +196,22 @@ describe('a queued call without an answer', () => {
   })
 })
 
+test.each([
+  ['earlier', true, true],
+  ['earlier', false, false],
+  ['follower', true, false],
+])('without a server, a peer with the role %s (dialed: %s) makes waiting useless: %s', (role, isDialed, isFinal) => {
+  const outbox = { role: 'follower', contacts: new Map([['old', { hello: { role }, event: { isDialed } }]]) }
+  expect(routeOf({ self: 'a', outbox } as never)).toMatchObject({ isFinal })
+})
+
+test('a step leaves the calls of the previous state unchanged', () => {
+  const { context, call } = client()
+  const before = context.calls
+  call(queued(1))
+  expect([before.end, context.calls.end]).toEqual([0, 1])
+})
+
 describe('the storage', () => {
   function reloaded(records: ReadonlyMap<string, Uint8Array>) {
     const store = client()
@@ -235,6 +251,30 @@ describe('the storage', () => {
     expect(loaded()).toMatchObject({ isUnreported: true, ask: { args: 1 } })
     request({ kind: 'reported', operation: id(1) })
     expect(loaded()).toMatchObject({ isUnreported: false, ask: { args: undefined }, result: failure('No') })
+  })
+
+  test('keeps the latest unreported failures beyond the limit of results, until they are reported', () => {
+    const { call, answer, records, request, context, advance, resultOf } = client()
+    context.saved = Infinity
+    for (const number of [1, 2, 3, 4]) {
+      call(queued(number))
+      answer(number, number < 3 ? failure('No') : done)
+    }
+    dropOldResults(context, 1)
+    advance()
+    expect([1, 2, 3, 4].map(resultOf)).toEqual([undefined, failure('No'), undefined, done])
+    request({ kind: 'reported', operation: id(2) })
+    expect([[...records().keys()], context.calls.unreported.size]).toEqual([[`calls/${id(4)}`], 0])
+  })
+
+  test('gains the order of a call that release b8cbf21 has saved, and keeps it across reloads', () => {
+    const { call, records } = client()
+    call(queued(1))
+    const old = new Map([...records()].filter(([key]) => key.startsWith('calls/')))
+    expect(reloaded(old).records()).toEqual(records())
+    const { part, context } = client()
+    part.start!(context, { records: records(), damaged: [] } as never)
+    expect(context.effects).toEqual([])
   })
 
   test('loses the order of a call whose record is gone', () => {
@@ -387,6 +427,41 @@ describe('the promise of a call', () => {
       outbox.role = 'authority'
       const outcomes = await time.wait(Promise.all([buy({ deadline: 1000 }), caller.outcome(id(1), {})]))
       expect([outcomes, time.now()]).toMatchObject([[{ kind: 'failed' }, { kind: 'unknown' }], 0])
+    }),
+  )
+
+  test(
+    'waits 30 s for a server that is still comparing its data, counted from the end of a download',
+    inVirtualTime(async time => {
+      const { buy, server, busy, store } = callerIn(time)
+      server.source.isOpen = false
+      busy.add('data')
+      const ended = vi.fn()
+      void buy().then(ended)
+      async function settleAt(ms: number) {
+        store.clock.monotonicMs = () => ms
+        store.waiters.settle()
+        await time.pass(0)
+        return ended.mock.calls.length
+      }
+      expect(await settleAt(40_000)).toBe(0)
+      busy.clear()
+      expect([await settleAt(69_999), await settleAt(70_000)]).toEqual([0, 1])
+    }),
+  )
+
+  test(
+    'that is queued prepares its store, and marks its failure as reported',
+    inVirtualTime(async time => {
+      const beforeQueuedCall = vi.fn()
+      const { buy, end, shell } = callerIn(time, { beforeQueuedCall })
+      const outcomes = [buy(), buy(queue)]
+      for (const _ of outcomes) end(0, failure('No'))
+      await Promise.all(outcomes)
+      expect([beforeQueuedCall.mock.calls, shell.insist.mock.calls]).toMatchObject([
+        [[]],
+        [[expect.anything(), { kind: 'reported' }]],
+      ])
     }),
   )
 

@@ -158,6 +158,18 @@ describe('the calls of another tab', () => {
     expect(sent()).toEqual(['run 1', 'run 1'])
   })
 
+  test('stay before a later call made here, also after a reload', () => {
+    const { place, call, show, disconnect, records } = client()
+    disconnect('server')
+    place(queued(1), first)
+    call(queued(2), second)
+    show(first.after)
+    const { part, context, advance, sent } = client()
+    part.start!(context, { records: records(), damaged: [] } as never)
+    advance()
+    expect(sent()).toEqual(['run 1', 'run 2'])
+  })
+
   test('go before the calls made here that have seen a later change', () => {
     const { place, call, sent, show, disconnect, connect } = client()
     disconnect('server')

@@ -305,6 +305,22 @@ describe('the layouts of schemas', () => {
     expect(layouts.renewal().map(decodePart)).toMatchObject([{ number: 2 }])
   })
 
+  test('conflict only if the first one with a field has another type for it', () => {
+    const retyped = planOf({ likes: schema.note })
+    const found = [[plan], [plan, retyped], [planOf({ note: schema.note }), retyped, plan]].map(plans => {
+      const buffer = assembly()
+      for (const each of plans) buffer.take(decodePart(streamLayouts(each, buffer, limits).renewal()[0]!))
+      const layouts = streamLayouts(plan, buffer, limits)
+      layouts.update()
+      return [layouts.conflict(), layouts.hasRival()]
+    })
+    expect(found).toEqual([
+      [undefined, false],
+      [undefined, true],
+      [expect.stringMatching(/likes.*lwwRegister.*pnCounter/), true],
+    ])
+  })
+
   test('are remembered for 16 versions that have left the stream', () => {
     const buffer = assembly()
     const layouts = streamLayouts(plan, buffer, limits)

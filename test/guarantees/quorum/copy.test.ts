@@ -1,6 +1,6 @@
 // A member's copy of a quorum field, and the recent changes that it keeps of a map.
 
-import { type Edit, lwwMap, operationId } from 'meldkit'
+import { DecodeError, type Edit, lwwMap, operationId, register } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { replicaId } from '../../../src/clocks/replica-id'
 import { type Author, type Copy, copiesOf, ifReadable } from '../../../src/guarantees/quorum/copy'
@@ -35,6 +35,30 @@ describe('a copy of a map', () => {
   test('counts as unreadable only after a decoding error', () => {
     expect(ifReadable(() => copies.decode(Uint8Array.of(9)))).toBeUndefined()
     expect(() => ifReadable(() => new Uint8Array(-1))).toThrow(RangeError)
+  })
+})
+
+describe('a copy of a register', () => {
+  const { change, join, writtenBy, encode, decode } = copiesOf(register(0))
+  const write = (id: string, found?: Copy) =>
+    change(found, (edit: { set(n: number): void }) => edit.set(1), author(id))!.copy
+
+  test('outranks the copy that its change has read, and names its operation', () => {
+    const first = write('z')
+    const next = change(first, (edit: { set(n: number): void }) => edit.set(2), author('a'))!.copy
+    expect([join(first, next), join(next, first), change(first, () => {}, author('a'))]).toEqual([
+      next,
+      next,
+      undefined,
+    ])
+    expect(join(next, decode(encode(next)))).toBe(next)
+    expect(['a', 'z'].map(id => writtenBy(next, operationId(id, 1)))).toEqual([next, undefined])
+  })
+
+  test('is refused without a version, and is distinguished from a copy of a map', () => {
+    expect(() => decode(encode({ version: { seq: 0, writer: '' }, value: 1 }))).toThrow(DecodeError)
+    for (const read of [() => decode(copies.encode(a)), () => copies.decode(encode(write('a')))])
+      expect(read).toThrow(expect.objectContaining({ code: 'type' }))
   })
 })
 

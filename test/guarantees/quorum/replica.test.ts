@@ -23,7 +23,7 @@ import { requestName } from '../../quorum/support/scripted-node'
 import { errorNaming } from '../../support/naming'
 import { startAfter, stepContext, takeSent } from '../steps'
 
-const [Seats, Note] = [lwwMap<string>(), register<unknown>('')]
+const [Seats, Note] = [lwwMap<string>(), register('')]
 const seats = copiesOf(Seats)
 const noise = (length: number) =>
   Array.from({ length: length / 4 }, (_, i) => (i * 7919 + 2e6).toString(36).slice(-4)).join('')

@@ -1,9 +1,10 @@
 // Quorum fields message by message: the rounds of an operation, the checks of a replica, and the cache and log of maps.
 
-import { lwwMap, quorum, register } from 'meldkit'
+import { lwwMap, pnCounter, quorum, register } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { type QuorumMessage, quorumCodec } from '../../../src/guarantees/quorum/codec'
 import { copiesOf } from '../../../src/guarantees/quorum/copy'
+import { membersKey } from '../../../src/protocol/base/members'
 import {
   endedWith,
   requestName,
@@ -11,6 +12,7 @@ import {
   type ScriptOptions,
   scriptedNode,
 } from '../../quorum/support/scripted-node'
+import { errorNaming } from '../../support/naming'
 
 type FieldOptions = Parameters<typeof quorum>[1]
 
@@ -85,11 +87,30 @@ describe('an operation', () => {
     expect(tooLarge.replaceMembers('ab')).toEqual(['failed'])
   })
 
+  test('on a field that has another type on its member names that member', () => {
+    const kim = scriptedNode('kim', 'a', { quorum: { q: quorum(pnCounter()) } })
+    kim.request(read)
+    kim.respond('a', { kind: 'found', copy: copyAt(1) })
+    expect(kim.outcome()).toMatchObject(endedWith('failed', 'another type on a'))
+  })
+
+  test('on a hidden field is refused by the client itself, and by its member', () => {
+    const [kim, a] = [nodeOf('kim', 'a'), nodeOf('a', 'a')]
+    kim.connect('a', { denied: ['q'] })
+    a.connect('kim', { hidden: ['q'] })
+    expect([kim.request(read), send(a, 'kim')]).toEqual([['failed'], ['denied > kim', 'refusal > kim']])
+  })
+
   test('on an unknown field fails', () => {
     const kim = nodeOf('kim', 'a')
     kim.request({ ...read, key: 'other' })
     expect(kim.outcome()).toMatchObject(endedWith('failed', 'no quorum field'))
   })
+})
+
+test.each([membersKey, 'group', '\u0001q'])('a quorum field cannot have the key %j', key => {
+  const options = { quorum: { [key]: quorum(Count) }, groups: { group: ['n'] } }
+  expect(() => scriptedNode('a', 'a', options).request({ ...read, key })).toThrow(errorNaming('argument', 'Rename'))
 })
 
 describe('a replica with a change filter', () => {
@@ -187,6 +208,19 @@ describe('a map', () => {
       return exchange(kim, b).includes('write > b')
     })
     expect(repairs).toEqual([1, 2, 4])
+  })
+
+  test('is cached from a late answer too, so that its member sends only later changes', () => {
+    const [kim, a, b] = [mapNode('kim', 'abc'), mapNode('a', 'abc'), mapNode('b', 'abc')]
+    kim.request(read)
+    const asked = kim.lastTo<{ known: number[] }>('c')
+    for (const member of [a, b]) exchange(kim, member)
+    const c = withOneSeat()
+    c.receive('kim', asked)
+    const late = c.lastTo<{ hash: number }>('kim')
+    kim.receive('c', late)
+    kim.request(read, 2)
+    expect(kim.lastTo<{ known: number[] }>('c').known).toContain(late.hash)
   })
 
   test('leaves the cache when its member has lost an acknowledged change', () => {

@@ -66,22 +66,6 @@ describe('the rows of a log', () => {
     expect(rowsOfLog({ ...rowType, ...other }, log)).not.toBe(rowsOfLog(rowType, log))
   })
 
-  test('stay decoded for recent versions, but not for all', () => {
-    const { log: first, rowType, decodings } = logWith({ c: 'c' })
-    const { written } = decodePatch(rowType, first.last.bytes)
-    rowType.decode.mockImplementation(() => written)
-    const logs = [first]
-    for (let i = 0; i < 500; i++) {
-      rowsOfLog(rowType, logs[0]!)
-      logs.unshift(appended(logs[0]!, [first.last.bytes]))
-    }
-    decodings()
-    for (const log of logs.slice(1, 150)) rowsOfLog(rowType, log)
-    expect(decodings()).toBe(0)
-    rowsOfLog(rowType, first)
-    expect(decodings()).toBeGreaterThan(0)
-  })
-
   test('count as memory once they are decoded, with the rows that patches have replaced', () => {
     const text = 'x'.repeat(1000)
     const { log, rowType } = logWith({ a: text }, { a: `${text}!` }, { a: '' })

@@ -19,6 +19,7 @@ import {
   repeat,
   sendBacklogs,
   sendNews,
+  sendRested,
   wake,
   write,
   writeNow,
@@ -467,4 +468,69 @@ test('a peer is sent no field that is hidden from it, and no expired slot', () =
   sendNews(context)
   writeNow(context, 'c', peerOf(context, 'c')!, { news: liveNews(context, 0) })
   expect(messages()).toEqual([])
+})
+
+test('a peer with datagrams receives a moving value by datagram, and the last one again in order', () => {
+  const { context, moment, messages } = node()
+  Object.assign(context.traffic, { hasDatagrams: (peer: string) => peer === 'c' })
+  const sent = () =>
+    messages().map(({ peer, isDatagram = false, news }) => [peer, isDatagram, news[0]!.slots[0]!.content])
+  const moves = [1, 2, 3].map(content => {
+    moment.monotonicMs += 10
+    publish(context, 0, content)
+    sendNews(context)
+    return sent().sort()
+  })
+  expect(moves[2]).toEqual([
+    ['b', false, 3],
+    ['c', true, 3],
+  ])
+  sendRested(context, Infinity)
+  expect(sent()).toEqual([['c', false, 3]])
+})
+
+describe('a client with a read rule', () => {
+  /** `c` may read the entries that equal its own, and 1 while it has none. */
+  function reading(level = 6) {
+    const a = node()
+    const weakRules = new Map([['here', (own: unknown, entry: unknown) => entry === (own ?? 1)]])
+    a.contacts.set('c', { event: { level, role: 'client', weakRules } } as never)
+    let stamp = 0
+    function set(writer: string, content: number) {
+      const slots = [slot({ writer, content, stamp: ++stamp })]
+      receiveNews(a.context, { from: writer === 'c' ? 'c' : 'b', changeFilter: () => undefined }, [
+        { datum: 'here', slots },
+      ])
+      sendNews(a.context)
+      return a.messages().flatMap(({ peer, news }) => (peer === 'c' ? news[0]!.slots : []))
+    }
+    const shown = (writer: string, content: number) =>
+      set(writer, content)
+        .map(each => `${each.writer} ${each.content}`)
+        .sort()
+    return { set, shown }
+  }
+
+  test('receives the entries that it may read, and one tombstone when an entry becomes hidden', () => {
+    const { shown } = reading()
+    expect([2, 1, 1, 2, 3].map(content => shown('x', content))).toEqual([[], ['x 1'], ['x 1'], ['x undefined'], []])
+  })
+
+  test('receives the entries that appear and disappear when its own value changes', () => {
+    const { shown } = reading()
+    for (const [writer, content] of Object.entries({ x: 1, y: 2, z: 3 })) shown(writer, content)
+    expect([shown('c', 2), shown('c', 2), shown('z', 2)]).toEqual([['x undefined', 'y 2'], [], ['z 2']])
+  })
+
+  test.each([
+    [6, true, false],
+    [5, undefined, true],
+  ])('of level %i receives private tombstones: %s, or ones of a later version: %s', (level, isPrivate, isLater) => {
+    const { set } = reading(level)
+    const slots = [...set('x', 1), ...set('x', 2)]
+    expect(slots.map(each => [each.isPrivate, each.beat > slot().beat])).toEqual([
+      [isPrivate, false],
+      [isPrivate, isLater],
+    ])
+  })
 })

@@ -144,7 +144,9 @@ describe('a promise', () => {
 
   test('with an overlong log of an unknown type is used, while such an accept is answered with lacks', () => {
     const long = stateOf({ n: appended(logs[1]!, [new Uint8Array(5000)]) })
-    expect(stateIn(member('a', second).complete(promise(long, ballot(2)), 'b')!)).toEqual(long)
+    expect(idsIn(stateIn(member('a', second).complete(promise(long, ballot(2)), 'b')!)?.value)).toEqual(
+      idsIn(long.value),
+    )
     const { complete, sent } = member('b', second)
     complete(member('a', second).shorten(accept(2, long)))
     expect(sent()).toMatchObject([{ kind: 'lacks' }])

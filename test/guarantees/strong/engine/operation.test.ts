@@ -4,7 +4,14 @@ import { failed, ok, operationId, unknown } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
 import type { OperationId } from '../../../../src/core/base/outcome'
 import { engineStrong } from '../../../../src/guarantees/strong/engine/engine'
-import { bytesOfRegister, changed, type Register, runUpdate } from '../../../../src/guarantees/strong/engine/operation'
+import {
+  bytesOfRegister,
+  changed,
+  ended,
+  type Register,
+  runRead,
+  runUpdate,
+} from '../../../../src/guarantees/strong/engine/operation'
 import { decodeRegister, encodeRegister } from '../../../../src/guarantees/strong/register/codec'
 import type { RegisterChange } from '../../../../src/guarantees/strong/wire/messages'
 import { emptyCasState } from '../../../../src/quorum/protocols/cas-state'
@@ -282,4 +289,17 @@ describe('the steps of an update', () => {
     ])
     expect(make.mock.calls).toEqual([[{ n: 0, m: 0 }, 0]])
   })
+})
+
+test('a read pauses and retries until the engine answers, or it is stopped', async () => {
+  const run = { id: undefined, isRetry: false, since: undefined, isOpen: false, isOver: false, problem: 'Down.' }
+  const answers = [undefined, [{ state: { value: { n: 1 }, version: 3 } }]]
+  const pause = vi.fn(async () => {})
+  const registers = { read: async () => answers.shift(), pause, random: () => 0 } as never
+  expect([await runRead(run, registers), pause.mock.calls.length]).toEqual([
+    ok({ kind: 'data', data: { n: 1 }, version: 3 }),
+    1,
+  ])
+  pause.mockImplementation(async () => void ended(run, 'Late.'))
+  expect(await runRead(run, registers)).toEqual(failed('Down.'))
 })

@@ -1,6 +1,6 @@
 // Strong maps message by message: the retries of a client, and the rounds and row reservations of a member.
 
-import { type Edit, lwwMap } from 'meldkit'
+import { type Edit, lwwMap, operationId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { livePart } from '../../../../src/guarantees/live/part'
 import { appended, extended, isOvergrown, LogTail, type RowLog } from '../../../../src/guarantees/row-log/row-log'
@@ -36,6 +36,7 @@ const sell = { ...read, kind: 'update', change: selling('A1') }
 const nodeOf = (self: string, members: string, more: ScriptOptions = {}) =>
   scriptedNode(self, members, { fields, ...more })
 
+const traffic = { isBusy: () => true, isFull: () => false }
 const rowA = filterOf('n', { prefix: 'A' })
 const selecting = (self: string, members: string, more: ScriptOptions = {}) =>
   nodeOf(self, members, {
@@ -156,6 +157,41 @@ describe('a client', () => {
     expect(kim.respond('b', { kind: 'refusal' })).toEqual(['failed'])
   })
 
+  describe('whose caller leaves during a transfer', () => {
+    function abandoned() {
+      const kim = writing('ab')
+      const request = { kind: 'end', of: operationId('kim', 1) }
+      expect(kim.deliver({ kind: 'request', operation: operationId('cancel', 1), request, traffic })).toEqual([])
+      return kim
+    }
+
+    test('answers a retry with the late result, without a second upload', () => {
+      const kim = abandoned()
+      expect([kim.request(sell, 1, true), kim.respond('a', done), kim.timers.size]).toEqual([[], ['ok'], 0])
+    })
+
+    test.each([[answer(rows)], [{ kind: 'refusal' }]])('sends nothing more for it after %j', message => {
+      const kim = abandoned()
+      kim.request(read, 2)
+      expect(kim.respond('a', message)).toEqual(['refusal > a', 'read > a'])
+    })
+
+    test('waits as long as the line is busy, and then gives up', () => {
+      const kim = abandoned()
+      for (const [timer, { detail }] of [...kim.timers])
+        expect(kim.deliver({ kind: 'timer', timer, detail, traffic })).toEqual([])
+      expect([kim.wait(60_000), kim.timers.size]).toEqual([[expect.stringContaining('refusal > a')], 0])
+    })
+  })
+
+  test('sends a long patch only after a member has confirmed its rows', () => {
+    const kim = writing()
+    kim.respond('a', done)
+    const long = Array.from({ length: 8000 }, (_, i) => Math.sin(i).toString(36)).join('')
+    const lines = [kim.request({ ...sell, change: selling('B2', long) }, 2), kim.respond('a', answer(rows))]
+    expect(lines).toEqual([['read > a'], ['write > a']])
+  })
+
   test('resumes a write from the start of the history', () => {
     const kim = nodeOf('kim', 'a')
     expect([kim.request(sell, 1, true), kim.respond('a', answer(rows))]).toEqual([['write > a'], ['write > a']])
@@ -264,6 +300,51 @@ describe('a member', () => {
     expect([withdraw(8), withdraw(7)]).toEqual([[], ['data > cy']])
     expect(['ann', 'bob'].map(reserved().disconnect)).toEqual([[], ['data > cy']])
     expect(['cy', 'bob'].map(reserved().disconnect)).toEqual([[], []])
+  })
+
+  test('holds back a write of the whole map for any reserved row, but not one of another field', () => {
+    const a = reserved()
+    const using = (name: string) => ({ more: { uses: [{ name, keys: undefined, digest: 0, layout: 0 }] } })
+    expect(buy(a, 'dan', 'B2', using('n'))).toEqual([])
+    expect(buy(a, 'fay', 'B2', using('m'))).not.toEqual([])
+  })
+
+  test('keeps a reservation beyond its time while its rows travel', () => {
+    const a = reserved()
+    a.wait(999)
+    const [[timer, { detail }]] = [...a.timers] as [[string, { detail: unknown }]]
+    const check = (more?: object) => a.deliver({ kind: 'timer', timer, detail, monotonicMs: a.nowMs() + 1, ...more })
+    expect(check({ traffic })).not.toContain('data > cy')
+    expect(check()).toContain('data > cy')
+  })
+
+  test('refuses a waiting write as overloaded shortly before its deadline, and sends two heartbeats a second', () => {
+    const a = nodeOf('a', 'a')
+    buy(a, 'ann', 'A1')
+    a.wait(1000)
+    buy(a, 'bob', 'A1', { turnMs: 1000, more: { leftMs: 900 } })
+    buy(a, 'cy', 'A1', { more: { leftMs: 900 } })
+    const lines = a.wait(899).map(line => line.replace(/^\d+ /, ''))
+    expect(lines.filter(line => line !== 'queued > cy')).toEqual(['denied > cy', 'refusal > cy'])
+    expect(lines.length).toBeLessThan(5)
+    expect(a.wait(2000)).toEqual([])
+  })
+
+  test.each(['before', 'during'])('denies a field that is hidden %s the round', when => {
+    const a = nodeOf('a', 'abc')
+    const hide = () => a.connect('eve', { hidden: ['secret'] })
+    const ask = () =>
+      buy(a, 'eve', '', { more: { write: undefined, uses: [{ name: 'secret', digest: 0, layout: 0 }] } })
+    const lines =
+      when === 'before' ? [hide(), ask()] : [ask(), hide(), ...[promised, accepted].map(each => a.respond('b', each))]
+    expect(toClients(lines.flat())).toEqual(['denied > eve', 'refusal > eve'])
+    expect(lines.flat().some(line => line.endsWith('> b'))).toBe(when === 'during')
+  })
+
+  test('reports a write as lost once its writer has made a later one', () => {
+    const a = nodeOf('a', 'a')
+    buy(a, 'ann', 'A1', { more: { name: { ...requestName('ann'), operation: operationId('ann', 2) } } })
+    expect(buy(a, 'ann', 'B2')).toEqual(['lost > ann'])
   })
 
   test('reserves nothing for a read-only client', () => {
@@ -410,6 +491,29 @@ describe('a member', () => {
       buy(a, 'ann', '', { more })
       buy(a, from, '', { more: { ...more, write: { ...write, result: ['secret'] } } })
       expect(a.lastTo(from)).toHaveProperty('verdict.result', expected)
+    })
+
+    test('resumes a large answer after a break with the same bytes, and later sends only patches', () => {
+      const a = serving()
+      const long = Array.from({ length: 2500 }, (_, i) => Math.sin(i).toString(36)).join('')
+      const connect = () =>
+        a.connect('eve', { level: 6, view: 'eve', readers: new Map([['n', { field: 'n', read: () => true }]]) })
+      function entry(digest = 0) {
+        buy(a, 'eve', '', { more: { write: undefined, uses: [{ name: 'n', digest, layout: 0 }] } })
+        const { verdict } = a.lastTo<{ verdict: { entries: RegisterValue } }>('eve')
+        return verdict.entries
+      }
+      a.request({ ...sell, change: selling('A1', long) })
+      connect()
+      const first = entry()
+      a.disconnect('eve')
+      buy(a, 'ann', 'B2')
+      connect()
+      const resumed = entry()
+      const log = resumed.n as RowLog
+      expect(log.snapshot).toBe(first.n)
+      expect([...(valueIn(field, resumed) as Map<string, string>).keys()].sort()).toEqual(['A1', 'B2'])
+      expect(entry(log.last.id)).toEqual({ n: new LogTail(log.last.id, []) })
     })
 
     test('applies no write of a client that has left', () => {
