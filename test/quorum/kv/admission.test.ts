@@ -1,7 +1,13 @@
 // The parts of `quorumKv` that limit its load, each with a clock that the test sets.
 
 import { describe, expect, test, vi } from 'vitest'
-import { type BackendQueue, backendQueue, inspectMs, SkippedRequest } from '../../../src/quorum/kv/backend-queue'
+import {
+  type BackendQueue,
+  backendQueue,
+  inspectMs,
+  type Session,
+  SkippedRequest,
+} from '../../../src/quorum/kv/backend-queue'
 import { type Applicant, gateOf, type Work } from '../../../src/quorum/kv/gate'
 import { markerKey } from '../../../src/quorum/kv/record'
 import { requestLimit } from '../../../src/quorum/kv/request-limit'
@@ -53,16 +59,20 @@ describe('the queue of a backend', () => {
   test('skips a closed attempt that it has not begun, and completes one that it has', async () => {
     const { queue, fill, answer, keys } = setUp()
     const [begun, skipped, other] = [queue.open(1000), queue.open(1000), queue.open(1000)]
-    void begun.get('first')
+    const errors: unknown[] = []
+    const ask = (session: Session, key: string) => void session.get(key).catch(error => errors.push(error))
+    ask(begun, 'first')
     fill(firstLimit - 1)
-    void [begun.get('begun 1'), other.get('other')]
-    const dropped = [skipped.get('k'), skipped.get('k')]
+    ask(begun, 'begun 1')
+    ask(other, 'other')
+    for (const _ of [1, 2]) ask(skipped, 'k')
     for (const session of [begun, skipped]) session.close()
-    void begun.get('begun 2')
-    for (const request of [...dropped, skipped.get('k')]) await expect(request).rejects.toThrow(SkippedRequest)
-    expect(skipped.isPending()).toBe(false)
+    ask(begun, 'begun 2')
+    ask(skipped, 'k')
+    await turn()
+    expect([errors, skipped.isPending()]).toEqual([Array(3).fill(expect.any(SkippedRequest)), false])
     for (const at of [0, 1, 2, 3]) await answer(at)
-    void skipped.get('with room')
+    ask(skipped, 'with room')
     expect(keys(firstLimit)).toEqual(['begun 1', 'begun 2', 'other', 'with room'])
   })
 
@@ -238,6 +248,15 @@ describe('the limit of requests', () => {
     ['allows it a tenth of the deadline during overload', 60, [200, 4], [400, 100, true]],
     ['allows a nearer one twice its quiet time during overload', 50, [100, 4], [400, 100, true]],
     ['allows an eighth of the deadline if the base time may include a queue', 50, [400, 4], [600, 100, true]],
+    [
+      'allows a backend that was drained a little more than its fastest answer',
+      80,
+      [400, 4],
+      [4000, 5],
+      [400, 4, true],
+      [400, 100, true],
+      [600, 100, true],
+    ],
     ['forgets an overload after one deadline', 128, [400, 4, true], [800, 100]],
   ])('%s', (_, expected, ...windows) => {
     const { window } = setUp()
@@ -277,6 +296,13 @@ describe('the limit of requests', () => {
     window(400, 5)
     for (const _ of upTo(4)) record({ method: 'get', tookMs: 500, load: 5 }, now() + 499, deadlineMs)
     expect(usualMs()).toBe(400)
+  })
+
+  test('does not recover if its slow windows are not in a row', () => {
+    const { window } = setUp()
+    window(10, 4)
+    window(400, 5)
+    expect([400, 400, 150, 400, 400, 400].map(ms => window(ms))).toEqual([2, 2, 2, 2, 2, 2])
   })
 
   test('recovers after a few windows if the backend has only moved away', () => {

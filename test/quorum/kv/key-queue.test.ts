@@ -198,6 +198,19 @@ describe('an attempt', () => {
   )
 
   test(
+    'closes its session on a backend',
+    inVirtualTime(async time => {
+      const { add, backend } = setUp(time)
+      const session = backend.open(1000)
+      const close = vi.fn(session.close)
+      vi.spyOn(backend, 'open').mockReturnValue({ ...session, close })
+      add('read')
+      await time.pass(0)
+      expect(close).toHaveBeenCalledOnce()
+    }),
+  )
+
+  test(
     'that throws fails its calls, and returns its slot',
     inVirtualTime(async time => {
       const { add, net, counts } = setUp(time)

@@ -117,7 +117,7 @@ test(
     const stop = await webRtc(peer).start(fakeHost())
     for (const round of [1, 2]) {
       for (const channel of peer.channels.slice(-2).reverse()) channel.become('closed')
-      peer.become('failed')
+      if (round === 2) peer.become('failed')
       expect(peer.channels.slice(2 * round).map(({ options }) => options.id)).toEqual([200, 201])
       const ordered = peer.channels.at(-2)!
       ordered.become('open')

@@ -213,6 +213,7 @@ describe('a server', () => {
         const peer = start()
         if (!isTaken) emit(peer.channel.onClosed)
         expect(peer.close).toHaveBeenCalledOnce()
+        expect(pending()).toHaveLength(1)
         reports.push(onError.mock.calls.length)
         await pass(pending()[0]!)
       }
@@ -415,6 +416,31 @@ describe('one end of a path', () => {
       await ticks(1)
       answer()
       expect(states).toEqual([true, false, true])
+    }),
+  )
+
+  test.each([
+    [0, 4],
+    [120, 2],
+  ])(
+    'that has worked for %i more ticks needs %i pongs after its second failure',
+    inVirtualTime(async (time, workingTicks: number, expected: number) => {
+      const { path, states, answer, ticks } = await end(time)
+      async function answerTicks(isDone: (count: number) => boolean) {
+        let count = 0
+        for (; !isDone(count); count++) {
+          await ticks(1)
+          answer()
+        }
+        return count
+      }
+      for (const count of [120, workingTicks]) {
+        await answerTicks(() => states.at(-1) === true)
+        await answerTicks(done => done === count)
+        path.send(frame)
+        await ticks(10)
+      }
+      expect([await answerTicks(() => states.at(-1) === true), states.length]).toEqual([expected, 5])
     }),
   )
 
