@@ -6,7 +6,7 @@ import { type Plan, startOf } from './climb'
 import { runMoves, slotsOf } from './cycles'
 import { type Choice, isEnum, sampleOf } from './parts'
 import { inputText } from './story'
-import { ancestorsOf, copiesAt, type Move, movesBetween, type Point, type Survey, tryMove } from './survey'
+import { ancestorsOf, copiesAt, type Move, movesBetween, type Point, pointAfter, type Survey, tryMove } from './survey'
 
 /** Returns a text that is equal for inputs that differ only in ids, free text and numbers. */
 export function variantOf({ inputs }: Survey, { operation, draw }: Move): string {
@@ -51,14 +51,21 @@ export function preparedPlans(survey: Survey, point: Point, move: Move): readonl
     const related = later.filter(each => valuesOf([each]).some(value => own.includes(value)))
     return (related.length < later.length ? [related, later] : [later]).map(before => {
       const moves = [...before, move]
-      return plansOf(
-        point,
-        moves,
-        slotsOf(moves, choice => isId(choice) && !known.includes(choice.value)),
+      const slots = slotsOf(moves, choice => isId(choice) && !known.includes(choice.value))
+      return plansOf(point, moves, slots).map(plan =>
+        plan.renewed.length === 0 ? withFirstLapDone(survey, plan) : plan,
       )
     })
   })
   return lists.sort(([a], [b]) => (a as Plan).moves.length - (b as Plan).moves.length)
+}
+
+/** A plan's preparation has already run at its start. If it cannot run twice, the plan starts after its last move. */
+function withFirstLapDone(survey: Survey, plan: Plan): Plan {
+  const canStart = (each: Plan): boolean => runMoves(survey, startOf(each), each.moves) !== undefined
+  if (canStart(plan)) return plan
+  const later = { ...plan, from: pointAfter(plan.from, plan.moves.at(-1) as Move) }
+  return canStart(later) ? later : plan
 }
 
 /** Returns the moves since the last series that `move` needs, or none if they take several replicas. */

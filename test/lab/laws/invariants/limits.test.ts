@@ -135,6 +135,16 @@ describe('plans', () => {
     expect(namesFor({ ...move(3, point), replica: 1 })).toEqual([])
   })
 
+  test('start after the move if its preparation cannot run twice', () => {
+    const close: Operation = { run: ({ status }, _, values) => values.status === 'seen' && status.set('') }
+    const startWith = (open: Operation) => {
+      const { survey, root, move } = surveyWith({ open, close })
+      const point = pointAfter(root, move())
+      return preparedPlans(survey, point, move(1, point))[0]![0]!.from.calls
+    }
+    expect([startWith(allowedIf(() => true)), startWith(allowedIf(({ status }) => status === ''))]).toEqual([1, 2])
+  })
+
   test('a cycle gets an unused value for a renewed part, and keeps the others', () => {
     const add: Operation<[string, number]> = {
       input: fc.tuple(fc.string(), fc.nat(30)),

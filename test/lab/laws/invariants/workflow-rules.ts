@@ -151,4 +151,23 @@ export const workflows: Record<string, KnownRule> = {
     ),
     needs: { payments: 'strong' },
   },
+  'a till takes 200 payments, each of which must be opened first': {
+    check: rule(
+      { payments: eventual(pnCounter()), status: eventual(lwwRegister('idle')) },
+      {
+        operations: {
+          open: { run: ({ status }, _, values) => values.status === 'idle' && status.set('open') },
+          pay: {
+            run({ payments, status }, _, values) {
+              must(values.status === 'open' && values.payments < 200)
+              status.set('idle')
+              payments.increment()
+            },
+          },
+        },
+        invariant: ({ payments }) => payments <= 200,
+      },
+    ),
+    needs: { payments: 'strong' },
+  },
 }
