@@ -179,6 +179,29 @@ test.each([
   expect(() => boundedCounter().read(jsonReader([[['a', ...row]]]))).toThrow(cause)
 })
 
+test('a bounded counter of many writers adds up their rights, and lists them by name', () => {
+  const names = Array.from({ length: 300 }, (_, i) => `w${1000 + i}`)
+  const type = boundedCounter(-7)
+  const rows = names.map((name, i) => [name, 1, 5, 2, i === 0 ? [['z', 1]] : i === 1 ? [['a', 3]] : []])
+  const { value, rights } = type.view(type.read(jsonReader([rows])))
+  expect(value).toBe(-7 + 3 * names.length)
+  expect(Object.keys(rights)).toEqual(['a', ...names.filter((_, i) => i !== 1), 'z'])
+})
+
+test('a bounded counter writes nothing for an increment by 0 or a transfer to its own writer', () => {
+  const type = boundedCounter()
+  const [version] = change(type, replica(type, 'a'), seats => seats.increment(2))
+  expect(change(type, version, seats => [seats.increment(0), seats.transfer('a', 1)])[0]).toBe(version)
+})
+
+test('the delta of a bounded counter has the rows of the writers that its quota came from, and no others', () => {
+  const type = boundedCounter()
+  const row = (id: string, granted: number, to: string) => [id, 1, granted, 0, [[to, 1]]]
+  const state = type.read(jsonReader([[row('a', 1, 'b'), row('b', 0, 'c'), row('c', 0, 'd'), row('e', 1, 'a')]]))
+  const older = { ids: state.ids.toSpliced(2, 1), values: state.values.toSpliced(2, 1) }
+  expect(type.since(state, older, undefined as never).ids).toEqual(['a', 'b', 'c'])
+})
+
 test('a register keeps its losing writes while offline clients may compete with them', () => {
   const state = [dotEntry(a, 1, 10, 'lost'), dotEntry(a, 2, 20, 'won')]
   const compacted = (keepsAfter: number) => {

@@ -261,6 +261,12 @@ describe.each(rules.slice(0, 2))('the order of a movable list, %s', onConflict =
     expect([letters(bob), letters(bob.undo())]).toEqual(['bac', 'bca'])
   })
 
+  test('keeps the later move of another writer when only a move is undone', () => {
+    const [ann, bob] = pair(type, [...'abc'])
+    bob.hear(ann.edit(edit => edit.move(0, 1))).edit(edit => edit.move(1, 2))
+    expect(letters(ann.hear(bob).undo())).toBe('bca')
+  })
+
   test('stays when an edit is undone after a move', () => {
     const [ann, bob] = pair(type, [...'abc'])
     bob.hear(ann.edit(edit => edit.at(0).set('A'))).edit(edit => edit.move(0, 2))
@@ -306,6 +312,17 @@ describe.each(rules.slice(0, 2))('the shape of a tree, %s', onConflict => {
         start,
       ])
     }
+  })
+
+  test('keeps the order of neighbours that return in separate steps', () => {
+    const [ann] = users()
+    ann
+      .edit(edit => edit.move(c, a))
+      .compact()
+      .edit(edit => edit.delete(d))
+      .undo()
+      .undo()
+    expect([shown(ann), shown(ann.undo(redo).undo(redo))]).toEqual([start, 'a(b(e) c)'])
   })
 
   test('goes back through several moves and a deletion of one node', () => {

@@ -63,6 +63,32 @@ describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
     for (const newer of versions) for (const older of versions) if (newer !== older) expectUpdates(newer, older)
   })
 
+  test('is brought up to date if the reader has received changes out of order', () => {
+    const [ann] = pair(type, of('ab'))
+    const start = ann.now
+    const deltas = ['abcd', 'Xabcd', 'Xabcdef', 'Xacdf', 'XYacdf'].map(letters => {
+      const made = reconcile(type, ann.now, of(letters))
+      ann.keep(made)
+      return made[1]
+    })
+    const partial = [[1], [2, 3], [0, 2, 4]].map(some => some.reduce((all, i) => merge(type, all, deltas[i]!), start))
+    for (const older of partial)
+      for (const newer of [...partial, ann.now]) if (newer !== older) expectUpdates(newer, older)
+  })
+
+  test('is brought up to date with edits of restored elements, and with their second deletion', () => {
+    const [ann, bob] = pair(type, of('abc'))
+    const versions = [
+      ann.set(of('a')).now,
+      ann.undo().now,
+      bob.hear(ann).set(of('aBc')).now,
+      bob.set(of('aB')).now,
+      bob.undo().now,
+      bob.set(of('a')).compact().now,
+    ]
+    for (const [i, newer] of versions.entries()) for (const older of versions.slice(0, i)) expectUpdates(newer, older)
+  })
+
   test('sends only the changes that a reader lacks', () => {
     const [ann, bob] = pair(type, of('é'))
     bob.hear(ann.set(of('éab')).set(of('éa')).undo())

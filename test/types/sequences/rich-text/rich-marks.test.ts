@@ -182,6 +182,36 @@ describe('undo', () => {
     ).toBe('ab[]cde[link=z]f[]')
   })
 
+  test.each<[string, first: Recipe, later: Recipe, string]>([
+    ['outside a later mark', link(0, 1, 'x'), bold(2, 7), 'YY[]'],
+    ['with a mark that was removed since', bold(0, 6), unbold(1, 7), 'YY[bold=true]'],
+    ['with its old link', link(0, 6, 'x'), link(1, 7, 'y'), 'YY[link=x]'],
+  ])('of a deletion copies text that a compaction has dropped %s', (_, first, later, expected) => {
+    // Only the inside of a deleted range is dropped.
+    const ann = annAfter(
+      first,
+      note => [note.insert(3, 'XZ'), note.insert(4, 'YY')],
+      note => note.delete(3, 4),
+    ).compact()
+    const bob = new User(Note, 'bob')
+      .hear(ann)
+      .edit(note => note.insert(0, '>'))
+      .edit(later)
+    expect(
+      line(
+        ann
+          .hear(bob)
+          .undo()
+          .view.spans.filter(({ text }) => text.includes('Y')),
+      ),
+    ).toBe(expected)
+  })
+
+  test('of clearing the text restores its marks', () => {
+    const ann = annAfter(bold(0, 2), comment(1, 6), note => note.clear())
+    expect(shown(ann.undo())).toBe('a[bold=true]b[bold=true comment=x]cdef[comment=x]')
+  })
+
   test('restores text whose marks grow as before', () => {
     const ann = annAfter(bold(0, 2), link(3, 5, 'x'), note => note.delete(0, 6))
       .compact()
