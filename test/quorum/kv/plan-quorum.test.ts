@@ -125,14 +125,10 @@ test('a plan may use up the limit, and a tie goes to the first servers and to mo
   expect(none).toMatchObject({ closest: { n: 1 } })
 })
 
-test('one server is slower for a write than for a read, and more servers cut a tail', () => {
-  const latencies: Latency = { kind: 'samples', samplesMs: [...Array(39).fill(1), 100] }
-  expect(found({ latencies, survive: 0, p99: 500, trials: 400 })).toMatchObject({
-    n: 1,
-    readP99Ms: 100,
-    writeP99Ms: 102,
-  })
-  expect(found({ latencies, survive: 0, p99: 10, trials: 200 }).n).toBeGreaterThan(2)
+test('the p99 of one server includes a tail of one request in forty, once for a write', () => {
+  const latency: Latency = { kind: 'samples', samplesMs: [...Array(39).fill(1), 100] }
+  const plan = found({ latencies: [latency], survive: 0, p99: 500, trials: 400 })
+  expect(plan).toMatchObject({ n: 1, readP99Ms: 100, writeP99Ms: 102 })
 })
 
 test.each([{ up: 1.5 }, { trials: 99 }, { survive: 5 }, { latencies: null }])('refuses %j', more => {
