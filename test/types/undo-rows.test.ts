@@ -117,6 +117,12 @@ describe.each(containers)('$name', ({ type, onConflict, add, at, remove, rows })
     expect([inverse(alone, type.bottom, alone.now.state), rows(alone)]).toEqual([0, []])
   })
 
+  test('undoing a creation before an edit arrives counts as a deletion', () => {
+    const [ann, bob] = users()
+    const byDefault = type.tag === 'orMap' ? [row('jam', 10, '')] : []
+    expect(rows(ann.undo().hear(bob.edit(rename)))).toEqual(onConflict === 'keep' ? jam : onConflict ? [] : byDefault)
+  })
+
   test('undoing an edit does not restore a row that another writer has deleted', () => {
     const [ann, bob] = users()
     ann.hear(bob.edit(rename)).edit(remove)

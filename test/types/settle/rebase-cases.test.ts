@@ -242,7 +242,7 @@ describe('rows of a map', () => {
 })
 
 describe('nodes of a tree', () => {
-  const type = tree(addWinsSet())
+  const type: AnyCrdt = tree(addWinsSet())
   const [a, b, c, fresh] = ['1@x', '2@x', '3@x', '1@ann'] as const
   const start = [
     bob([
@@ -317,7 +317,7 @@ describe('nodes of a tree', () => {
   })
 
   test('an edit of a rejected item in a node is rejected, or left out if the rebase is forced', () => {
-    const type = tree(list(pnCounter()))
+    const type: AnyCrdt = tree(list(pnCounter()))
     const steps: (Recipe | Step)[] = [
       create(null),
       rejected((nodes => nodes.at(fresh).push()) as Recipe),
@@ -429,6 +429,11 @@ describe('texts and lists', () => {
       [],
     ],
   ])('%s', check)
+
+  test('a forced rebase keeps an edit of a rejected item out of the list, and the rest of the change in it', () => {
+    const steps = [rejected([1]), both(count(0, 10), push, count(1, 5))]
+    expect(outcome(Counts, steps, { isForced: true })).toEqual([5])
+  })
 
   test('text keeps its position among rejected words that leave no tombstones', () => {
     const words = ['abcd', rejected('abcdUV'), rejected('aXYbcdUV'), rejected('aXYbcZWdUV')]
@@ -572,5 +577,6 @@ describe('dot stores', () => {
 
   test('a custom rebase can reject a change', () => {
     expect(outcome({ ...Register, rebase: () => undefined }, [rejected([1]), [2]])).toBeUndefined()
+    expect(outcome({ ...pnCounter(), rebase: () => undefined }, [rejected(1), 2])).toBeUndefined()
   })
 })

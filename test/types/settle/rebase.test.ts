@@ -248,6 +248,7 @@ describe('shortcuts of a rebase', () => {
   const [Tags, Settings] = [addWinsSet(), lwwMap()]
   const count: Recipe = edit => edit.at(0).increment()
   const reset: Recipe = edit => edit.reset()
+  const append: Recipe = edit => edit.at(0).insert(1, '!')
 
   test.each<[string, AnyCrdt, unknown[], string]>([
     ['adding another element', Tags, [[], [1], [1, 2]], 'onlyAdds rebasesAlone hasSameKeys'],
@@ -259,6 +260,9 @@ describe('shortcuts of a rebase', () => {
     ['resetting', resettableCounter(), [0, 1, reset], 'hasTotals'],
     ['counting in a map', Counts, [{ k: 1 }, { k: 2 }, { k: 3 }], 'onlyAdds hasTotals'],
     ['counting in a list', list(pnCounter()), [[1], count, count], 'hasTotals'],
+    ['typing in a list', list(text()), [['a'], append, append], ''],
+    ['restoring an item', list(pnCounter()), [[1], [], undo], 'hasTotals'],
+    ['restoring text', text(), ['ab', 'a', undo], ''],
     ['typing', text(), ['a', 'ab', 'abc'], 'onlyAdds'],
     ['typing the first word', text(), ['', '', 'a'], 'onlyAdds rebasesAlone'],
     ['deleting text', text(), ['a', 'ab', 'b'], ''],

@@ -127,7 +127,7 @@ test('named data of a container is read only by the same container, also with da
 
 test('records of another version nest up to a limit, which siblings do not count towards', () => {
   const nested = (depth: number): AnyCrdt =>
-    struct(depth === 1 ? { a: count } : { a: nested(depth - 1), b: struct({}) })
+    depth === 1 ? struct({ a: count }) : struct({ a: nested(depth - 1), b: struct({}) })
   const read = (depth: number) => translated(nested(depth), {}, struct({}))
   expect(() => read(recordDepthMax)).not.toThrow()
   expect(() => read(recordDepthMax + 1)).toThrow(errorNaming('limit', `${recordDepthMax}`))
