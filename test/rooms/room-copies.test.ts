@@ -123,7 +123,10 @@ test.each([true, false])(
     const second = server.open('a')
     const opening = tracked(second)
     await pass(1500)
-    expect([opening.state, take.mock.calls.filter(([{ kind }]) => kind === 'poll').length]).toEqual(['pending', 2])
+    expect([
+      opening.state,
+      (take.mock.calls as [{ kind: string }][]).filter(([{ kind }]) => kind === 'poll').length,
+    ]).toEqual(['pending', 2])
     if (isAnswered) {
       send.mockRestore()
       for (const frame of late) connection.send(frame)

@@ -146,7 +146,7 @@ export default class SweepRunner extends TestRunner {
   }
 
   onAfterRetryTask({ result }: RunnerTestCase): void {
-    if (result === undefined || result.pending) return
+    if (result === undefined || result.state === 'skip') return
     const hasPassed = !hasFailed && result.state === 'pass'
     const next = this.#trials.next({ hasPassed, reached: [...reached], ms: this.#ms, checks })
     if (!next.done) this.#trial = next.value

@@ -108,7 +108,7 @@ test(
   'a waiting tab takes over with the last changes of a closing page, and then keeps the lock',
   inVirtualTime(async ({ pass }) => {
     const { storage, holder, whenFree, wait } = await waiting()
-    holder.closeNow([{ key: 'a', value }])
+    holder.closeNow!([{ key: 'a', value }])
     await pass(0)
     expect([...whenFree.mock.calls[0]![0].records]).toEqual([['a', value]])
     wait.cancel()

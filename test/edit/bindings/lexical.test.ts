@@ -190,7 +190,7 @@ test('selected images are selected again by undo, and stay selected through a ch
     )
   edit(() => {
     const selection = lexical.$createNodeSelection()
-    const images = lexical.$getRoot().getLastChildOrThrow<lexical.ElementNode>().getChildrenKeys()
+    const images = (lexical.$getRoot().getLastChildOrThrow() as lexical.ElementNode).getChildrenKeys()
     for (const i of [2, 1]) selection.add(images[i]!)
     lexical.$setSelection(selection)
   })

@@ -57,7 +57,7 @@ describe('the waiting calls of a server', () => {
   function server(deadlines: readonly (number | undefined)[], rights: Partial<CallerRights> | null = {}, more = {}) {
     const moment = { wallMs: 0, monotonicMs: 0 }
     const { actions } = actionsPart({ fields: [] } as never, {} as never).initial!
-    const context = stepContext({ actions }, { moment, voting: {} }) as ActionsContext
+    const context = stepContext({ actions }, { moment, voting: {} }) as never as ActionsContext
     const settings = {
       rightsOf: () => (rights ? { owner: 'ann', actions: true, isTrusted: false, ...rights } : undefined),
       replicated: { limits: { storeBytesMax: 1e6 } },

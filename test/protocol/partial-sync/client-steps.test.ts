@@ -12,7 +12,7 @@ import { type Filter, filterOf } from '../../../src/protocol/selection/filter'
 import type { Entry } from '../../../src/protocol/state/entry'
 import { paged } from '../../../src/protocol/state/pages'
 import type { PatchEnd } from '../../../src/protocol/wire/row-messages'
-import { cells, client, endOf, none, of, type Rows, rowsIn, server, type, writer } from './rows-step'
+import { cells, client, endOf, none, of, type Rows, rowsIn, server, stateOf, type, writer } from './rows-step'
 
 type Client = ReturnType<typeof client>
 const cacheOf = (rows: Rows, position: number, ...filters: Filter[]): Offered => ({
@@ -378,7 +378,7 @@ describe('a filter', () => {
   test('of another tab is saved as in use, and stays here when that tab drops it', () => {
     const step = lasting()
     const report = (...ids: string[]) => {
-      const before = { ...step.context }
+      const before = stateOf(step.context)
       Object.assign(step.context, { tabs: { filters: new Map([['tab', new Set(ids)]]) } })
       shareFilters(step.context, step.settings, before)
       return saved(step)
@@ -402,7 +402,7 @@ describe('a filter', () => {
       const step = lasting({ keepMs }, true)
       const meet = () => Object.assign(step.context, { tabs: { siblings: new Map([['tab', { isHolder: true }]]) } })
       const reports = (act: () => unknown) => {
-        const before = { ...step.context }
+        const before = stateOf(step.context)
         act()
         step.take()
         shareFilters(step.context, step.settings, before)

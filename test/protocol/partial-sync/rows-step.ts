@@ -104,6 +104,9 @@ function rowsStep(id: 'server' | 'client', more: Partial<RowsSettings>) {
   }
 }
 
+/** Returns the state of a node at this point of a step. */
+export const stateOf = <Context extends object>(context: Context) => ({ ...context, aheadMs: 0 })
+
 export const connection = (peer: string, more: Partial<Contact['event']> = {}): Contact['event'] => ({
   ...{ kind: 'connected', peer, hasOutbox: true, level: 6 },
   ...more,
@@ -126,7 +129,7 @@ export interface Following {
   readonly round?: number
   readonly filters?: readonly WindowQuery[]
   readonly resume?: Partial<Resume>
-  readonly event?: Partial<Contact['event']>
+  readonly event?: Partial<Contact['event']> | undefined
   /** The hashes of the rows that it has. */
   readonly hashes?: readonly number[]
 }
@@ -143,13 +146,13 @@ export interface Sent extends Partial<Omit<Resume, 'kind'>> {
 export function server() {
   const step = rowsStep('server', {})
   const { context, settings } = step
-  let earlier = { ...context }
+  let earlier = stateOf(context)
   const keysIn = (bytes: Uint8Array) => Object.keys(rowsIn((decode(type, bytes) as Delta<AnyCrdt>).state)).sort()
   /** Ends the step, and returns its messages. Its other effects stay until the next call of `take`. */
   const flush = (): Sent[] => {
     sendPatches(context, settings, earlier)
     Object.assign(context, { hasNewDemand: false, hasFinishedWork: false })
-    earlier = { ...context }
+    earlier = stateOf(context)
     return step.take().flatMap((effect): Sent[] => {
       if (effect.kind !== 'send' || effect.message.to !== 'rows') {
         context.effects.push(effect)

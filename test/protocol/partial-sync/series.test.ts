@@ -8,7 +8,7 @@ import { canResume, longBytes, seriesMs } from '../../../src/protocol/partial-sy
 import { type Patch, setCache, setRows } from '../../../src/protocol/partial-sync/state'
 import type { PatchPart } from '../../../src/protocol/wire/row-messages'
 import { dots, first } from '../outbox/open-step'
-import { cells, client, type Following, keysOf, kindsOf, noise, none, of, server, type } from './rows-step'
+import { cells, client, type Following, keysOf, kindsOf, noise, none, of, server, stateOf, type } from './rows-step'
 
 type Server = ReturnType<typeof server>
 const long = noise.subarray(0, longBytes)
@@ -211,9 +211,9 @@ describe('a client', () => {
     step.receive('server', { kind: 'series', of, round: 1, id: 7, count: 0 })
     for (const from of ['server', 'other', 'server']) countPart(context, from, part(1))
     setRows(context, { patches })
-    trackProgress(context, of, { ...context })
+    trackProgress(context, of, stateOf(context))
     expect(resumesFor(context, 'server', 2)).toEqual([])
-    const before = { ...context }
+    const before = stateOf(context)
     inLastStep?.(step)
     step.sync(1, false)
     setRows(context, { patches: [] })
@@ -243,7 +243,7 @@ describe('a client', () => {
     const step = paused()
     step.take()
     step.sync(1)
-    trackProgress(step.context, of, { ...step.context })
+    trackProgress(step.context, of, stateOf(step.context))
     expect([step.take(), resumes(step).length]).toEqual([[], 1])
   })
 
@@ -261,7 +261,7 @@ describe('a client', () => {
   ])('starts over if %s', (_, meanwhile) => {
     const step = paused()
     meanwhile(step)
-    trackProgress(step.context, of, { ...step.context })
+    trackProgress(step.context, of, stateOf(step.context))
     expect(resumes(step)).toEqual([])
   })
 

@@ -177,7 +177,7 @@ describe('connections', () => {
     const follow = vi.fn()
     peers.access = { follow, rowsOf() {} } as never
     meet('hub', {}, peer)
-    peers.permitted({ ...peer, received: { ...everything, write: false } })
+    peers.permitted({ ...peer, received: { ...everything, write: [] } })
     peers.permitted({ ...peer, received: { ...everything, read: ['notes'], write: ['notes'] } })
     peers.pressed('hub', true)
     const hidden = expect.arrayContaining(['likes'])

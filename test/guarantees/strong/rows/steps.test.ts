@@ -312,7 +312,7 @@ describe('a member', () => {
   test('keeps a reservation beyond its time while its rows travel', () => {
     const a = reserved()
     a.wait(999)
-    const [[timer, { detail }]] = [...a.timers] as [[string, { detail: unknown }]]
+    const [timer, { detail }] = [...a.timers][0]!
     const check = (more?: object) => a.deliver({ kind: 'timer', timer, detail, monotonicMs: a.nowMs() + 1, ...more })
     expect(check({ traffic })).not.toContain('data > cy')
     expect(check()).toContain('data > cy')

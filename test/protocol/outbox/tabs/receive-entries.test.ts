@@ -27,7 +27,7 @@ function tab(isFromEdge = false, name = 'bob') {
     setDisk(context, of, { isDirty: false, isLedgerDirty: false })
     const bytes = withBlobs(to => to.head.list([encodeEntries(type, entries)], to.blob))
     const fields = { of, isRestart: true, isJoined: false, version: none, missing: none, standing: none, bytes }
-    receiveEntries({ context, settings, from: 'peer', of }, { kind: 'submit', ...fields, ...more })
+    receiveEntries({ context, settings, from: 'peer', of }, { kind: 'submit', ...fields, ...more } as Submit)
     const { receiving, received } = contactOf(context, 'peer')[of]
     const needs = 'needs' in receiving ? receiving.needs : undefined
     return { state: receiving.state, needs, received, held: step.follower().outbox.dots }

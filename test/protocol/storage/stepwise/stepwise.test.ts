@@ -190,7 +190,7 @@ describe.each<[string, AnyCrdt, (field: ReturnType<AnyCrdt['view']>, key: string
         change(type, replica(type, writer), edit => {
           for (let at = 0; at < 40; at++) set(edit.field, `${writer}${at}`, `${writer.repeat(40)}${at}`)
         })[0],
-    ) as [Delta<AnyCrdt>, Delta<AnyCrdt>]
+    ) as never as [Delta<AnyCrdt>, Delta<AnyCrdt>]
     const bytes = encodeQuickly(type, a)
     const all = [decodeInSteps(type, bytes), encodeInSteps(type, a), mergeInSteps(type, a, b, {})]
     for (const steps of all) {
