@@ -67,7 +67,7 @@ test.each<[Lattice<never>, value: unknown, covered: unknown, other: unknown, joi
   [productLattice(maxLattice, minLattice), [2, 2], [null, 2], [1, 1], [2, 1]],
   [recordLattice(unionLattice()), { b: [1], c: [1] }, { b: [1] }, { a: [], b: [2] }, { a: [], b: [1, 2], c: [1] }],
 ] as never)('the lattice $name returns its first value itself unless the second adds to it', (lattice, ...values) => {
-  const [value, covered, other, joined] = values as never[]
+  const [value, covered, other, joined] = values as never as never[]
   expect(lattice.join(value!, covered!)).toBe(value)
   expect(JSON.stringify(lattice.join(value!, other!))).toBe(JSON.stringify(joined))
 })
