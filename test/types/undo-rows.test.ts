@@ -146,15 +146,12 @@ describe.each(containers)('$name', ({ type, onConflict, add, at, remove, rows })
     expect(rows(ann.edit(remove).hear(bob.edit(rename)).undo())).toEqual(jam)
   })
 
-  test.runIf(onConflict && type.tag !== 'tree')(
-    'a row that two writers have deleted is hidden again by the redo of either',
-    () => {
-      const [ann, bob] = bothDeleted()
-      expect(rows(ann.undo())).toEqual([])
-      expect(rows(ann.hear(bob.undo()))).toEqual(tea)
-      expect(rows(ann.undo(redo))).toEqual([])
-    },
-  )
+  test.runIf(onConflict)('a row that two writers have deleted is hidden again by the redo of either', () => {
+    const [ann, bob] = bothDeleted()
+    expect(rows(ann.undo())).toEqual([])
+    expect(rows(ann.hear(bob.undo()))).toEqual(tea)
+    expect(rows(ann.undo(redo))).toEqual([])
+  })
 })
 
 describe('a key of a map', () => {
