@@ -153,7 +153,9 @@ describe('the panel', () => {
     'updates the age of a bounded field only while it is visible',
     inVirtualTime(async ({ pass, pending }) => {
       await preload()
-      const store = await open({ rate: bounded(lwwRegister(1), { staleness: '5s' }) })
+      // Its own timers are long, so no poll causes a drawing.
+      const alone = { replica: 'a', members: ['a'] }
+      const store = await open({ rate: bounded(lwwRegister(1), { staleness: '1h' }) }, alone)
       onTestFinished(() => store.close())
       const { click } = inspected(store, { open: false })
       const timers: number[] = []
