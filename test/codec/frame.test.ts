@@ -15,6 +15,7 @@ import {
   struct,
   view,
 } from '../../src/index'
+import { slow } from '../support/depth'
 import {
   decodeFault,
   expectRefused,
@@ -63,7 +64,7 @@ describe('the frame', () => {
     expect(() => decode(Tags, value as Uint8Array)).toThrow(DecodeError),
   )
 
-  test('refuses more bytes than sizeMax before it looks at them', () => {
+  test('refuses more bytes than sizeMax before it looks at them', slow, () => {
     expectRefused(Tags, bytes, 'limit', { sizeMax: bytes.length - 1 })
     expect(decodeFault(Tags, bytes, { sizeMax: bytes.length })).toBeUndefined()
     expectRefused(Tags, new Uint8Array(64 * 1024 * 1024 + 1), 'limit')

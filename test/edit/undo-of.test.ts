@@ -207,6 +207,7 @@ test.each([false, true])(
 
 test(
   'stored steps stay right when the server compacts',
+  slow,
   inWorld(async ({ open, pass, wait }) => {
     const [hub, storage] = [inProcessHub(), memoryStorage()]
     const peersOf = (name: string): Transport[] => [

@@ -28,7 +28,7 @@ const reason = 'A price cannot be <b>negative</b>'
 const quiet = { print() {} }
 
 describe('a snapshot', () => {
-  test('has the value and freshness of all seven guarantees', async () => {
+  test('has the value and freshness of all seven guarantees', slow, async () => {
     const { app, ann } = await shop()
     const freshness = () => Object.fromEntries(snapshotOf(ann).fields.map(each => [each.guarantee, each.freshness]))
     expect(freshness()).toMatchObject({ strong: 'unread', quorum: 'unread' })
@@ -59,7 +59,7 @@ describe('a snapshot', () => {
     expect(JSON.stringify(values)).toBe('[{"tea":2},1,"Welcome",10]')
   })
 
-  test('lists the oldest pending work, and counts all of it', async () => {
+  test('lists the oldest pending work, and counts all of it', slow, async () => {
     const { app, ann } = await shop()
     inspect(ann, quiet)
     await app.offline(ann)

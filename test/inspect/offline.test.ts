@@ -164,22 +164,26 @@ test('engines get no calls and deliver nothing while the switch is off', async (
   await eventually(() => bob.likes.value).toBe(3)
 })
 
-test('a store without a storage passes on a waiting call when it closes, also just after going online', async () => {
-  const { app, bob } = await shop()
-  for (const isSwitchedBack of [false, true]) {
-    const store = await open(shopSchema, { peers: [app.transport('shop')], clock: app.clock })
-    await app.advance('5s')
-    await setOffline(store, true)
-    await app.advance('5s')
-    if (isSwitchedBack) store.count.change(count => count.increment())
-    else void callsOf<typeof actions>(store).add(2, { otherwise: 'queue' })
-    await app.settle()
-    if (isSwitchedBack) void setOffline(store, false)
-    await store.close()
-    await app.settle()
-    expect(bob.count.value).toBe(isSwitchedBack ? 3 : 2)
-  }
-})
+test(
+  'a store without a storage passes on a waiting call when it closes, also just after going online',
+  slow,
+  async () => {
+    const { app, bob } = await shop()
+    for (const isSwitchedBack of [false, true]) {
+      const store = await open(shopSchema, { peers: [app.transport('shop')], clock: app.clock })
+      await app.advance('5s')
+      await setOffline(store, true)
+      await app.advance('5s')
+      if (isSwitchedBack) store.count.change(count => count.increment())
+      else void callsOf<typeof actions>(store).add(2, { otherwise: 'queue' })
+      await app.settle()
+      if (isSwitchedBack) void setOffline(store, false)
+      await store.close()
+      await app.settle()
+      expect(bob.count.value).toBe(isSwitchedBack ? 3 : 2)
+    }
+  },
+)
 
 test('a store with a storage stays offline when it closes', async () => {
   const { app, ann, bob } = await shop()

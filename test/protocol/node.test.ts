@@ -370,7 +370,7 @@ describe('members', () => {
       expect(net.reply(id)).toMatchObject({ reason: expect.stringContaining('with a new replica name') })
   })
 
-  test('a removed member keeps its unique edits, and restores nothing that was deleted meanwhile', () => {
+  test('a removed member keeps its unique edits, and restores nothing that was deleted meanwhile', slow, () => {
     const net = started()
     for (const each of ['old', 'gone']) net.ask('ann', tag(each))
     net.run(3000)

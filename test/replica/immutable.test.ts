@@ -85,10 +85,10 @@ const methods: readonly ((bytes: Uint8Array) => unknown)[] = [
 ]
 const writes: typeof methods = [bytes => Reflect.set(bytes, 0, 9), bytes => new DataView(bytes.buffer).setUint8(1, 9)]
 
-describe.each(holders)('bytes in %s', (_, type, content, path) => {
+describe.each(holders)('bytes in %s', slow, (_, type, content, path) => {
   const written = () => reconcile(type, replica(type, 'ann'), content)[0]
 
-  test('can be edited in a draft, which peers see and the old version does not', slow, () => {
+  test('can be edited in a draft, which peers see and the old version does not', () => {
     const before = written()
     const shown = textOf(view(type, before))
     for (const edit of [...methods, ...writes]) {

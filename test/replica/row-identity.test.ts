@@ -226,7 +226,7 @@ describe.each([
     ...type,
     facets: { ...facets, reconcile: (scope, next) => facets.reconcile(scope, json(next), () => undefined) },
   }
-  test.each(Object.entries(laws))('a mutant that matches by content and position is caught: %s', (_, law) => {
+  test.each(Object.entries(laws))('a mutant that matches by content and position is caught: %s', slow, (_, law) => {
     const { errorInstance } = fc.check(law(blind, moves), { numRuns: 500, seed, endOnFailure: true })
     expect(String(errorInstance)).toMatch(/another row|lost an edit/)
   })

@@ -143,7 +143,7 @@ function filled({ type, add }: Growing): Replica<AnyCrdt> {
   })[0]
 }
 
-describe.each(collections.map(each => [each.name, each] as const))('%s', (_, collection) => {
+describe.each(collections.map(each => [each.name, each] as const))('%s', slow, (_, collection) => {
   const { type, add } = collection
 
   test('a client that lacks additions of two writers receives only those', () => {

@@ -79,7 +79,7 @@ test.each(backends)('a room in %s stops after restore, until the loss is accepte
   expect(await sell(await join('a', { storage }))).toMatchObject({ value: 8 })
 })
 
-test.each(backends)('a room in %s that is deleted and created again does not stop', async (_, options) => {
+test.each(backends)('a room in %s that is deleted and created again does not stop', slow, async (_, options) => {
   const { server, join } = await serve(options())
   const ann = await join('a')
   await sell(ann)

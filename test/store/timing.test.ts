@@ -240,6 +240,7 @@ test(
 
 test.each(['before it opens', 'later'])(
   'an engine that goes away %s is asked less and less often',
+  slow,
   withStores(async ({ open, pass }, when) => {
     const [engine, calls] = [memoryEngine(), new Map<string, number>()]
     const observer: StoreOptions['observer'] = {

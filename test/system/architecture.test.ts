@@ -1,9 +1,9 @@
 // Checks src/ against test/system/architecture-table.ts, and checks that each rule rejects a bad source.
+// @module-tag slow
 
 import { dirname } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { cycles, formProblems, importProblems, rowOf, type Table } from '../support/architecture'
-import { slow } from '../support/depth'
 import { questionsWithEffects } from '../support/questions'
 import { source, sources } from '../support/source'
 import { entries, folders } from './architecture-table'
@@ -17,7 +17,7 @@ describe('src/', () => {
     expect(files.flatMap(file => importProblems(file, table))).toEqual([])
   })
 
-  test('files are kebab-case, short, without default exports, classes, enums and barrels', slow, () => {
+  test('files are kebab-case, short, without default exports, classes, enums and barrels', () => {
     expect(files.flatMap(file => formProblems(file, table))).toEqual([])
   })
 
@@ -26,11 +26,11 @@ describe('src/', () => {
     expect(inProtocol.map(({ path }) => dirname(path)).filter(folder => !(folder in folders))).toEqual([])
   })
 
-  test('a function that is named like a question has no effect', slow, () => {
+  test('a function that is named like a question has no effect', () => {
     expect(questionsWithEffects(files.filter(({ path }) => /^(protocol|guarantees)\//.test(path)))).toEqual([])
   })
 
-  test('there are no cycles', slow, () => {
+  test('there are no cycles', () => {
     expect(cycles(files, table)).toEqual([])
   })
 })

@@ -1,14 +1,14 @@
 // The shortcuts for long lists and many writers give the results of the plain computations.
+// @module-tag slow
 
 import { boundedCounter, branch, change, type Delta, list, merge, presence, replica, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { rightsOf } from '../../src/types/bounded-counter'
 import { joinDotFuns } from '../../src/types/dot-fun'
 import { showsSame } from '../../src/types/shows-same'
-import { slow } from '../support/depth'
 import { seeded } from './sequences/shuffled'
 
-test('two versions of a long list show the same exactly if their values are equal', slow, () => {
+test('two versions of a long list show the same exactly if their values are equal', () => {
   const Bits = list<number>()
   const random = seeded(1)
   let [version] = change(Bits, replica(Bits, 'a'), bits => bits.push(...Array.from({ length: 2500 }, (_, i) => i >> 9)))
@@ -28,7 +28,7 @@ test('two versions of a long list show the same exactly if their values are equa
   expect(answers.size).toBe(2)
 })
 
-test('presence joins deltas in any order like any other dot store', slow, () => {
+test('presence joins deltas in any order like any other dot store', () => {
   const Slots = presence<number>()
   const Plain = { ...Slots, join: joinDotFuns }
   const random = seeded(1)

@@ -20,6 +20,7 @@ import {
 import { plainOf } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { newRestored } from '../../src/types/record-fields'
+import { slow } from '../support/depth'
 import { inScope } from './support'
 import { pair, User } from './users'
 
@@ -90,13 +91,17 @@ describe.each(containers)('$name', ({ type, onConflict, add, at, remove, rows })
     return [new User(type, 'al').hear(creator).edit(remove).hear(bob.edit(remove)), bob]
   }
 
-  test.each([false, true])('a creation, an edit and a deletion are undone and redone (compacting: %s)', compacts => {
-    const ann = users()[0].edit(rename).edit(remove)
-    const shown = [undo, undo, undo, redo, redo, redo, undo].map(verb =>
-      rows((compacts ? ann.compact() : ann).undo(verb)),
-    )
-    expect(shown).toEqual([jam, tea, [], tea, jam, [], jam])
-  })
+  test.each([false, true])(
+    'a creation, an edit and a deletion are undone and redone (compacting: %s)',
+    slow,
+    compacts => {
+      const ann = users()[0].edit(rename).edit(remove)
+      const shown = [undo, undo, undo, redo, redo, redo, undo].map(verb =>
+        rows((compacts ? ann.compact() : ann).undo(verb)),
+      )
+      expect(shown).toEqual([jam, tea, [], tea, jam, [], jam])
+    },
+  )
 
   test.each([false, true])('an edit and a deletion in one step are undone together (compacting: %s)', compacts => {
     const ann = users()[0].edit(edit => [rename(edit), remove(edit)])
@@ -305,7 +310,7 @@ describe.each(rules.slice(0, 2))('the shape of a tree, %s', onConflict => {
     ['moving and deleting a node', edit => [edit.move(c, a), edit.delete(c)]],
     ['reversing a branch', edit => [edit.move(e, null), edit.move(b, e), edit.move(a, b)]],
     ['reversing the roots', edit => [edit.move(c, null, 0), edit.move(d, null, 0)]],
-  ])('returns after %s', (_, recipe) => {
+  ])('returns after %s', slow, (_, recipe) => {
     for (const compacts of [false, true]) {
       const ann = users()[0].edit(recipe)
       const edited = shown(ann)

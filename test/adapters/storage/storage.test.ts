@@ -122,11 +122,11 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
   })
 })
 
-describe('one holder at a time', () => {
+describe('one holder at a time', slow, () => {
   const held = (storage: Storage) =>
     expect(storage.open()).rejects.toMatchObject({ name: 'StorageError', code: 'locked' })
 
-  test.each(Object.keys(kinds).filter(kind => kind !== 'abstract-level'))('%s', slow, async kind => {
+  test.each(Object.keys(kinds).filter(kind => kind !== 'abstract-level'))('%s', async kind => {
     const { storage, again = () => storage } = kinds[kind]!()
     const first = await sessionOf(storage)
     await held(again())

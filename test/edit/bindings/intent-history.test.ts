@@ -63,7 +63,7 @@ describe('undo', () => {
   })
 })
 
-describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', editor => {
+describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', slow, editor => {
   const cases: [string, string, Edit, string][] = [
     ['a line', lines, e => e.enter('milk', 4), 'one / milk / 5 / end'],
     ['a row', table, e => e.addRow('30'), '10 | 20 / 5 | / 30 | 40 / end'],
@@ -71,7 +71,6 @@ describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', editor => {
   ]
   test.each(cases.slice(0, editor === 'quill' ? 1 : 3))(
     'keeps %s that another user has typed in',
-    slow,
     async (_, html, add, result) => {
       for (const isConcurrent of [false, true]) {
         const { ann, fill, exchange } = await users(html, editor)

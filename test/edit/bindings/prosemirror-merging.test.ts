@@ -1,8 +1,8 @@
 // @vitest-environment dom
+// @module-tag slow
 
 import type { ChainedCommands, Editor } from '@tiptap/core'
 import { describe, expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { client, exchange, startOf } from './prosemirror-support'
 
 /** A command with the caret behind a text. */
@@ -40,11 +40,11 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     ['code', ['t', c => c.setCodeBlock()], '<p>one</p><pre><code>twXo</code></pre>'],
     ['a list', ['t', c => c.toggleBulletList()], '<p>one</p><ul><li><p>twXo</p></li></ul>'],
     ['edits around it', ['t', c => c.insertContentAt(9, ')').insertContentAt(6, '(')], '<p>one</p><p>(twXo)</p>'],
-  ])('typing stays in place under %s', slow, async (_, edit, expected) => {
+  ])('typing stays in place under %s', async (_, edit, expected) => {
     expect(html(await merged('<p>one</p><p>two</p>', edit, type('tw', 'X')))).toBe(expected)
   })
 
-  test('a repeated character goes where it was typed', slow, async () => {
+  test('a repeated character goes where it was typed', async () => {
     expect(html(await merged('baaa', type('b', 'a'), type('baa', 'X')))).toBe('<p>baaaXa</p>')
   })
 
@@ -55,7 +55,7 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     )
   })
 
-  test('text of a deleted paragraph shows before the image that follows', slow, async () => {
+  test('text of a deleted paragraph shows before the image that follows', async () => {
     const editor = await merged('<p>ab</p><img src="/i">', ['a', c => c.deleteNode('paragraph')], type('a', 'X'))
     expect(html(editor)).toBe('<p>X</p><img src="/i">')
   })
@@ -71,11 +71,11 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     ['a', 'deleteRow', 'a', 'addColumnAfter', '_ _ _ _ / d _ e f'],
     ['a', 'addRowAfter', 'b', 'deleteColumn', 'a _ c / _ _ _ / d _ f'],
     ['a', 'splitBlock', 'a', 'splitBlock', 'a b c / d e f'],
-  ] as const)('table: in %s %s, in %s %s', slow, async (x, one, y, two, expected) => {
+  ] as const)('table: in %s %s, in %s %s', async (x, one, y, two, expected) => {
     expect(grid(await merged(table, [x, c => c[one]()], [y, c => c[two]()]))).toBe(expected)
   })
 
-  test('a new row keeps its columns, and its missing cell can be filled', slow, async () => {
+  test('a new row keeps its columns, and its missing cell can be filled', async () => {
     const row: Edit = ['c', c => c.addRowAfter().command(({ tr }) => !!tr.insertText('X', 25))]
     const editor = await merged(table, row, ['a', c => c.addColumnAfter()])
     expect(grid(editor)).toBe('a _ b c / _ _ X _ / d _ e f')

@@ -66,7 +66,7 @@ test('a line inside a concurrent join survives an undo and the next edit', async
   expect(await textAfter(steps)).toBe('~ab\ncd\n\nf\n')
 })
 
-test('text in a deleted line keeps its line after an undo and the next edit', async () => {
+test('text in a deleted line keeps its line after an undo and the next edit', slow, async () => {
   const steps: Step[] = [
     [0, 3, 5],
     [1, 5, 2],

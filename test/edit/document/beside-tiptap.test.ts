@@ -1,4 +1,5 @@
 // @vitest-environment dom
+// @module-tag slow
 
 import { changeBlocks } from 'meldkit/document'
 import { getHtml, setHtml } from 'meldkit/document/html'
@@ -6,7 +7,6 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { getProseMirror } from 'meldkit/document/prosemirror'
 import { editing } from 'meldkit/edit'
 import { describe, expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { client, exchange, startOf } from '../bindings/prosemirror-support'
 import { extensions, formats, pageOf, schema } from './support'
 
@@ -23,7 +23,7 @@ async function serverAndEditor(markdown: string) {
 const plan = (intro: string, items: string, rows: string) =>
   `${intro}\n\n${items}\n\n| Day | Km |\n| --- | --- |\n${rows}\n\nEnd\n`
 
-describe.each(formats)('$name', slow, ({ get, set }) => {
+describe.each(formats)('$name', ({ get, set }) => {
   test.each([false, true])('typing stays in place (arrived before the write: %s)', async hasArrived => {
     const { page, editor, typeAfter, sync } = await serverAndEditor(
       plan('We go on Monday', '- milk\n- eggs', '| Mon | 40 |\n| Tue | 50 |'),
@@ -47,7 +47,7 @@ describe.each(formats)('$name', slow, ({ get, set }) => {
   })
 })
 
-test('an item inserted by a script continues the list that a user edits', slow, async () => {
+test('an item inserted by a script continues the list that a user edits', async () => {
   const { page, editor, typeAfter, sync } = await serverAndEditor('- milk\n- eggs\n\nEnd')
   typeAfter('milk', '!')
   changeBlocks(page, edit =>
@@ -60,7 +60,7 @@ test('an item inserted by a script continues the list that a user edits', slow, 
   expect(editor.getHTML()).toBe('<ul><li><p>milk!</p></li><li><p>tea</p></li><li><p>eggs</p></li></ul><p>End</p>')
 })
 
-test("Tiptap and the server read each other's HTML", slow, async () => {
+test("Tiptap and the server read each other's HTML", async () => {
   const markdown = plan('## A [b](/c)\n\n```ts\nd\n```\n\n![e](/f)', '- [x] g\n  - h', '| 1 | 2 |')
   const { page, editor } = await serverAndEditor(markdown)
   expect(setHtml(page, editor.getHTML()).operation).toBeUndefined()

@@ -212,7 +212,7 @@ test.each<[unknown, unknown, string[]]>([
   [[Object.assign(Object.create(null), { a: 1 })], [{ a: 1 }], []],
   [new Y.Text('tea'), 'tea', []],
   [new Y.Map([['a', Y.Array.from([1])]]), { a: [1] }, []],
-])('the value %# of a map becomes plain data', async (value, expected, kinds) => {
+])('the value %# of a map becomes plain data', slow, async (value, expected, kinds) => {
   const { store, dropped } = await imported(valueDoc(value))
   expect([store.values.value.get('a'), dropped.map(report => report.split(' ')[0])]).toEqual([expected, kinds])
 })

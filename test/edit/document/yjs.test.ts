@@ -25,6 +25,7 @@ import Quill from 'quill'
 import { expect, onTestFinished, test } from 'vitest'
 import { QuillBinding } from 'y-quill'
 import * as Y from 'yjs'
+import { slow } from '../../support/depth'
 import { listSchema } from '../bindings/prosemirror-editors'
 import { tick } from '../bindings/prosemirror-support'
 import { extensions, pageOf } from './support'
@@ -36,7 +37,7 @@ const opened: typeof open = async (fields, options) => {
 }
 const page = causal(richDocument())
 
-test('a document that Tiptap wrote reads the same', async () => {
+test('a document that Tiptap wrote reads the same', slow, async () => {
   const doc = new Y.Doc()
   const own = [
     Mark.create({

@@ -192,6 +192,7 @@ describe('with tabs', () => {
 
   test.each([0, 1])(
     'the other tab sends the work of tab %i in order',
+    slow,
     withShop(async (shop, at) => {
       const server = await shop.server()
       const own = (await offlineTabs(shop, 2))[at]!

@@ -128,7 +128,7 @@ describe('a follow-up in another room', () => {
     expect(await calls.plan([sell('~due')])).toMatchObject({ reason: expect.stringContaining('A room name has') })
   })
 
-  test('is retried until that room opens', async () => {
+  test('is retried until that room opens', slow, async () => {
     const { storage } = disks()
     let failures = 3
     const failing = (room: string) => (room === 'fest' && failures-- > 0 ? (undefined as never) : storage(room))

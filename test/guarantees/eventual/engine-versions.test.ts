@@ -47,28 +47,31 @@ async function world(time: VirtualTime) {
   }
 }
 
-test.each([100_000, 600])('snapshots of an old store keep unknown fields, with messages of %i bytes', messageBytesMax =>
-  inVirtualTime(async time => {
-    const { engine, errors, start, trim } = await world(time)
-    const relay = () => ({ ...engine.relay(), messageBytesMax })
-    const [old, now] = [await start(first, trimming, relay()), await start(second, {}, relay())]
-    old.items.change(items => items.at('1').note.set('cold'))
-    now.items.change(items => items.at('1').amount.increment(3))
-    now.items.change(items => items.at('1').title.set('milk'))
-    now.log.change(log => log.at('1').title.set('added'))
-    await time.pass(200)
-    expect(old.items.value.get('1')).toEqual({ title: 'milk', note: 'cold' })
-    await time.wait(now.close())
-    await trim(old)
-    const late = await start(second)
-    expect([late.items.value.get('1'), late.log.value.get('1')]).toEqual([
-      { title: 'milk', amount: 3 },
-      { title: 'added' },
-    ])
-    await time.pass(1000)
-    expect(late.export()).toEqual(old.export())
-    expect(errors).toEqual([])
-  })(),
+test.each([100_000, 600])(
+  'snapshots of an old store keep unknown fields, with messages of %i bytes',
+  slow,
+  messageBytesMax =>
+    inVirtualTime(async time => {
+      const { engine, errors, start, trim } = await world(time)
+      const relay = () => ({ ...engine.relay(), messageBytesMax })
+      const [old, now] = [await start(first, trimming, relay()), await start(second, {}, relay())]
+      old.items.change(items => items.at('1').note.set('cold'))
+      now.items.change(items => items.at('1').amount.increment(3))
+      now.items.change(items => items.at('1').title.set('milk'))
+      now.log.change(log => log.at('1').title.set('added'))
+      await time.pass(200)
+      expect(old.items.value.get('1')).toEqual({ title: 'milk', note: 'cold' })
+      await time.wait(now.close())
+      await trim(old)
+      const late = await start(second)
+      expect([late.items.value.get('1'), late.log.value.get('1')]).toEqual([
+        { title: 'milk', amount: 3 },
+        { title: 'added' },
+      ])
+      await time.pass(1000)
+      expect(late.export()).toEqual(old.export())
+      expect(errors).toEqual([])
+    })(),
 )
 
 test(

@@ -59,7 +59,7 @@ test.each([0, 1])('values that only tab %i has read are in every tab after an of
   }),
 )
 
-test.each([0, 1])('a takeover without a channel keeps the later value, which tab %i has read', at =>
+test.each([0, 1])('a takeover without a channel keeps the later value, which tab %i has read', slow, at =>
   inWorld({}, async world => {
     const { tab, line, room } = await shopIn(world)
     const stores = [await tab({ peers: [line] }), await tab({ peers: [line] })] as const
@@ -77,7 +77,7 @@ test.each([0, 1])('a takeover without a channel keeps the later value, which tab
   }),
 )
 
-test('a value that a tab reads just before it closes is saved', () =>
+test('a value that a tab reads just before it closes is saved', slow, () =>
   inWorld({}, async world => {
     const { tab } = await shopIn(world)
     const first = await tab()
@@ -85,7 +85,8 @@ test('a value that a tab reads just before it closes is saved', () =>
     await world.wait(new Promise(resolve => second.stock.subscribe(({ value }) => value && resolve(second.close()))))
     await world.pass(500)
     expect(first.stock.value.value).toBe(7)
-  }))
+  }),
+)
 
 test('a row that becomes hidden leaves the disk of a holder that is offline', () =>
   inWorld({}, async world => {

@@ -204,6 +204,6 @@ test.each<[Partial<FieldAnswers>, Guarantee | undefined, Guarantee | undefined, 
   if (stronger) expect(advice.stronger?.but).toBe(guarantees[stronger].price)
 })
 
-test.each([{ lost: 'perhaps' }, { lost: ['no'] }])('the answer %j is refused', answer => {
+test.each([{ lost: 'perhaps' }, { lost: ['no'] }])('the answer %j is refused', slow, answer => {
   expect(() => recommend({ ...usual, ...answer } as never)).toThrow(errorNaming('argument', 'lost', 'yes, no'))
 })

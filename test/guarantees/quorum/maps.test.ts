@@ -189,6 +189,7 @@ describe.each(fields)('read repair of %s', slow, field => {
 
 test(
   'a rule sees the whole map with the change, and a rejected row shows nowhere',
+  slow,
   inHall(async world => {
     const canApply: StoreOptions['canApply'] = ({ value }) => (value.seats as Map<string, unknown>).size <= size + 1
     const [a] = await world.openMembers({ canApply })

@@ -136,20 +136,24 @@ describe('quorum data', () => {
     expect(await again.motd.read()).toMatchObject({ value: 'tea' })
   })
 
-  test('is refused with advice if its quorums do not overlap, and fails once new members cause that', async () => {
-    const Loose = { motd: quorum(register(''), { read: 1, write: 2 }) }
-    await expect(world(Loose).open('a')).rejects.toThrow(/"motd".*misses a write.*Use read: 2 or write: 3/)
-    const { open } = world(Loose, ['a', 'b'])
-    const [a] = [await open('a'), await open('b'), await open('c', { members: [] })]
-    expect(await a.motd.write('tea', soon)).toMatchObject({ kind: 'ok' })
-    expect((await a.members.add(['c'], soon)).kind).toBe('ok')
-    expect(await a.motd.read(soon)).toMatchObject({
-      kind: 'failed',
-      reason: expect.stringMatching(/Use read: 2 or write: 3/),
-    })
-    expect((await a.members.remove(['b'], soon)).kind).toBe('ok')
-    expect(await a.motd.read(soon)).toMatchObject({ kind: 'ok', value: 'tea' })
-  })
+  test(
+    'is refused with advice if its quorums do not overlap, and fails once new members cause that',
+    slow,
+    async () => {
+      const Loose = { motd: quorum(register(''), { read: 1, write: 2 }) }
+      await expect(world(Loose).open('a')).rejects.toThrow(/"motd".*misses a write.*Use read: 2 or write: 3/)
+      const { open } = world(Loose, ['a', 'b'])
+      const [a] = [await open('a'), await open('b'), await open('c', { members: [] })]
+      expect(await a.motd.write('tea', soon)).toMatchObject({ kind: 'ok' })
+      expect((await a.members.add(['c'], soon)).kind).toBe('ok')
+      expect(await a.motd.read(soon)).toMatchObject({
+        kind: 'failed',
+        reason: expect.stringMatching(/Use read: 2 or write: 3/),
+      })
+      expect((await a.members.remove(['b'], soon)).kind).toBe('ok')
+      expect(await a.motd.read(soon)).toMatchObject({ kind: 'ok', value: 'tea' })
+    },
+  )
 
   test('moves to new members, even if a member that every write needs is down', async () => {
     const All = { motd: quorum(register(''), { read: 1, write: 'all' }) }

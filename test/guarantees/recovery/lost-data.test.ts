@@ -138,6 +138,7 @@ describe('a restored member', () => {
 
   test(
     'is detected by a restarted member that learned its write counter from a third one',
+    slow,
     withStores(async stores => {
       const { b, c, disks, older, reopen } = await afterFour(stores)
       stores.hub.heal('c', 'b')

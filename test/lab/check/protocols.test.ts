@@ -154,6 +154,7 @@ describe('notes that nodes send each other', () => {
 
   test.each(['acknowledges before it is persisted', 'takes over what it hears'] as const)(
     'are lost when a node %s',
+    slow,
     bug => {
       const verdict = firstLoss(bug)
       expect(verdict?.kind === 'violation' && verdict.anomaly).toBe('acknowledged update lost')

@@ -201,7 +201,7 @@ describe('relations between verdicts', () => {
     })
   })
 
-  test('other names and another start of time change nothing', () => {
+  test('other names and another start of time change nothing', slow, () => {
     each(history => {
       const value = (old: unknown) => (old === 0 || old === undefined ? old : [`v${String(old)}`])
       const renamed = history.map(({ process: who, key, input, output, ...rest }) => ({

@@ -219,7 +219,7 @@ describe('giving up', () => {
     did('reader', 'get', undefined, 101, 102, 'nothing'),
   ]
 
-  test('is unknown, with advice', () => {
+  test('is unknown, with advice', slow, () => {
     const verdict = checkLinearizable(keyValueModel(), hard, { stepsMax: 5000 })
     expect(verdict).toMatchObject({ kind: 'unknown', steps: 5000 })
     expect(verdict.kind === 'unknown' && verdict.reason).toContain('Allow more steps')

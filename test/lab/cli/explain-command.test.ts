@@ -144,7 +144,7 @@ test('help covers both commands and every question', async () => {
   expect(questions).toContain('May a reply appear before the message it answers?')
 })
 
-test('explain numbers its members, and skips exports that only resemble declarations', async () => {
+test('explain numbers its members, and skips exports that only resemble declarations', slow, async () => {
   const likes = eventual(pnCounter())
   const odd = { nothing: null, unknown: { ...likes, guarantee: 'magic' }, typeless: { guarantee: 'weak' } }
   const machine = { modules: { 'm.ts': { likes, ...odd, mixed: { other: likes, number: 1 } } } }

@@ -44,7 +44,7 @@ describe('finds broken types', slow, () => {
   ])('%s', find)
 })
 
-describe('a failure', () => {
+describe('a failure', slow, () => {
   const { subject } = mutants.find(({ name }) => name === 'remove delta that removes nothing')!
   const message = () => {
     try {

@@ -56,7 +56,7 @@ describe.each([
   })
 })
 
-test('lawTests pass for a type without facets, and report the skipped laws', () => {
+test('lawTests pass for a type without facets, and report the skipped laws', slow, () => {
   const { facets: _, ...type } = stage.type
   const tests = lawTests({ ...stage, type }, { histories })
   for (const { run } of tests) run()
@@ -89,7 +89,7 @@ describe('without reconciles and undoes, the laws catch', () => {
   const withFacets = (type: AnyCrdt, facets: object) => ({ ...type, facets: { ...facetsOf(type), ...facets } })
   const among = (name: string) => laws.filter(law => law.name === name)
 
-  test.each(mutants.filter(({ caughtBy }) => optional.some(({ name }) => name === caughtBy)))('$name', mutant => {
+  test.each(mutants.filter(({ caughtBy }) => optional.some(({ name }) => name === caughtBy)))('$name', slow, mutant => {
     expect(broken(withoutHints(mutant.subject), among(mutant.caughtBy))).toEqual([mutant.caughtBy])
   })
 

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { dotFunFacets, dotFunType, InvariantError, liveEntries, overwrite } from 'meldkit'
 import { assertLaws, checkLaws, type History, interpret, laws, lawTests, timeline } from 'meldkit/laws'
-import { describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { setFixture } from '../../support/arbitraries/add-wins-set'
 import { flagFixture } from '../../support/arbitraries/enable-wins-flag'
 import { lwwFixture } from '../../support/arbitraries/registers'
@@ -12,27 +12,30 @@ import { mutants } from '../../support/mutants'
 
 const brokenSet = mutants.find(({ name }) => name === 're-add impossible')!.subject
 
-describe('a report', () => {
-  const { issues, histories, seed } = checkLaws(brokenSet, { seed: 11 })
-  const issue = issues[0]!
+describe('a report', slow, () => {
+  let report: ReturnType<typeof checkLaws>
+  beforeAll(() => {
+    report = checkLaws(brokenSet, { seed: 11 })
+  })
 
   test('counts the histories', () => {
-    expect({ histories, seed }).toEqual({ histories: 300, seed: 11 })
+    expect(report).toMatchObject({ histories: 300, seed: 11 })
   })
 
   test('has a small history: an add, its remove, and another add', () => {
-    const { steps } = issue.history
+    const { steps } = report.issues[0]!.history
     expect(steps.length).toBeLessThanOrEqual(3)
     expect(steps.flatMap(step => (step.kind === 'edit' ? step.ops : [])).length).toBeLessThanOrEqual(3)
   })
 
   test('repeats from its seed and path', () => {
+    const issue = report.issues[0]!
     const again = checkLaws(brokenSet, { seed: issue.seed, path: issue.path })
     expect(again.histories).toBe(1)
     expect(again.issues.find(({ law }) => law === issue.law)?.timeline).toBe(issue.timeline)
   })
 
-  test('is thrown as text by assertLaws, and law by law by lawTests', slow, () => {
+  test('is thrown as text by assertLaws, and law by law by lawTests', () => {
     expect(() => assertLaws(brokenSet, { histories: 30 })).toThrow(InvariantError)
     expect(() => assertLaws(brokenSet, { histories: 30 })).toThrow(
       /breaks the law .* west .*Repeat it with \{ seed: 1/s,

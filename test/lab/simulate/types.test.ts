@@ -95,10 +95,10 @@ function twoEdits(subject: AnySubject): readonly [unknown, unknown] {
   throw new Error('No two edits do anything.')
 }
 
-describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps its id', kind => {
+describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps its id', slow, kind => {
   const faults: readonly FaultKind[] = [kind, 'isolation', ...patience]
 
-  test.each(some.map(type => [type.name, type] as const))('is detected as a fork: %s', slow, (_, type) => {
+  test.each(some.map(type => [type.name, type] as const))('is detected as a fork: %s', (_, type) => {
     const schedule = forgetting(kind, twoEdits(type))
     const kept = runSchedule(scenarioOf(type, seed, { faults, incarnation: 'kept' }), schedule)
     expect(kept.faults[kind]).toBe(1)

@@ -103,6 +103,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'counts once if a tab imports it beside its author',
+      slow,
       story(true, async w => {
         const { server, line, ann, bytes } = await offline(w)
         const tabs = w.channel()

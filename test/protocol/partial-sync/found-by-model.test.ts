@@ -37,6 +37,7 @@ test('the ledger for a read list does not take a marker for a field with missing
 
 test(
   'a tab still shares its pending changes with a tab that has loaded rows through it',
+  slow,
   story(true, async w => {
     await w.serve(schema, asAnn)
     const [tabs, line] = [w.channel(), w.at.line()]

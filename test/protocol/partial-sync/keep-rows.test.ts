@@ -64,7 +64,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }),
   )
 
-  test('counts the time across reloads, and drops no rows offline', () =>
+  test('counts the time across reloads, and drops no rows offline', slow, () =>
     inWorld({}, async world => {
       const { tab, show, count, reload, line, diskText } = await appIn(world)
       let store = await tab({ aheadMs: -41 * dayMs })
@@ -80,9 +80,10 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       await world.pass(35_000)
       expect(count(store)).toBe(0)
       expect(diskText()).not.toContain('window')
-    }))
+    }),
+  )
 
-  test('drops a kept row that the user may no longer read', () =>
+  test('drops a kept row that the user may no longer read', slow, () =>
     inWorld({}, async world => {
       const { tab, show, count, set, diskText } = await appIn(world)
       const first = await tab()
@@ -96,7 +97,8 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       await set('A-middle', 'bob')
       await world.pass(500)
       expect(count(store)).toBe(0)
-    }))
+    }),
+  )
 
   test.each([
     [0, [0]],

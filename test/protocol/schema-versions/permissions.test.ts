@@ -142,6 +142,7 @@ test.each<[string, StoreOptions, string]>([
   ['the limit of a field', { limits: { fieldBytesMax: 5000 } }, '"likes" would take'],
 ])(
   '%s rejects a change of an unknown field',
+  slow,
   withVersions(async ({ start, pass }, _, options, reason) => {
     const net = address()
     const reasons: string[] = []

@@ -137,6 +137,7 @@ test.each([
   ['changes', 'ab', 'ac', 100],
 ])(
   'a client that %s a team while it is away receives only the rows that it lacks',
+  slow,
   story(true, async (w, _: string, before: string, after: string, added: number) => {
     const server = await w.serve(schema, serving)
     server.transaction('eventual', ({ issues, teams }) => {
@@ -162,6 +163,7 @@ test.each([
 
 test(
   'a row that was kept for a rejected change stays if its membership has returned',
+  slow,
   story(true, async w => {
     const server = await w.serve(schema, { ...serving, canApply: () => false })
     server.teams.change(teams => teams.set('ann', ['a']))
@@ -184,6 +186,7 @@ test(
 
 test(
   'a client whose first rows wait for an index sees whole transactions',
+  slow,
   story(true, async w => {
     const server = await w.serve(schema, serving)
     const add = (from: number, to: number) =>
@@ -208,6 +211,7 @@ test(
 
 test(
   'a load that continues after a lost membership has no hidden row, child or cut',
+  slow,
   inVirtualTime(async time => {
     const w = await slowWorld(time, schema, serving)
     w.server.transaction('eventual', ({ issues, teams, comments }) => {

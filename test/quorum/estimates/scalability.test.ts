@@ -12,6 +12,7 @@ import {
   throughputOf,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const sizes = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48]
@@ -59,7 +60,7 @@ describe('a fit', () => {
     )
   })
 
-  test('through noise of 2 % finds the peak within a tenth, in 95 of 100 cases', () => {
+  test('through noise of 2 % finds the peak within a tenth, in 95 of 100 cases', slow, () => {
     const model = { gamma: 1000, alpha: 0.03, beta: 0.001 }
     const truth = Math.sqrt((1 - model.alpha) / model.beta)
     let close = 0

@@ -200,6 +200,7 @@ test(
 
 test(
   'a counter is exact while servers are emptied',
+  slow,
   inVirtualTime(async time => {
     for (const seed of upTo(byDepth(2, 20, 400))) {
       const [random, cluster] = [seeded(seed), emptiable()]

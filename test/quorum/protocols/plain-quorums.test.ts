@@ -71,8 +71,8 @@ describe('guarantees', () => {
   })
 })
 
-describe('expected anomalies', () => {
-  test('R = 1 and W = 2 of three read stale: seed 13', slow, () => {
+describe('expected anomalies', slow, () => {
+  test('R = 1 and W = 2 of three read stale: seed 13', () => {
     const { failure } = simulate(plainScenario({ r: 1, w: 2 }), { from: 13, seeds: 1 })
     expect(failure?.problem.verdict).toMatchObject({ kind: 'violation', anomaly: 'stale read' })
     // Shrunk to a write, a newer one, and the read that misses it.

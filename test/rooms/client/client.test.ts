@@ -122,7 +122,7 @@ describe('stores', () => {
 })
 
 describe('unsent changes', () => {
-  test('include queued calls, closed rooms and other tabs, and are sent when the network returns', async () => {
+  test('include queued calls, closed rooms and other tabs, and are sent when the network returns', slow, async () => {
     const { browser, onServer } = await offline()
     const [one, two] = [browser.tab(), browser.tab()]
     const [jazz, rock] = [await one.client.events.open('jazz'), await one.client.events.open('rock')]

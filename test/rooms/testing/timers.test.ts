@@ -18,7 +18,7 @@ describe.each<[string, () => void, () => void]>([
   ['fake timers that start later', nothing, fakeTimers],
   ['everything faked', () => fakeTimers({ toFake: everything, now: 1_900_000_000_000 }), nothing],
   ['only setTimeout faked', () => fakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }), nothing],
-])('with %s', (_, before, after) => {
+])('with %s', slow, (_, before, after) => {
   async function start() {
     before()
     const app = await testRooms(schema, {

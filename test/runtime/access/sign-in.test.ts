@@ -1,4 +1,5 @@
 // The recipe of docs/security.md for sign-in providers, against a JWKS server on loopback.
+// @module-tag slow
 
 import { SignJWT, UnsecuredJWT } from 'jose'
 import { open } from 'meldkit/store'
@@ -8,7 +9,6 @@ import { WebSocket } from 'ws'
 import { startProvider } from '../../../examples/sign-in/provider'
 import { schema, serve } from '../../../examples/sign-in/server'
 import { until } from '../../store/support'
-import { slow } from '../../support/depth'
 
 async function setUp() {
   const provider = await startProvider()
@@ -41,7 +41,7 @@ function skip(ms: number): void {
 const ann = { sub: 'ann' }
 const inSeconds = (seconds: number): number => Math.floor(Date.now() / 1000) + seconds
 
-test.each(['RS256', 'ES256'])('a token signed with %s admits its user', slow, async algorithm => {
+test.each(['RS256', 'ES256'])('a token signed with %s admits its user', async algorithm => {
   const { provider, connect } = await setUp()
   const sign = await provider.addKey(algorithm)
   const { store } = await connect(sign(ann))
@@ -54,13 +54,13 @@ test.each([
   ['another issuer', { iss: 'https://other.example/' }, 'ERR_JWT_CLAIM_VALIDATION_FAILED'],
   ['no expiry time', { exp: undefined as never }, 'ERR_JWT_CLAIM_VALIDATION_FAILED'],
   ['an expiry time in the past', { exp: inSeconds(-1) }, 'ERR_JWT_EXPIRED'],
-])('a token with %s is refused', slow, async (_, claims, code) => {
+])('a token with %s is refused', async (_, claims, code) => {
   const { provider, connect } = await setUp()
   const sign = await provider.addKey('ES256')
   expect((await connect(sign({ ...ann, ...claims }))).refusals[0]).toContain(code)
 })
 
-test('other algorithms are refused, even with a key of the provider', slow, async () => {
+test('other algorithms are refused, even with a key of the provider', async () => {
   const { provider, connect } = await setUp()
   const claims = { ...ann, iss: provider.issuer, aud: 'notes', exp: inSeconds(60) }
   for (const token of [
@@ -71,7 +71,7 @@ test('other algorithms are refused, even with a key of the provider', slow, asyn
     expect((await connect(token)).refusals[0]).toContain('ERR_JOSE_ALG_NOT_ALLOWED')
 })
 
-test("another user's replica name is refused for good", slow, async () => {
+test("another user's replica name is refused for good", async () => {
   const { provider, connect } = await setUp()
   const sign = await provider.addKey('ES256')
   for (const [sub, name] of [
@@ -87,7 +87,7 @@ test("another user's replica name is refused for good", slow, async () => {
   }
 })
 
-test('after a key rotation, the new key works within 30 s and the old one stops within 10 minutes', slow, async () => {
+test('after a key rotation, the new key works within 30 s and the old one stops within 10 minutes', async () => {
   const { provider, connect } = await setUp()
   const oldToken = await (await provider.addKey('ES256'))(ann)
   expect((await connect(oldToken)).isAdmitted()).toBe(true)

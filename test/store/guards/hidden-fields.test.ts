@@ -1,12 +1,12 @@
 // Clients that can read some fields, with real stores: what they get of each guarantee, which bytes pass by, and
 // permissions that change.
+// @module-tag slow
 
 import { addWinsSet, bounded, causal, eventual, lwwRegister, quorum, register, session, strong, weak } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
-import { slow } from '../../support/depth'
 import { storeGroup, until } from '../support'
 
 /** For each guarantee, a public field and one that clients cannot read. */
@@ -73,7 +73,7 @@ async function fill(store: ShopStore, word: string): Promise<void> {
 }
 
 describe('a client that can read some fields', () => {
-  test('receives them for every guarantee, and no byte of hidden fields', slow, async () => {
+  test('receives them for every guarantee, and no byte of hidden fields', async () => {
     const { hub, permissions, enter } = world()
     permissions.set('full', everything)
     const server = await enter('server')
@@ -140,7 +140,7 @@ describe('a client that can read some fields', () => {
     expect([...server.plans.value].sort()).toEqual(['new', 'old'])
   })
 
-  test('forwards the changes of another tab, and lists its hidden fields in exports and backups', slow, async () => {
+  test('forwards the changes of another tab, and lists its hidden fields in exports and backups', async () => {
     const { hub, enter } = world()
     const server = await enter('server')
     server.plans.change(edit => edit.add('kept'))

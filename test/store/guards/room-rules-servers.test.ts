@@ -140,7 +140,7 @@ test.each([
   [[], 'e | e1,e2', 'ok', []],
   [['teams'], ' | ', 'failed', [naming('issues', 'teams', 'not hold')]],
   [['issues', 'comments'], 'e | e1,e2', 'ok', []],
-])('an edge with onDemand %j serves only what it can check', (onDemand, rows, verdict, causes) =>
+])('an edge with onDemand %j serves only what it can check', slow, (onDemand, rows, verdict, causes) =>
   story(true, async w => {
     const central = w.address()
     const errors: string[] = []

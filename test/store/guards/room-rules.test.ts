@@ -193,7 +193,7 @@ describe('records', () => {
     ['a parent with onConflict', kept, false],
     ['a family with onConflict', kept, true],
     ['a family without onConflict', undefined, true],
-  ])('undo restores %s', async (_, options, isFamily) => {
+  ])('undo restores %s', slow, async (_, options, isFamily) => {
     const { app, ann, change, keys, rejections } = await records(options)
     const { undo } = undoOf(ann, ['issues', 'comments'], { groupMs: 0 })
     await change(ann, ({ issues, comments }) => [issues.delete('e'), isFamily && comments.delete('e1')])

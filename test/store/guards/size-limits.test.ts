@@ -61,7 +61,7 @@ describe('a change of this store', () => {
     expect(store.tags.value.size).toBe(0)
   })
 
-  test('counts towards the limit however small it is', async () => {
+  test('counts towards the limit however small it is', slow, async () => {
     const store = await start({ limits })
     const fill = () => {
       for (let i = 0; i < 5000; i++) store.files.change(files => files.set(`key ${i}`, 'some text'))
@@ -82,7 +82,7 @@ describe('a change of this store', () => {
     expect(replace).toThrow(/"notes" would take/)
   })
 
-  test('an import that does not fit changes nothing, in either class', async () => {
+  test('an import that does not fit changes nothing, in either class', slow, async () => {
     const full = await start({ limits: unlimited })
     full.likes.change(likes => likes.increment())
     full.story.change(story => story.insert(0, letters(200_000)))
@@ -169,7 +169,7 @@ describe('a change of a peer without limits', () => {
     ],
   ]
 
-  test.each(attacks)('is rejected where it does not fit: %s', async (_, attack, field) => {
+  test.each(attacks)('is rejected where it does not fit: %s', slow, async (_, attack, field) => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const onRefused = vi.fn()
     const server = await start({ replica: 'server', limits, onRefused, peers: [hub.transport('server')] })

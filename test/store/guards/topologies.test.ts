@@ -1,4 +1,5 @@
 // Access control with several servers: rejected changes are undone, and all other changes apply everywhere once.
+// @module-tag slow
 
 import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { open, type Store, type StoreOptions } from 'meldkit/store'
@@ -7,7 +8,6 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { slow } from '../../support/depth'
 import { closedAfterEach, pause, quick, until } from '../support'
 
 const schema = {
@@ -67,7 +67,7 @@ async function edit(clients: readonly Board[], rounds = 4): Promise<void> {
     }
 }
 
-test('an edge server undoes the changes that the central one rejects, and keeps the rest', slow, async () => {
+test('an edge server undoes the changes that the central one rejects, and keeps the rest', async () => {
   const { start, stores } = network()
   const central = await start('central', [], { canApply: rule })
   await start('edge', ['central'])
@@ -95,7 +95,7 @@ test('a client that received a rejected change from its server reloads the data'
   await settled(stores, 2, 0)
 })
 
-test('a change that another client has overwritten meanwhile is not treated as forbidden', slow, async () => {
+test('a change that another client has overwritten meanwhile is not treated as forbidden', async () => {
   const { start, stores } = network()
   await start('first', [], { canApply: rule })
   const second = await start('second', ['first'], { canApply: rule })
@@ -114,7 +114,7 @@ test('a change that another client has overwritten meanwhile is not treated as f
   expect(rejected).toEqual([])
 })
 
-test('a client of two servers with different rules does not fetch their copies in turn', slow, async () => {
+test('a client of two servers with different rules does not fetch their copies in turn', async () => {
   const { start } = network()
   const strict = await start('strict', [], { canApply: rule })
   const other = await start('other', [], { canApply: ({ data }) => !data.includes('cart') })
@@ -132,7 +132,7 @@ test('a client of two servers with different rules does not fetch their copies i
   expect(copies - before).toBeLessThan(2)
 })
 
-test('tabs of one user sync with each other and with a server that rejects some of their edits', slow, async () => {
+test('tabs of one user sync with each other and with a server that rejects some of their edits', async () => {
   const { start, stores } = network()
   await start('server', [], { canApply: rule })
   const tabs = [await start('a', ['server'], {}, true), await start('b', ['server'], {}, true)]

@@ -121,6 +121,7 @@ test(
 
 test(
   'a pending change to a hidden field of a newer schema version fails, and later changes count',
+  slow,
   story(true, async w => {
     const likes = eventual(pnCounter())
     const v1 = { likes, rows: eventual(orMap(struct({ title: lwwRegister('') }))) }

@@ -1,4 +1,5 @@
 // The parents of runs are not encoded. They follow from document order and run order, plus a list of exceptions.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { change, decode, encode, replica, type Text, text, toJson } from 'meldkit'
@@ -7,7 +8,7 @@ import { impliedParents, orderedRuns, segmentsOf } from '../../../src/types/sequ
 import { type Run, rootRun } from '../../../src/types/sequences/run'
 import type { SequenceState } from '../../../src/types/sequences/state'
 import { textEdits } from '../../support/arbitraries/text'
-import { byDepth, slow } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import { textHistories, textWorld } from './histories'
 import { applyText } from './naive-text'
 
@@ -34,7 +35,7 @@ function parentsOfRuns(state: SequenceState<string>) {
   return { runs, lengths, actual: runs.map(hangOf), implied }
 }
 
-describe('the order of runs', slow, () => {
+describe('the order of runs', () => {
   test('puts a run after its parent and after the earlier runs of its writer', () => {
     fc.assert(
       fc.property(textHistories, steps => {
@@ -52,7 +53,7 @@ describe('the order of runs', slow, () => {
 })
 
 describe('the parent of a run', () => {
-  test('survives encoding, in any history', slow, () => {
+  test('survives encoding, in any history', () => {
     let exceptions = 0
     fc.assert(
       fc.property(textHistories, steps => {

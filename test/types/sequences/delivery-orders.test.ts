@@ -17,6 +17,7 @@ import {
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 
 type Recipe = (edit: Edit<AnyCrdt>) => unknown
 
@@ -61,7 +62,7 @@ test.each<[string, AnyCrdt, Recipe[], unknown]>([
     ],
     [2],
   ],
-])('%s converge, and each intermediate version can be reloaded and diffed', (_, type, recipes, expected) => {
+])('%s converge, and each intermediate version can be reloaded and diffed', slow, (_, type, recipes, expected) => {
   function deliver(before: Delta<AnyCrdt>, rest: readonly Delta<AnyCrdt>[]): void {
     if (rest.length === 0) expect(view(type, before)).toEqual(expected)
     for (const [i, delta] of rest.entries()) {

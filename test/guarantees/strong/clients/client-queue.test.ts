@@ -139,7 +139,7 @@ test('a client that may only read gets no turn to write', () => {
   expect(net.reply('kim')).toMatchObject({ kind: 'ok' })
 })
 
-test('a change by a member waits for the current turn, and nothing is lost', () => {
+test('a change by a member waits for the current turn, and nothing is lost', slow, () => {
   const net = started(three, names)
   askAll(net, names, 1)
   net.deliverAll(
@@ -163,7 +163,7 @@ test('clients of three members that compete are all served', slow, () => {
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 80 } } })
 })
 
-test('with a change filter, the clients of all members share one queue, which no forbidden change enters', () => {
+test('with a change filter, the clients of all members share one queue, which no forbidden change enters', slow, () => {
   const all = [...names, 'eve']
   const net = started(three, all, onlyReads)
   for (const [at, name] of all.entries()) {

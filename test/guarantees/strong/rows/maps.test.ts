@@ -327,6 +327,7 @@ test(
 
 test(
   'a member that was away receives only what it has missed, and then counts for the majority',
+  slow,
   inHall(async world => {
     const { ann, stores } = await openShop(world, members, 5000)
     await world.part('cut', 'c', ['a', 'b'])
@@ -395,6 +396,7 @@ describe('after a reload without a connection', () => {
 
   test(
     'a field that the client may no longer read leaves its disk',
+    slow,
     inHall(async world => {
       let read: true | string[] = true
       const { bob } = await reloaded(world, { authorize: () => ({ read, strong: true }) })

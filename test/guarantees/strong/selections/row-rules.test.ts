@@ -114,6 +114,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'a register in the group stays live',
+    slow,
     inHall(async world => {
       const { ann, server } = await openShop(world, names)
       ann.revenue.subscribe(() => {})

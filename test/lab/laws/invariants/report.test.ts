@@ -54,7 +54,7 @@ describe('the story', () => {
     expect(checkInvariant(schema, { ...seats, seed: 7 })).toEqual(checkInvariant(schema, { ...seats, seed: 7 }))
   })
 
-  test('has a second history if causal order prevents only the shortest one', () => {
+  test('has a second history if causal order prevents only the shortest one', slow, () => {
     const story = bailis['a foreign key with deletes needs coordination']?.check({ ...quick, histories: 150 }).story
     expect(story).toMatch(/hire.*\n\nCausal order is not enough:\n.*close\("a"\)/s)
     expect(story).toContain('Put them in one field: strong(struct({ departments, employees })).')

@@ -188,7 +188,7 @@ function closesWithin(w: Story, store: Store<typeof mixed>, ms: number): Promise
   return w.until(() => isClosed, ms)
 }
 
-describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', (_, hasRoles) => {
+describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', slow, (_, hasRoles) => {
   const rows = 2500
   const importRows = ({ cells }: Store<typeof mixed>, perChange: number): void => {
     for (let first = 0; first < rows; first += perChange)
@@ -199,7 +199,6 @@ describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', (_, hasRoles
 
   test(
     'delivers the rows of a client with a storage, which then has nothing pending',
-    slow,
     story(hasRoles, async w => {
       const server = await w.serve(mixed)
       const [line, disk] = [w.at.line(), w.disk()]
@@ -228,7 +227,6 @@ describe.each(transports.slice(0, byDepth(1, 2, 2)))('close(), %s', (_, hasRoles
 
   test.each(['offline', 'cut off while it closes', 'too slow'])(
     'reports the rows of a client without a storage that is %s, and its export has them',
-    slow,
     story(hasRoles, async (w, fault: string) => {
       const server = await w.serve(mixed)
       const line = w.at.line()

@@ -1,4 +1,5 @@
 // Stores that cannot reach each other may restamp or rebase one change differently. Afterwards all must agree on it.
+// @module-tag slow
 
 import { eventual, pnCounter } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
@@ -8,7 +9,6 @@ import { replicaId } from '../../../../src/clocks/replica-id'
 import { emptyLedger } from '../../../../src/protocol/base/ledger'
 import * as submit from '../../../../src/protocol/outbox/client/submit'
 import { markersOf } from '../../../../src/protocol/outbox/common/agreement'
-import { slow } from '../../../support/depth'
 import type { Disk } from '../../../support/world/disk'
 import type { Line } from '../../../support/world/network'
 import type { OpenOptions } from '../../../support/world/world'
@@ -87,7 +87,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ['relay', 'abc'],
   ] as const)(
     'all show the same winner after each server has lowered the stamp: %s, %s',
-    slow,
     story(true, async (w, link: 'relay' | 'connections', names: string) => {
       const world = await servers(w, link, [...names])
       const disk = await fastWrite(w, yearMs)
@@ -109,7 +108,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each([-5000, 1000, 2000, 3000, 4000, 5000, 6000])(
     'all show the same winner if the second server finds the stamp early enough, %i ms after the two can meet',
-    slow,
     story(true, async (w, afterMs: number) => {
       const world = await servers(w, 'connections', ['a', 'b'])
       const disk = await fastWrite(w, 60 * minuteMs)
@@ -157,7 +155,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each(['a', 'b'])(
     'all show the same rows after each server has rebased a removal, of which %s has seen more',
-    slow,
     story(true, async (w, knowing: string) => {
       const rules = rulesOf(schema, { total: () => 'No' })
       const world = await servers(w, 'connections', ['a', 'b'], { rules })
@@ -202,7 +199,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ),
   )(
     'all agree after a server loses one rebased form and gets another: it %s %s the loss, void in the backup: %s',
-    slow,
     story(true, async (w, action: string, when: string, hasVoid: boolean) => {
       const rules = rulesOf(schema, { total: () => 'No' })
       const [serverDisk, disk] = [w.disk(), w.disk()]
@@ -266,7 +262,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client of two unrelated servers takes nothing from the one with another form, which warns',
-    slow,
     story(true, async w => {
       const world = await servers(w, 'none', ['a', 'b'])
       const disk = await fastWrite(w, yearMs)
@@ -282,7 +277,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a client of one unrelated server passes a lowered change on to the other, and both keep syncing',
-    slow,
     story(true, async w => {
       const world = await servers(w, 'none', ['a', 'b'])
       const lines = world.addresses.map(address => address.line())
@@ -300,7 +294,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test(
     'a server that restarts from its export still agrees with an unrelated one about a lowered change',
-    slow,
     story(true, async w => {
       const [atA, atB] = [w.address(), w.address()]
       const start = () => w.serve(schema, { replica: 'a', members: [], peers: [atA] })
@@ -345,7 +338,6 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
 test(
   'a repair cannot fill the ledger with the markers of invented servers',
-  slow,
   story(true, async w => {
     const schema = { total: eventual(pnCounter()) }
     const lost = await w.serve(schema)

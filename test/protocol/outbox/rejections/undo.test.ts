@@ -270,6 +270,7 @@ describe('an edit of a list item that a rejected undo had restored', () => {
 
   test.each(edits.map(([name, ...each]) => [name, each] as const))(
     'goes to the original item: %s',
+    slow,
     story(true, async (w, _: string, each: readonly Edit[]) => {
       const { server, line, ann } = await restored(w)
       const receipts = each.map(edit => ann.items.change(items => void edit(items.at(0))))

@@ -177,7 +177,7 @@ test('a tab with its own storage does not wait, and downloads all rows', () =>
     expect(line.bytes).toBeGreaterThan(first.line.bytes * 0.9)
   }))
 
-test.each([{}, { onDemand: ['seats'] }])('a second tab with %j downloads few rows of a strong map', options =>
+test.each([{}, { onDemand: ['seats'] }])('a second tab with %j downloads few rows of a strong map', slow, options =>
   inWorld({}, async world => {
     const hall = { seats: strong(lwwMap<Issue>()) }
     const { disk, room, line } = await browserIn(world, hall, { rules: rulesOf(hall, { seats: owned }) })

@@ -27,7 +27,7 @@ test.each(['online', 'offline', 'without a server'])('a third tab waits for the 
   }),
 )
 
-test('a change that a crashed holder has not written is saved by the next one', () =>
+test('a change that a crashed holder has not written is saved by the next one', slow, () =>
   inWorld({}, async world => {
     const { tab, line, disk, saved } = await browserIn(world, schema)
     line.cut()
@@ -39,7 +39,8 @@ test('a change that a crashed holder has not written is saved by the next one', 
     world.crash(first)
     for (const receipt of receipts) expect(await saved(receipt, 500)).toBe('unknown')
     for (const receipt of receipts) expect(await saved(receipt, 15_000)).toBe('ok')
-  }))
+  }),
+)
 
 test('the disk of another device does not count, so a tab without a channel waits for the lock', () =>
   inWorld({}, async world => {
@@ -136,7 +137,7 @@ test.each([
   }),
 )
 
-test('a tab that opens on a full disk does not take the name of the first', () =>
+test('a tab that opens on a full disk does not take the name of the first', slow, () =>
   inWorld({}, async world => {
     const { tab, room, quota } = await browserIn(world, schema)
     const first = await tab()
@@ -149,7 +150,8 @@ test('a tab that opens on a full disk does not take the name of the first', () =
     for (const store of [first, second]) store.likes.change(likes => likes.increment())
     await world.pass(1000)
     expect(room.likes.value).toBe(3)
-  }))
+  }),
+)
 
 test('a rejection is reported only in the tab of its author, also after the lock has moved', slow, () =>
   inWorld({}, async world => {

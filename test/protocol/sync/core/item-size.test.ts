@@ -3,6 +3,7 @@
 import { change, type Edit, list, lwwMap, lwwRegister, openStruct, replica, text } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
 import { bytesOf, isLarge, isLong, itemProblem, limitsOf } from '../../../../src/protocol/sync/core/item-size'
+import { slow } from '../../../support/depth'
 
 const Doc = openStruct({ map: lwwMap<string>(), notes: text(), rows: list<string>(), title: lwwRegister('') })
 const stateOf = (recipe: (doc: Edit<typeof Doc>) => unknown) => change(Doc, replica(Doc, 'ann'), recipe)[0].state
@@ -34,7 +35,7 @@ test.each([10, 2000])('a state of %i bytes is measured once for each type', leng
   expect([sizes, one?.write.mock.calls.length]).toEqual([[1, 1, 2], 1])
 })
 
-test('a state is large by its entries in maps and lists together, and long also by its memory', () => {
+test('a state is large by its entries in maps and lists together, and long also by its memory', slow, () => {
   const state = stateOf(({ map, rows, title }) => [map.set('a', ''), map.set('b', ''), rows.push(''), title.set('a')])
   expect([isLarge(Doc, state, 2), isLarge(Doc, state, 3), isLong(Doc, state)]).toEqual([true, false, false])
   expect(

@@ -41,7 +41,7 @@ function exchanged<T extends AnyCrdt>(type: T, own: Delta<T>, other: Delta<T>, t
   return [merge(type, own, diff(type, theirs, own)), merge(type, other, diff(type, own, theirs))] as const
 }
 
-test.each(goldenTypes)('%s: the other version is reconstructed, and both replicas converge', name => {
+test.each(goldenTypes)('%s: the other version is reconstructed, and both replicas converge', slow, name => {
   const type = typeOf(name)
   for (let seed = 1; seed <= byDepth(1, 1, 100); seed++) {
     const versions = history(name, 500 + seed, 12).slice(0, 3) as readonly Delta<AnyCrdt>[]
@@ -146,7 +146,7 @@ describe('special cases', () => {
     expect(rounds).toBeGreaterThan(1)
   })
 
-  test('an answer from a different version than the first is detected', () => {
+  test('an answer from a different version than the first is detected', slow, () => {
     const [alice, bob] = twoBoards(3000)
     const [older] = change(Board, bob, ({ todos }) => todos.set('todo-5', 'x'))
     const [newer] = change(Board, older, ({ todos }) => todos.set('todo-6', 'y'))

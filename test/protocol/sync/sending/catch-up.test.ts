@@ -108,7 +108,7 @@ describe('a peer that has nothing', () => {
   })
 })
 
-describe('two diverged replicas without logs', () => {
+describe('two diverged replicas without logs', slow, () => {
   const copy = (id: string) => replica(Board, id, decode(Board, encode(Board, full)))
   const [left] = change(Board, copy('carol'), ({ todos, tags, likes }) => {
     for (let i = 0; i < 8; i++) todos.set(`new ${i}`, 'tea')
@@ -125,7 +125,7 @@ describe('two diverged replicas without logs', () => {
     ['one lacks ten', left, full],
     ['the other lacks ten', full, left],
     ['both lack some', left, right],
-  ] as const)('%s: a few queries find the exact difference', slow, (_, one, other) => {
+  ] as const)('%s: a few queries find the exact difference', (_, one, other) => {
     const { bytes, kinds, isOne } = meeting([one, other])
     console.log(`${entries} entries, ${bytes} bytes.`, kinds)
     expect(isOne).toBe(true)
@@ -134,7 +134,7 @@ describe('two diverged replicas without logs', () => {
     expect(bytes).toBeLessThan(16 * 1024)
   })
 
-  test('also when one in three messages is lost, or every second answer', slow, () => {
+  test('also when one in three messages is lost, or every second answer', () => {
     expect(meeting([left, right], oneIn(3)).isOne).toBe(true)
     const lost = oneIn(2)
     expect(meeting([left, right], ({ message }) => message.kind === 'answer' && lost()).isOne).toBe(true)

@@ -56,8 +56,8 @@ const cases = [
   { what: 'entry', from: 'server' },
 ] as const
 
-describe.each(cases)('a long change of $what at the $from', ({ what, from }) => {
-  test('does not hold up a small one', slow, () => {
+describe.each(cases)('a long change of $what at the $from', slow, ({ what, from }) => {
+  test('does not hold up a small one', () => {
     const net = written(what, 'arrival', from)
     const has = () => view(Page, net.replica(net.to)).rows.has('small')
     let parts = 0
@@ -73,7 +73,7 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
     expect(equal(Page, net.replica('client'), net.replica('server'))).toBe(true)
   })
 
-  test('arrives before later changes in causal data', slow, () => {
+  test('arrives before later changes in causal data', () => {
     const net = written(what, 'causal', from)
     const before = net.replica(net.to)
     for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {

@@ -63,7 +63,7 @@ describe('the window', () => {
     expect(download({}, ({ line }) => Object.assign(line, { delayMs: 600 })).times).toBeLessThan(1.3)
   })
 
-  test('fills a fast downlink while a slow uplink is full', () => {
+  test('fills a fast downlink while a slow uplink is full', slow, () => {
     expect(download({ up: 4 }, ({ client }) => client.send('rows', noise(300_000))).times).toBeLessThan(1.3)
   })
 

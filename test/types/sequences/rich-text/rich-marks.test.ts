@@ -16,6 +16,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { opsOf } from '../../../../src/types/sequences/rich-text/mark-op'
+import { slow } from '../../../support/depth'
 import { errorNaming } from '../../../support/naming'
 import { pair, User } from '../../users'
 
@@ -142,7 +143,7 @@ describe('undo', () => {
     ['a comment and its removal', [comment(1, 4), comment(2, 5, 'y'), uncomment]],
     ['deleting marked text', [bold(1, 3), link(2, 4, 'x'), comment(0, 3), note => note.delete(1, 4)]],
     ['deleting plain text between marks', [bold(0, 6), unbold(2, 4), note => note.delete(2, 2)]],
-  ])('goes back and forth through %s', (_, recipes) => {
+  ])('goes back and forth through %s', slow, (_, recipes) => {
     for (const compacts of [false, true]) {
       const [ann] = users()
       const views = [shown(ann), ...recipes.map(recipe => shown(ann.edit(recipe)))]

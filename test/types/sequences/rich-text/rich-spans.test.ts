@@ -1,8 +1,8 @@
 // Rich texts with more spans and marks than one node of their trees holds.
+// @module-tag slow
 
 import { change, decode, encode, type Replica, record, replica, richDocument, undo, undoHistory, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { slow } from '../../../support/depth'
 import { seeded } from '../shuffled'
 
 const Page = richDocument({ comment: { overlaps: true } })
@@ -46,7 +46,7 @@ test('spans that are updated equal those of a loaded copy, and each undo shows t
   }
 })
 
-test('up to 10,000 spans can be cloned, and more still act as a frozen array', slow, () => {
+test('up to 10,000 spans can be cloned, and more still act as a frozen array', () => {
   const page = striped(5000)
   const plain = view(Page, page).spans
   expect(structuredClone(plain)).toHaveLength(10_000)

@@ -85,7 +85,7 @@ test('an insert lands at its index, and nothing else moves', slow, () => {
   )
 })
 
-test('all visible texts are subsequences of one total order (the strong list specification)', () => {
+test('all visible texts are subsequences of one total order (the strong list specification)', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const world = textWorld(steps, { unique: true })

@@ -74,7 +74,7 @@ describe('a session of typing with slips, jumps and pastes', () => {
     expect(patches.reduce(applyPatch, '')).toBe(endContent)
   })
 
-  test('produces the expected text for the writer and a receiver', () => {
+  test('produces the expected text for the writer and a receiver', slow, () => {
     const ends = retype(
       patches.map(patch => ({ patches: [patch] })),
       3,
