@@ -34,7 +34,7 @@ export default {
     'scripts/hosts/programs/page.js',
     'scripts/runtimes/*.mjs',
     'scripts/workspace/*.mjs',
-    'test/support/built-setup.ts',
+    'test/support/{built-setup,dom-environment,sweep-runner}.ts',
     'scripts/servers/{main,one-of-each}.ts',
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
@@ -56,8 +56,8 @@ export default {
     'bench/engines/*.ts',
     'scripts/**/*.{js,mjs,ts}',
   ],
-  // Loaded by name in test/frameworks/ and test/support/.
-  ignoreDependencies: ['solid-js-1', 'sql.js'],
+  // Loaded by name in test/frameworks/ and test/support/. `dom` is our environment for vitest, and no package.
+  ignoreDependencies: ['dom', 'solid-js-1', 'sql.js'],
   // The starter has its own package.json.
   ignoreIssues: { 'examples/starter/**': ['unlisted'] },
   // The name of our TypeDoc theme, which knip takes for a package.

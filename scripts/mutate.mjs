@@ -20,7 +20,7 @@ const options = { count: text, seed: text, only: text, slow: { type: 'boolean' }
 const { values, positionals: prefixes } = parseArgs({ options, allowPositionals: true })
 const { count = 40, seed = randomInt(1e6), only, slow } = values
 
-/** Gives each mutant of a file its random place in the order of the draw. */
+/** Gives each mutant of a file its random rank in the order of the draw. */
 const rankedIn = path =>
   mutantsIn(path).map((mutant, at) => ({
     ...mutant,

@@ -1,8 +1,8 @@
-// `npm run sweep -- [--seconds 1] [--fresh] SOURCE… TEST…` tries all mutants of some files of src/ on the quick tests in
-// some files of test/, and lists those that survive. It remembers the caught ones until the source changes, or until
-// `--fresh`. `--seconds` limits the time for one test.
+// `npm run sweep -- [--seconds 1] [--fresh] SOURCE… TEST…` tries all mutants of the sources on the quick tests in the
+// other files, and lists the survivors. It remembers the caught ones until the source changes, or until `--fresh`.
+// `--seconds` limits the time for one test. Raise it for asynchronous tests, where many mutants hang.
 //
-// It shows where tests are missing. All mutants share a process, so it can err either way: `npm run mutate` measures.
+// It shows where tests are missing. All mutants share a process, so verdicts can be wrong: `npm run mutate` measures.
 
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'

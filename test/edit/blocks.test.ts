@@ -162,7 +162,7 @@ test.each([
   expect(rows.join('/')).toBe(shown)
 })
 
-/** Each cell's line has its stored ids as text: of its table, row and column. `-` is a new cell, `>` and `v` are spans. */
+/** A cell's text has the stored ids of its table, row and column. `-` is a new cell, `>` and `v` are spans. */
 test.each([
   ['stored ids stay', 'T1a T1b/T2a T2b', 'T1a T1b/T2a T2b'],
   ['a new row takes the columns above', 'T1a T1b/- -', 'T1a T1b/TXa TXb'],

@@ -279,8 +279,8 @@ describe('members', () => {
         const [{ from, message }] = sent as [(typeof net.sent)[number]]
         const { strong, members } = net.state(from)
         const isSettling = strong.running.some(({ work }) => work.kind === 'settle')
-        // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for the
-        // second.
+        // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for
+        // the second.
         if (from === 'ann' && isSettling && members.epoch === 2) net.cut.add('ann')
         if (from === 'bob' && message.to === 'strong' && members.epoch === 4) net.cut.add('bob')
         return push(...sent)

@@ -1,4 +1,4 @@
-// Whether the undo of a change would bring back an earlier change that a server has rejected.
+// Detects that the undo of a change would restore an earlier change that a server has rejected.
 
 import {
   type AnyCrdt,

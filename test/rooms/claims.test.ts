@@ -194,7 +194,7 @@ describe('a claim', () => {
     expect([process.followers.size, freeIn(process.queues.claims), process.won.mock.calls]).toEqual([0, free, []])
   })
 
-  test.each([true, false])('waits behind others only while the engine accepts them: %s', async isAccepting => {
+  test.each([true, false])('waits behind other claims only while the engine accepts them: %s', async isAccepting => {
     const { queues, claim, publish } = newProcess()
     const running = occupy(queues.claims)
     const earlier = ask(queues.claims, 100)

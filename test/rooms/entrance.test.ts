@@ -1,4 +1,4 @@
-// The listener of a server screens requests, finds their rooms, and tells other processes its URL. It is a fake.
+// The listener of a server screens requests, finds their rooms, and gives other processes its URL. It is a fake.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { datagramProtocol } from '../../src/adapters/transport/signals'

@@ -165,7 +165,7 @@ test.each<[string, (room: ReturnType<typeof newRoom>) => unknown, unknown[]]>([
     },
     [true],
   ],
-])('a room that closes with %s tells the list whether it is behind, or when to open it', (_, arrange, ended) => {
+])('a room that closes with %s reports to the list if it is behind, or when to open it', (_, arrange, ended) => {
   const all = newRoom()
   arrange(all)
   all.room.stop()

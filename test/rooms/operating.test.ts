@@ -113,7 +113,7 @@ test.each([true, false])(
   },
 )
 
-test('pieces of a long message count less than messages, dropped datagrams are counted, and reading resumes', async () => {
+test('pieces of a long message count less than messages, dropped datagrams count, and reading resumes', async () => {
   const [clock, setReading, deliver, counts] = [fakeClock(), vi.fn(), vi.fn(), { throttled: 0 }]
   const connection = { setReading }
   const bucket = limiter({ user: { messages: 5 } }, clock).user('ann')!

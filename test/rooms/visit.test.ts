@@ -124,9 +124,9 @@ test.each([
   ['speaks another protocol', {}, { protocol: 99 }, 'invalid', 'refused'],
   ['is refused', answering({ refuse: 'No' }), {}, 'unauthorized', 'refused'],
   ['is refused for good', answering({ refuse: 'No', retry: false }), {}, 'unauthorized', 'final'],
-])('a client that %s never reaches the room, and learns if it may retry', async (_, ofLobby, said, cause, code) => {
+])('a client that %s never reaches the room, and learns if it may retry', async (_, ofLobby, sent, cause, code) => {
   const connect = vi.fn()
-  const { lobby, close } = joining(ofLobby, { identity: 'a~~new', connect }, helloOf(said))
+  const { lobby, close } = joining(ofLobby, { identity: 'a~~new', connect }, helloOf(sent))
   await pass(100)
   expect(lobby.refused.mock.calls).toEqual([['a', expect.any(String), cause]])
   expect([close.mock.calls, connect.mock.calls]).toEqual([[[lobby.refused.mock.calls[0]![1], code]], []])

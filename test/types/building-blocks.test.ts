@@ -83,7 +83,7 @@ test('a lattice register only grows, and reads only values of its lattice', () =
   expect(() => type.read(jsonReader([[2, 1]]))).toThrow(/union/)
 })
 
-test('a lattice register stores the result of a custom join frozen and sorted, and copies nothing that already is', () => {
+test('a lattice register freezes and sorts what a custom join returns, and copies nothing that already is', () => {
   const stored = <T>(result: T, first: unknown = null) => {
     const type: AnyCrdt = latticeRegister({
       name: 'fixed',
@@ -194,7 +194,7 @@ test('a bounded counter writes nothing for an increment by 0 or a transfer to it
   expect(change(type, version, seats => [seats.increment(0), seats.transfer('a', 1)])[0]).toBe(version)
 })
 
-test('the delta of a bounded counter has the rows of the writers that its quota came from, and no others', () => {
+test('the delta of a bounded counter has the rows of the writers that its quota came from, and no more', () => {
   const type = boundedCounter()
   const row = (id: string, granted: number, to: string) => [id, 1, granted, 0, [[to, 1]]]
   const state = type.read(jsonReader([[row('a', 1, 'b'), row('b', 0, 'c'), row('c', 0, 'd'), row('e', 1, 'a')]]))

@@ -123,7 +123,7 @@ describe('undo', () => {
     expect(values).toEqual([3, 1, undefined])
   })
 
-  test('for one author leaves the counts of others in the same step', () => {
+  test('for one author leaves the counts of other authors in the same step', () => {
     const type = pnCounter()
     const [ann, bob] = pair(type, 0)
     const { now } = ann.set(1).hear(bob.set(10))

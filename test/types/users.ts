@@ -1,4 +1,4 @@
-// Users who edit, sync and undo, for tests that tell a story.
+// Users who edit, sync and undo, for tests that follow a story.
 
 import {
   type AnyCrdt,

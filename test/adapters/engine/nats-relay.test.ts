@@ -240,7 +240,7 @@ test.each([
 test.each([
   ['failed', 0],
   ['unknown', 2],
-])('a write and a message that end as %s notify %i times', async (kind, notifications) => {
+])('a write and a message with the outcome %s notify %i times', async (kind, notifications) => {
   const link = {
     ...fakeJetStream(300).connect(),
     write: async () => ({ kind, reason: 'lost' }) as never,

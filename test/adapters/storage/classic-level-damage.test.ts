@@ -178,7 +178,7 @@ test('a path that is a file fails, and is not rebuilt', async () => {
   await expect(classicLevelStorage(path, { whenDamaged: 'rebuild' }).open()).rejects.toMatchObject({ code: 'failed' })
 })
 
-test('a held folder is locked unless both the option and the caller wait, and deleting it fails the next write', async () => {
+test('a held folder is locked unless option and caller wait, and deleting it fails the next write', async () => {
   const folder = emptyFolder()
   const holder = (await classicLevelStorage(folder).open()) as StorageSession
   await expect(classicLevelStorage(folder).open(() => {})).rejects.toMatchObject({ code: 'locked' })

@@ -246,7 +246,7 @@ test.each([
   }
 })
 
-test('of concurrent changes to attributes, different ones all stay, and the script wins the others', async () => {
+test('of concurrent changes to attributes, different ones all stay, and the script wins the rest', async () => {
   const page = await pageOf('a')
   const set = (attrs: DocumentBlock['attrs'], options = {}) =>
     changeBlocks(page, edit => edit.update(edit.blocks[0]!, { attrs }), options)

@@ -153,7 +153,8 @@ test.each([
   ],
   [
     'a level that starts again',
-    `${formatted('decimal').replace('}', '} @list l0:level2 {mso-level-number-format:decimal}')}${[1, 2, 1, 2].map(level => `<p ${word(level)}>a`).join('')}`,
+    formatted('decimal').replace('}', '} @list l0:level2 {mso-level-number-format:decimal}') +
+      [1, 2, 1, 2].map(level => `<p ${word(level)}>a`).join(''),
     '<ol><li>a<ol><li>a</ol><li>a<ol><li>a</ol></ol>',
   ],
 ])('a paragraph of Word is read with %s', async (_, source, html) => expect((await imported(source)).html).toBe(html))

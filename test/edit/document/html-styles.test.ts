@@ -145,7 +145,8 @@ describe('a compiled selector', () => {
   const page = document.createElement('main')
   page.innerHTML =
     '<div id="d"><p id="p" class="a" lang="en-GB" title="x y"><a id="a" href="/"></a><a id="n"></a></p>' +
-    '<h2 id="h" lang="EN" href="/"></h2><p id="q" lang="eng" title="" open></p><p id="r" title="xy"><b id="b">b</b></p></div>'
+    '<h2 id="h" lang="EN" href="/"></h2><p id="q" lang="eng" title="" open></p>' +
+    '<p id="r" title="xy"><b id="b">b</b></p></div>'
   const subjects: Subject[] = []
   function add(element: Element, parent: Subject | undefined, siblings: Subject[]): void {
     const children: Subject[] = []

@@ -145,7 +145,7 @@ describe('a call with a deadline', () => {
     expect([burst({ isSent: true }).count, burst({ timing: undefined }).count]).toEqual([40, 40])
   })
 
-  test('is resent with all others that were in flight', () => {
+  test('is resent with all calls that were in flight', () => {
     const { count, fire, sent } = burst()
     fire('resend')
     expect(sent()).toHaveLength(count)
@@ -277,7 +277,7 @@ describe('the storage', () => {
     expect(context.effects).toEqual([])
   })
 
-  test('loses the order of a call whose record is gone', () => {
+  test('loses the order of a call whose record was removed', () => {
     const { call, records } = client()
     call(queued(1))
     const rest = new Map([...records()].filter(([key]) => !key.startsWith('calls/')))

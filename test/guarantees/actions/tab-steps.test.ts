@@ -72,7 +72,7 @@ describe('another tab', () => {
     expect(take('tab')).toEqual([])
   })
 
-  test('learns why the first call is paused, also when it places that call later', () => {
+  test('learns why the first call is paused, also when it queues that call later', () => {
     const { call, notify, sent, take, place } = client()
     const paused = { kind: 'paused', operation: id(1), reason: 'Stopped' } as const
     call(queued(1))
@@ -231,7 +231,7 @@ describe('the calls of another tab', () => {
     test.each([
       ['renamed', []],
       ['tab', ['withdraw 1', 'run 2']],
-    ])('and that a renamed tab places as held by %s send %j', (heldBy, lines) => {
+    ])('and that a renamed tab queues as held by %s send %j', (heldBy, lines) => {
       const { disconnect, connect, place, fire, sent } = holding()
       disconnect('tab')
       connect('renamed')

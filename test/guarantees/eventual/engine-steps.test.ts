@@ -156,7 +156,7 @@ test(
 )
 
 test(
-  'the store whose message makes a snapshot due writes it, and the others restart their count',
+  'the store whose message makes a snapshot due writes it, and the other stores restart their count',
   withStream(async ({ start, engine }) => {
     const saves = [0, 1].map(() => vi.fn(engine.relay().saveSnapshot))
     const options = { stream: { snapshotMessages: 8 } }

@@ -1,4 +1,4 @@
-// What a member answers about a quorum field, which writes it refuses, and what it does with unreadable records.
+// A member's answers about a quorum field, the writes that it refuses, and its unreadable records.
 
 import { type Edit, lwwMap, lwwRegister, operationId, pnCounter, quorum, register } from 'meldkit'
 import { describe, expect, test } from 'vitest'

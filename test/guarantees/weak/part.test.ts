@@ -441,7 +441,7 @@ describe('the timestamp of an own value', () => {
 test.each([
   [9, 9],
   [10, 11],
-])('beside %i updates of others, a peer receives %i, which in a large batch include its own', (count, received) => {
+])('beside %i updates of other peers, a peer receives %i, in a large batch with its own', (count, received) => {
   const { context, receive, messages } = node({ writersMax: 20 })
   receiveNews(context, { from: 'c', changeFilter: () => undefined }, [
     { datum: 'here', slots: [slot({ writer: 'c' })] },

@@ -317,7 +317,7 @@ describe('a tab', () => {
     expect(all('.row').map(row => userOf(row).texts('.badge, code, strong, .note'))).toEqual(rows)
   })
 
-  test('says why calls are paused, and how much pending work it leaves out', async () => {
+  test('shows why calls are paused, and how much pending work it leaves out', async () => {
     const server = { isConnected: true, pending: 0, callsPaused: 'Signed out' }
     const { texts } = await section('Pending', { server }, { pendingCount: 7 })
     expect(texts('p')).toEqual([has('Signed out'), has('7 items'), has('Nothing')])

@@ -152,7 +152,7 @@ test('explain numbers its members, and skips exports that only resemble declarat
   expect([topology.members, data]).toMatchObject([['m1'], [{ name: 'likes' }]])
 })
 
-test('recommend shows each question with numbered answers, and asks again after an empty or unknown line', async () => {
+test('recommend shows each question with numbered answers, and repeats it after an empty or unknown line', async () => {
   const { err, code } = await meldkit('recommend', { lines: ['', '99', 'set'] })
   expect(err).toMatch(/\?\n +1 +value.*\n +2 +flag/)
   expect([code, err.match(/Enter one of/g)?.length]).toEqual([130, 2])

@@ -44,7 +44,8 @@ test('listens for Ctrl-C until unsubscribed', () => {
 
 describe('TypeScript that Node cannot load', () => {
   const bundler =
-    'export const build = async options => ({ outputFiles: [{ contents: "export default " + JSON.stringify(options) }] })'
+    'export const build = async options => ' +
+    '({ outputFiles: [{ contents: "export default " + JSON.stringify(options) }] })'
 
   /** Loads a module that throws, in a project with these files in node_modules. */
   async function loadWith(packages: Record<string, string>, error = 'new SyntaxError("bad")', name = 'a.ts') {

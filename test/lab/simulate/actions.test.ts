@@ -191,7 +191,7 @@ describe('a disk', () => {
     expect(new Set(outcomes('lost-write').map(({ stored }) => stored))).toEqual(new Set(['', 'a', 'ab', 'abc']))
   })
 
-  test('tears any one write, and keeps any subset of the others', () => {
+  test('tears any one write, and keeps any subset of the rest', () => {
     const all = outcomes('torn-write')
     expect(new Set(all.map(({ damaged }) => damaged))).toEqual(new Set(keys))
     expect(all.filter(({ stored, damaged }) => stored.includes(damaged))).toEqual([])
@@ -304,7 +304,7 @@ describe('shrinking', () => {
     expect(shrinkSchedule(twice, { ...base, actions }).actions).toEqual(actions)
   })
 
-  test('`simulate` stops at the first failing seed, and shrinks it unless told not to', () => {
+  test('`simulate` stops at the first failing seed, and shrinks it unless that is turned off', () => {
     const broken = { ...news, faults: ['crash', 'pause'] as const, settled: () => 'never' }
     const [shrunk, whole] = [{}, { shrink: false }].map(options => simulate(broken, { from: 4, seeds: 3, ...options }))
     expect(shrunk).toMatchObject({ from: 4, schedules: 1, failure: { seed: 4, run: { schedule: { actions: [] } } } })

@@ -268,7 +268,7 @@ describe('the options of gossipScenario', () => {
   const stateOf = (...events: Event[]) => ran('n1', [start(), ...events]).state
   const [a, b] = ['a', 'b'].map(add => stateOf(ask(1, { add }))) as [State, State]
 
-  test('a quarter of the requests are reads, and the others take their edits from a list or a function', () => {
+  test('a quarter of the requests are reads, and the rest take their edits from a list or a function', () => {
     const drawn = (edits: Parameters<typeof gossipScenario<typeof Tags, string>>[0]['edits']) => {
       const { request, operation } = gossipScenario({ ...subject, edits }).workload!
       return Array.from({ length: 60 }, (_, seed) => operation(request(randomFrom(seed), 7)[0], 7))
@@ -279,7 +279,7 @@ describe('the options of gossipScenario', () => {
     expect(drawn((random, number) => [`#${number}`, random])).toContainEqual({ name: 'edit', input: '#7' })
   })
 
-  test('a node must not show another value for the dots that it had earlier, unless kept ids reuse unsaved dots', () => {
+  test('a node must not show another value for the same dots, unless kept ids reuse unsaved dots', () => {
     const problems = (options: GossipScenarioOptions) => {
       const { always } = gossipScenario(subject, options)
       const cluster = new Map<string, State>()

@@ -215,7 +215,7 @@ test('a client has caught up once it has the rows of its neighbors, and no patch
   expect(part.receivedParts(context)).toEqual([2])
 })
 
-test.each(['connected', 'disconnected'] as const)('a peer that has %s is forgotten, and the others are not', event => {
+test.each(['connected', 'disconnected'] as const)('a peer that has %s is forgotten, and no other peer is', event => {
   const { context, part, receive, connect } = client()
   for (const peer of ['ann', 'bob']) {
     connect(peer, 'follower')
@@ -233,7 +233,7 @@ test.each(['connected', 'disconnected'] as const)('a peer that has %s is forgott
   expect(context.hasNewDemand).toBe(true)
 })
 
-test('a server keeps the latest list of stale rows for each peer and class, and ignores the filters of neighbors', () => {
+test('a server keeps the latest list of stale rows per peer and class, and ignores filters of neighbors', () => {
   const { context, settings, connect, receive } = server()
   const stale = (hash: number) => ({ dots: none, keyHashes: [hash] })
   const lists = [
@@ -409,9 +409,9 @@ describe('a filter', () => {
         return step.take()
       }
       use(step, b)
-      const told = (...ids: string[]) => (keepMs === dayMs ? [{ to: 'tab', message: { ids } }] : [])
-      expect(reports(meet)).toMatchObject(told())
-      expect(reports(() => subscribe(step.context, step.settings, a, 1))).toMatchObject(told(a.id))
+      const notices = (...ids: string[]) => (keepMs === dayMs ? [{ to: 'tab', message: { ids } }] : [])
+      expect(reports(meet)).toMatchObject(notices())
+      expect(reports(() => subscribe(step.context, step.settings, a, 1))).toMatchObject(notices(a.id))
       expect(reports(() => {})).toEqual([])
     },
   )

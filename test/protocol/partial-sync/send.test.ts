@@ -170,7 +170,7 @@ test.each([longBytes - 1, longBytes])('other fields of %i bytes start a series i
   expect(step.flush()).toMatchObject(expected)
 })
 
-test('a client is told once which of its filters cannot be loaded, and again when they can', () => {
+test('a client learns once which of its filters cannot be loaded, and again when they can', () => {
   const step = serving()
   step.follow('old', { filters: [{ prefix: 'a' }], event: { level: 5 } })
   step.drain()
@@ -181,10 +181,10 @@ test('a client is told once which of its filters cannot be loaded, and again whe
     forwardRefusals(step.context)
     return [step.sent(), step.timers()]
   }
-  const told = (...refusals: object[]) => [[{ to: 'ann', kind: 'refused', refusals }], { 'rows send': 0 }]
-  expect(refuse([id, 'Too many.'])).toEqual(told({ id, reason: 'Too many.' }))
+  const refusing = (...refusals: object[]) => [[{ to: 'ann', kind: 'refused', refusals }], { 'rows send': 0 }]
+  expect(refuse([id, 'Too many.'])).toEqual(refusing({ id, reason: 'Too many.' }))
   expect(refuse([id, 'Too many.'])).toEqual([[], {}])
-  expect(refuse()).toEqual(told())
+  expect(refuse()).toEqual(refusing())
 })
 
 describe('a client whose hashes differ in all buckets', () => {

@@ -165,7 +165,7 @@ describe('a copy whose last peer has left during a download', () => {
     expect(step.copy().number).not.toBe(step.number)
   })
 
-  test('ends once 16 others have joined it in waiting', () => {
+  test('ends once 16 more peers have joined it in waiting', () => {
     const step = parked()
     step.join('bob', ['rows'])
     const isKept = Array.from({ length: 16 }, (_, at) => {

@@ -79,9 +79,9 @@ test.each<[object, string]>([
   [{ x: { $gt: Number.NaN } }, 'where.x.$gt'],
   [{ x: { $lt: true } }, 'where.x.$lt'],
   [nested(17), '16'],
-])('an invalid condition is refused with its place (%#)', (given, place) => {
+])('an invalid condition is refused with its path (%#)', (given, path) => {
   expect(() => where(given)).toThrow(
-    expect.objectContaining({ code: 'argument', message: expect.stringContaining(place) }),
+    expect.objectContaining({ code: 'argument', message: expect.stringContaining(path) }),
   )
   expect(where(nested(16)).where).toHaveLength(1)
 })

@@ -43,7 +43,7 @@ describe('the queue of a backend', () => {
     return { clock, sent, queue, onRoom, answer, inspect, fill, keys }
   }
 
-  test('sends waiting requests as slots free up: shared ones first, and then by the age of their attempts', async () => {
+  test('sends waiting requests as slots free up: shared ones first, then the oldest attempts', async () => {
     const { queue, fill, answer, keys, onRoom } = setUp()
     expect([queue.hasRoom(firstLimit - 2), queue.hasRoom(firstLimit - 1)]).toEqual([true, false])
     fill()
@@ -126,7 +126,7 @@ describe('the queue of a backend', () => {
     expect([await late, session.hasLostRequest()]).toEqual(['text', whose === 'shared'])
   })
 
-  test('is silent once an answer is overdue, and only the answer to a probe shows that the request is lost', async () => {
+  test('is silent once an answer is overdue, and only an answered probe shows a lost request', async () => {
     const { queue, clock, answer, inspect, keys } = setUp()
     inspect(5000)
     expect([queue.isSilent(), keys()]).toEqual([false, []])
@@ -454,7 +454,7 @@ describe('the gate', () => {
     ['write', 71, ['first', 'second']],
     ['write', 70, ['not first', 'not second']],
   ] as const)(
-    'if all keys seem too late, judges a %s by the round trips that it needs: %i ms',
+    'if all keys seem too late, admits a %s by the round trips that it needs: %i ms',
     (work, ms, expected) => {
       const { gate, clock, events, enqueue } = setUp({ ms: 10 }, { ms: 10 })
       gate.tryEnter()

@@ -133,7 +133,7 @@ describe('a scan', () => {
   })
 
   test(
-    'that finds eight others running waits for one to end, or is refused at its deadline',
+    'that finds eight calls running waits for one to end, or is refused at its deadline',
     inVirtualTime(async time => {
       const a = vi.fn<ScanKeys>(never)
       const { cluster, markers } = setUp('', { a, b: never })

@@ -105,7 +105,7 @@ test.each(['at once', 'a second later'])('a failed room is opened once more by a
   expect([pool.read(address, 'user').kind, open.mock.calls.length]).toEqual(['open', 2])
 })
 
-test('a listener that throws does not stop the others, and one that was removed is not called', async () => {
+test('a listener that throws does not stop the rest, and one that was removed is not called', async () => {
   const { pool, hold, states, errors } = await start()
   const removed = vi.fn()
   pool.hold(address, 'user', () => {

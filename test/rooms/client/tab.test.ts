@@ -52,18 +52,15 @@ test.each([
   ['closed', 'closed', 'client is closed'],
   ['closed', 'signedOut', 'signed out'],
   ['signedOut', 'closed', 'signed out'],
-] as const)(
-  'a tab that ends as %s and then as %s releases everything, and says "%s"',
-  async (first, second, reason) => {
-    const { join, held, channels } = newDevice()
-    const { tab, closeRooms, listeners, cleared } = await join()
-    for (const why of [first, second]) await tab.end(why)
-    await expect(tab.ready()).rejects.toThrow(errorNaming('closed', reason))
-    expect([await tab.vote('x'), cleared.mock.calls]).toEqual([true, []])
-    await pass()
-    expect([closeRooms.mock.calls.length, listeners.size, held.size, channels.size]).toEqual([1, 0, 0, 0])
-  },
-)
+] as const)('a tab that is %s and then %s releases everything, and reports "%s"', async (first, second, reason) => {
+  const { join, held, channels } = newDevice()
+  const { tab, closeRooms, listeners, cleared } = await join()
+  for (const why of [first, second]) await tab.end(why)
+  await expect(tab.ready()).rejects.toThrow(errorNaming('closed', reason))
+  expect([await tab.vote('x'), cleared.mock.calls]).toEqual([true, []])
+  await pass()
+  expect([closeRooms.mock.calls.length, listeners.size, held.size, channels.size]).toEqual([1, 0, 0, 0])
+})
 
 test('a tab that ends while it waits to join fails at once, and never creates the list', async () => {
   const { start, disks, channels } = newDevice()

@@ -160,7 +160,7 @@ test('a request without the header comes from a client, and a client without dat
   expect([forwardedIn({}, 'a'), forwardedIn(headers!, 'a')!.ticket().hasDatagrams]).toEqual([undefined, false])
 })
 
-test('an opened connection and each message prove that the owner is alive, and no timer holds the process', async () => {
+test('a connection and each message prove that the owner is alive, and no timer holds the process', async () => {
   const { socket, peers, connecting, client, clock } = dialing()
   const owner = peers.get('owner')
   socket.readyState = socket.OPEN

@@ -258,7 +258,7 @@ test('a process that starts later learns the owner from notices, and makes no cl
   expect(publish.mock.calls.filter(([stream]) => stream === 'rooms/a')).toEqual([])
 })
 
-test('a process that has run for long replaces an owner that it has never heard of after 1 s', async () => {
+test('a process that has run for long replaces an owner that it has never seen after 1 s', async () => {
   const { first, start } = await twoProcesses()
   await first.relay.close()
   const next = await start(3)

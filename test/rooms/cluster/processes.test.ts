@@ -75,7 +75,7 @@ test('callers share one question to a process, unless it names an address, and i
   expect([other.isDead, await finish(peers.answers(other, 2)), send.mock.calls.length]).toEqual([false, false, 3])
 })
 
-test('a question that fails, or whose engine goes down, declares nobody dead and is asked again', async () => {
+test('a question that fails, or whose engine goes down, declares nobody dead and is retried', async () => {
   const { peers, send, problem, other } = asking()
   send.mockRejectedValueOnce('refused')
   await expect(peers.answers(other, 2)).rejects.toBe('refused')

@@ -411,7 +411,7 @@ describe('the operations of a node', () => {
     expect(shell.request.mock.calls).toEqual([[{ kind: 'end', of: operation }]])
   })
 
-  test('a restart retries the queued operations, and ends the others', async () => {
+  test('a restart retries the queued operations, and ends the rest', async () => {
     const { shell, operations, start } = operationsWith()
     const [queued, change, read] = [start({ isQueued: true }), start(), start({ isRead: true })]
     await microtasks()

@@ -65,7 +65,7 @@ function peersWith(options: object = {}, members: readonly string[] = []) {
 }
 
 describe('transports', () => {
-  test('if one fails to start, the others are stopped, and only once', async () => {
+  test('if one fails to start, the rest are stopped, and only once', async () => {
     const stop = vi.fn(async () => {})
     const { peers } = peersWith({ peers: [{ start: () => stop }, { start: throwing(bug) }] })
     await expect(peers.start()).rejects.toBe(bug)
@@ -282,7 +282,7 @@ describe('receiving', () => {
     expect([events, host.observer.transferred.mock.lastCall]).toEqual([[event], ['received', 3]])
   })
 
-  test('a message with a deadline learns the delay of the storage, and the size limit leaves room for an envelope', () => {
+  test('a message with a deadline learns the delay of the disk, and the size limit allows for an envelope', () => {
     const { decode, receive, events } = receiving(undefined, { storage: { queueMs: () => 7 }, limits: { sizeMax: 10 } })
     decode.mockReturnValueOnce({ leftMs: 50 })
     receive()

@@ -1,4 +1,4 @@
-// What a compaction drops from trees and movable lists, and the positions that a movable list hides until then.
+// The compaction of trees and movable lists, and the positions that a movable list hides until then.
 
 import {
   type AnyCrdt,

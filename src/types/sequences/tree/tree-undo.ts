@@ -102,7 +102,7 @@ export function undoTree(
     }
     if (old.parent === false) {
       // The node was deleted before the change. If the change undid one of several deletions, delete it again.
-      // The others may have been undone since, but a newer move wins.
+      // The other deletions may have been undone since, but a newer move wins.
       const isUnmoved = stillEffective(made) !== undefined || addedMoves(is, current(), node).length === 0
       if (made && addedMoves(is, was, node).length > 0 && isUnmoved) deleteNode(kind, scope, node)
     } else if (own.some(op => stillEffective(op))) undoMove(old, own)

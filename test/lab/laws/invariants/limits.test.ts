@@ -145,7 +145,7 @@ describe('plans', () => {
     expect([startWith(allowedIf(() => true)), startWith(allowedIf(({ status }) => status === ''))]).toEqual([1, 2])
   })
 
-  test('a cycle gets an unused value for a renewed part, and keeps the others', () => {
+  test('a cycle gets an unused value for a renewed part, and keeps the rest', () => {
     const add: Operation<[string, number]> = {
       input: fc.tuple(fc.string(), fc.nat(30)),
       run: ({ items }, input) => items.add(input.join()),

@@ -20,7 +20,7 @@ const [later, x] = change(type, bob, ({ cells }) => void cells.set('x', 1))
 const [, y] = change(type, later, ({ cells }) => void cells.set('y', 1))
 const byBob = (saw: CausalContext | undefined, delta = x): Entry => ({ delta, saw, undoes: undefined, isVoid: false })
 
-/** Rebases some entries. Those in `dropped` are rejected, and the others stay as they are. */
+/** Rebases some entries. Those in `dropped` are rejected, and the rest stay as they are. */
 const trailOf = (entries: readonly Entry[], ...dropped: Entry[]) =>
   entries.reduce(
     (all, entry) => withStep(type, all, shared, entry, dropped.includes(entry) ? undefined : entry),

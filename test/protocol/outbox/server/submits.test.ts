@@ -29,9 +29,9 @@ function server(from = 'ann', denial?: string) {
   const step = openStep('server')
   const { context } = step
   const banned = new Set<string>()
-  const judge = (_: string, { after }: { after: Delta<typeof type> }) =>
+  const check = (_: string, { after }: { after: Delta<typeof type> }) =>
     keysOf(after).some(key => banned.has(key)) ? { reason: 'Banned.', data: ['cells'] } : undefined
-  const settings = { ...step.settings, changeFilter: () => denial, [of]: { ...step.settings[of], judge } }
+  const settings = { ...step.settings, changeFilter: () => denial, [of]: { ...step.settings[of], judge: check } }
   const inbound = { context, settings, from, of } as unknown as Inbound
   step.connect(from, 'follower', { isSink: true })
   const submit = (entries: Entry[], isJoined: boolean, isRestart = true) => {

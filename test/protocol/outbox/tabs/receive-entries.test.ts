@@ -117,7 +117,7 @@ describe('a tab', () => {
     ['refused', dots(2), [reasonFor(2), reasonFor(9)], true],
     ['merely lost', dots(2), [reasonFor(9)], false],
     ['refused and then accepted', dots(9), [reasonFor(2)], false],
-  ])('tells the sender to drop only a refused entry: one that the server has %s', (_, doubtful, reasons, isDropped) => {
+  ])('asks the sender to drop only a refused entry: one that the server has %s', (_, doubtful, reasons, isDropped) => {
     const step = tab()
     setFollower(step.context, of, { doubtful })
     setClass(step.context, of, { reasons })

@@ -60,7 +60,8 @@ const peerWith = (has: number, out: Partial<OutStream> = {}, more: Partial<Peer>
     ...more,
   }) as Receiver
 /** A peer after a handshake, to which the delta buffer does not reach back. */
-const returning = (has: number, life = 1, name = 'ann') => peerWith(has, { life, base: 0, next: 0 }, {}, name)
+const returning = (has: number, session = 1, name = 'ann') =>
+  peerWith(has, { life: session, base: 0, next: 0 }, {}, name)
 
 function downloading(step: Step, has = 0, name = 'ann') {
   const peer = peerWith(has, {}, {}, name)
@@ -239,9 +240,9 @@ describe('a peer that returns', () => {
     [1, 0, ['bcd', 'efg']],
     [2, 4, ['efg']],
     [2, 0, undefined],
-  ])('without a disconnect, in session %i and with %i changes, has the stages %j', (life, has, expected) => {
+  ])('without a disconnect, in session %i and with %i changes, has the stages %j', (session, has, expected) => {
     const { step } = stepWith()
-    const peer = { ...returning(has, life), download: downloading(step, 1).download }
+    const peer = { ...returning(has, session), download: downloading(step, 1).download }
     resumeProgress(step, peer)
     expect(stagesOf(peer)).toEqual(expected)
   })
@@ -285,13 +286,13 @@ describe('a peer that returns', () => {
     [1, 2, true],
     [2, 1, true],
     [2, 2, false],
-  ])('in session %i with %i changes continues a comparison: %s', (life, has, continues) => {
+  ])('in session %i with %i changes continues a comparison: %s', (session, has, continues) => {
     const { step } = stepWith()
     keepProgress(step, peerWith(1, { base: 0, next: 0 }, { transfer, query }))
-    const peer = returning(has, life)
+    const peer = returning(has, session)
     resumeProgress(step, peer)
     expect(peer.transfer).toBe(continues ? transfer : undefined)
-    expect(peer.query).toEqual(life === 1 ? { ...query, ask: undefined, untilMs: -Infinity } : undefined)
+    expect(peer.query).toEqual(session === 1 ? { ...query, ask: undefined, untilMs: -Infinity } : undefined)
   })
 
   test('is awaited for five minutes, and its query for as long after the last one', () => {

@@ -113,8 +113,10 @@ describe('a scan', () => {
     const state = { slots, epoch: 1, patterns: [] as string[], onScan() {} }
     async function sendCommand([command, from, , pattern = '']: string[]) {
       if (command === 'eval') return `app:${pattern}`
-      if (command === 'cluster')
-        return `other addr master - 0 0 9 connected 0-16383\n${`${id} addr myself,master - 0 0 ${state.epoch} connected ${state.slots}`.trim()}\n`
+      if (command === 'cluster') {
+        const own = `${id} addr myself,master - 0 0 ${state.epoch} connected ${state.slots}`.trim()
+        return `other addr master - 0 0 9 connected 0-16383\n${own}\n`
+      }
       state.patterns.push(pattern)
       state.onScan()
       const next = Number(from) + 1
