@@ -19,16 +19,8 @@ const included = [
   'system/overload-model/',
 ]
 
-/** Exceptions, which have only been run on src/. */
-const excluded = [
-  'guarantees/eventual/engine-gap.test.ts',
-  'guarantees/live/last-values.test.ts',
-  'guarantees/planner/',
-  'guarantees/strong/clients/client-queue.test.ts',
-  'guarantees/strong/engine/stores.test.ts',
-  'guarantees/weak/engine.test.ts',
-  'runtime/receipt.test.ts',
-]
+/** Exceptions, whose helpers build nodes from src/. Those refuse the types of dist/. */
+const excluded = ['guarantees/planner/explain-simulated.test.ts', 'guarantees/strong/clients/client-queue.test.ts']
 
 const startsWithAny = (path: string, starts: readonly string[]) => starts.some(each => path.startsWith(`test/${each}`))
 
