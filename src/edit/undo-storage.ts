@@ -3,9 +3,9 @@
  */
 
 import { highestOf } from '../clocks/causal-context'
-import { rowsMarker } from '../protocol/base/row-markers'
 import { shownOf } from '../protocol/kernel/outbox-context'
 import type { WrittenRows } from '../protocol/partial-sync/part'
+import { hasSomeRows } from '../protocol/state/partial-state'
 import { schemasOf } from '../protocol/state/schema-state'
 import type { StoreContext } from '../runtime/context'
 import type { UndoRecords } from '../runtime/persistence/disk'
@@ -73,7 +73,7 @@ function startSaving(recorder: Recorder): () => void {
           track,
           keysOf(name => name === track.place.name),
         )
-      const isOutdated = hasSomeRows(context, track) && !saving.stored.get(track)?.journal.isPartial
+      const isOutdated = isPartial(context, track) && !saving.stored.get(track)?.journal.isPartial
       if (isOutdated) keepRows(context, track)
       if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
       if (isHidden(context, track.place.name)) for (const step of allSteps(track.stack)) step.edits.delete(track)
@@ -105,8 +105,8 @@ function isHidden(context: StoreContext, name: string): boolean {
 }
 
 /** Returns true if the store holds only some rows of a field. */
-function hasSomeRows(context: StoreContext, { place }: Track): boolean {
-  return isHidden(context, rowsMarker(place.of, place.name))
+function isPartial(context: StoreContext, { place }: Track): boolean {
+  return hasSomeRows(context.state(), place.of, place.name)
 }
 
 /**
@@ -144,7 +144,7 @@ function restart({ recorder, stored, stale }: Saving, track: Track, keys: string
   const { context } = recorder
   const { of, at } = track.place
   // Records that were found may have been written while the store had the whole map.
-  const journal = emptyJournal(context.plan[of], at, keys.length === 0 && hasSomeRows(context, track))
+  const journal = emptyJournal(context.plan[of], at, keys.length === 0 && isPartial(context, track))
   const fresh: Stored = { journal, keys, room: slackBytes }
   stale.push(stored.get(track)?.keys ?? [])
   stored.set(track, fresh)

@@ -17,13 +17,13 @@ import { lazy, present, withCode } from '../../src/runtime/lazy'
 import type { StoreOptions } from '../../src/runtime/options'
 import { guarantees } from '../../src/schema/catalog'
 import { eventual } from '../../src/schema/fields/eventual'
-import { features } from '../../src/store/features'
 import { nodeMaker } from '../../src/store/make-node'
 import { planOf } from '../../src/store/make-plan'
 import type { Store } from '../../src/store/store'
 import { pnCounter } from '../../src/types/pn-counter'
 import { until } from '../store/support'
 import { slow } from '../support/depth'
+import { preload } from '../support/lazy-code'
 import { highest, highestFacts } from './fixtures/highest/declaration'
 import { runtime } from './fixtures/highest/handle'
 import type { RaiseRequest, WithScores } from './fixtures/highest/part'
@@ -46,7 +46,7 @@ async function scenarioOf(): Promise<
   Scenario<NodeState & WithScores, NodeMessage, RaiseRequest, NodeReply, Uint8Array>
 > {
   // The simulator does not wait for code.
-  await Promise.all(Object.values(features).map(feature => feature.load()))
+  await preload()
   const { node, codecs } = await withCode(() =>
     nodeMaker(planOf(schemaOf() as never), { sync: { isReliable: false } }, false, undefined),
   )
