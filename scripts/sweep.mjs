@@ -79,6 +79,7 @@ async function runTests() {
     for (const { name, message } of JSON.parse(readFileSync(report, 'utf8')).testResults)
       if (message) console.log(`${relative(root, name)} fails outside its tests: ${message}`)
   const { trying = [] } = readLog().at(-1)
+  if (status === null && trying.length === 0) console.log('The process hung without a mutant. Later tests did not run.')
   if (trying.length > 0) log(trying.length === 1 ? { caught: trying } : { suspects: trying })
   return trying.length === 0
 }

@@ -114,7 +114,7 @@ export default class SweepRunner extends TestRunner {
   #ms = 0
 
   override async onBeforeRunTask(test: RunnerTestCase): Promise<void> {
-    if (tried.has(nameOf(test)) || test.fails) test.mode = 'skip'
+    if (tried.has(nameOf(test))) test.mode = 'skip'
     test.retry = Number.MAX_SAFE_INTEGER
     this.#trials = trialsOf(nameOf(test))
     this.#trial = this.#trials.next().value as Trial
