@@ -43,17 +43,16 @@ export function subscribeLog(store: InspectedStore, listener: (entry: LogEntry) 
   context.assertOpen()
   const outcomes = outcomesOf(context)
   outcomes.update()
-  const emit: (event: LogEvent) => void = quietly(event => {
+  const deliver = quietly((event: LogEvent) => {
     if (outcomes.listeners.has(emit)) listener(entryOf(context, event))
   }, context.onError)
+  // The changes and calls in the batch of a flip cannot leave, so they are listed as made offline.
+  const wentOffline = flipSource(context, true)
+  function emit(event: LogEvent): void {
+    for (const each of [...wentOffline(), event]) deliver(each)
+  }
   outcomes.listeners.add(emit)
-  // The changes in the batch of a flip cannot leave, so they are listed as made offline.
-  const sources = [
-    flipSource(context, true),
-    connectionSource(context),
-    ...changeSources(context),
-    flipSource(context, false),
-  ]
+  const sources = [wentOffline, connectionSource(context), ...changeSources(context), flipSource(context, false)]
   // A fault of the inspector goes to the console, and not to the application.
   const look = quietly(() => {
     outcomes.update()

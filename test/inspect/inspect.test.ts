@@ -180,6 +180,16 @@ describe('the log', () => {
     expect(JSON.stringify(fieldOf(ann, 'seats').value)).toBe('{"filter 1":{"A1":"ann"}}')
   })
 
+  test('lists the offline switch before a call that is made at once', async () => {
+    const { app, ann } = await shop()
+    const lines: string[] = []
+    subscribeLog(ann, ({ text }) => lines.push(text))
+    void setOffline(ann, true)
+    void callsOf<typeof actions>(ann).add(2, { otherwise: 'queue' })
+    await app.settle()
+    expect(lines.filter(line => /^(switched|called)/.test(line))).toEqual(['switched offline', 'called add(2)'])
+  })
+
   test('reports each edit of other types once, here and elsewhere', async () => {
     const app = await testRooms({
       board: eventual(
