@@ -2,11 +2,15 @@
 
 import { type Outcome, operationId } from 'meldkit'
 import { type KvBackend, memoryBackend, postgresBackend, quorumKv, redisBackend } from 'meldkit/quorum'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { checkedBackend, checkedScan } from '../../../src/quorum/kv/backend'
+import { agree, type Batch, type BatchCall, propose } from '../../../src/quorum/kv/batch'
 import { decodeRecord, encodeRecord } from '../../../src/quorum/kv/record'
+import { emptyCasState } from '../../../src/quorum/protocols/cas-state'
 import { slow } from '../../support/depth'
+import { naming } from '../../support/naming'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
-import { delayed, inMemory, never, okValue, routed, seeded, upTo, without } from '../support/kv'
+import { delayed, emptiable, inMemory, never, okValue, routed, seeded, upTo, without } from '../support/kv'
 import { keepsKeysAndValues } from '../support/kv-contract'
 
 const add = (count = 0) => count + 1
@@ -243,6 +247,8 @@ describe('bad input', () => {
     ['Cannot save a Map in `at`', () => quorumKv<unknown>(inMemory()).put('k', { at: new Map() })],
     ['update needs a function', () => quorumKv(inMemory()).update('k', 1 as never)],
     ['repair needs an array or iterator', () => quorumKv(inMemory()).repair('key')],
+    ['the options must be an object', () => quorumKv(inMemory(), null as never)],
+    ['or only its options', () => quorumKv(inMemory()).repair(null as never)],
     ['cannot resume', () => quorumKv(inMemory()).put('k', 1, { operation: operationId('app', 1) })],
     ['expected an ioredis or node-redis client, got a string', () => redisBackend('redis://' as never)],
     ['expected a pg Pool', () => postgresBackend(undefined as never)],
@@ -280,5 +286,98 @@ describe('a stored record', () => {
       expect(decodeRecord('k', encodeRecord(record))).toEqual(record)
     }
     expect(refused).toBeGreaterThan(500)
+  })
+})
+
+describe('a call', () => {
+  test('removes its listener from the signal when it ends', async () => {
+    const signal = { aborted: false, addEventListener: vi.fn(), removeEventListener: vi.fn() }
+    await quorumKv(inMemory(1)).put('k', 1, { signal })
+    expect(signal.addEventListener).toHaveBeenCalledTimes(1)
+    expect(signal.removeEventListener.mock.calls).toEqual(signal.addEventListener.mock.calls)
+  })
+
+  test.each([
+    [401, 101],
+    [2000, 500],
+  ])(
+    'with a deadline of %i ms waits %i ms for the last server before it stores the first list',
+    inVirtualTime(async (time, deadline, expected) => {
+      const storedAt: number[] = []
+      const backends = routed(inMemory(), (send, server, stores) => {
+        if (stores) storedAt.push(time.now())
+        return server === 'c' ? never() : send()
+      })
+      await time.wait(quorumKv(backends, { now: time.now }).get('k', { deadline }))
+      expect(storedAt[0]).toBe(expected)
+    }),
+  )
+
+  test(
+    'that reads a key heals it on an emptied server, each time',
+    inVirtualTime(async time => {
+      const { servers, empty, held } = emptiable()
+      const kv = quorumKv(servers, { now: time.now })
+      await time.wait(kv.put('k', 'kept'))
+      for (const _ of upTo(2)) {
+        await time.pass(1000)
+        empty('a')
+        await time.wait(kv.get('k'))
+        await time.pass(1000)
+        expect(held.get('a')?.get('k')).toContain('"kept"')
+      }
+    }),
+  )
+})
+
+describe('the answer of a backend', () => {
+  const answering = (answer: unknown) => ({ get: async () => answer, scanKeys: async () => answer }) as never
+
+  test('to get must be a string or missing', async () => {
+    expect(await checkedBackend(answering(null)).get('k')).toBeUndefined()
+    await expect(checkedBackend(answering(7)).get('k')).rejects.toThrow(naming('get', '7'))
+  })
+
+  test.each([undefined, { keys: 'k' }, { keys: ['k', 1] }, { keys: [], cursor: 1 }, { keys: [], cursor: 'same' }])(
+    'to scanKeys is refused: %j',
+    page => expect(checkedScan(answering(page))('', 'same')).rejects.toThrow('scanKeys'),
+  )
+})
+
+describe('a proposal', () => {
+  const callOf = (isRead = false): BatchCall => ({
+    isRead,
+    change: (json = '') => ({ json: isRead ? json : `${json}1`, result: json }),
+    verdicts: new Map(),
+    firstPlace: Infinity,
+  })
+  const batchOf = (...calls: BatchCall[]) => ({ waiting: new Set(calls), inDoubt: new Set<BatchCall>() })
+  const empty = emptyCasState<string>()
+
+  test('of reads changes nothing', () => {
+    expect(propose(batchOf(callOf(true)), empty, 'ann', 1)).toBe(empty)
+  })
+
+  test.each([
+    [0, { kind: 'applied', result: '' }],
+    [1, { kind: 'forgotten' }],
+  ])('that finds no trace of an earlier one after %i dropped writers ends as %j', (dropped, verdict) => {
+    const call = callOf()
+    const batch = batchOf(call)
+    propose(batch, empty, 'ann', 1)
+    const next = propose(batch, { ...empty, places: 1, dropped }, 'ann', 2)
+    expect([next.value, [...agree(batch, 2)]]).toEqual([dropped ? undefined : '1', [[call, verdict]]])
+    expect([call.verdicts.size, call.firstPlace, batch.inDoubt.size]).toEqual([0, Infinity, 0])
+  })
+
+  test('leaves out a call that an earlier update has aborted, and gives no verdict on a later call', () => {
+    const aborted = { ...callOf(), change: vi.fn() }
+    const batch: Batch<BatchCall> = batchOf(
+      { ...callOf(), change: () => ({ json: '1', result: batch.waiting.delete(aborted) }) },
+      aborted,
+    )
+    propose(batch, empty, 'ann', 1)
+    batch.waiting.add(callOf())
+    expect([aborted.change.mock.calls, agree(batch, 1).size]).toEqual([[], 1])
   })
 })

@@ -70,3 +70,19 @@ describe('postgresBackend', () => {
     await expect(postgresBackend(pool, { table: 'x'.repeat(63) }).get('k')).rejects.toThrow('utf-8')
   })
 })
+
+test('postgresBackend lists the keys of a page, and returns a cursor only after a full one', async () => {
+  const rows = Array.from({ length: 1000 }, (_, i) => ({ cursor: `c${i}`, key: i === 5 ? Buffer.from('pk') : null }))
+  const pages = [rows, rows.slice(1)]
+  const sent: string[] = []
+  async function unsafe(_: string, values: Uint8Array[]) {
+    sent.push(values.map(value => Buffer.from(value).toString()).join())
+    return pages.shift()!
+  }
+  const scanKeys = postgresBackend({ unsafe }).scanKeys!
+  expect([await scanKeys('p'), await scanKeys('p', 'c999')]).toEqual([
+    { keys: ['pk'], cursor: 'c999' },
+    { keys: ['pk'] },
+  ])
+  expect(sent).toEqual(['p,', 'p,c999'])
+})
