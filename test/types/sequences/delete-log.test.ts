@@ -107,6 +107,27 @@ describe('a log of deletions', () => {
     )
   })
 
+  test.each([
+    ['forwards', [5, 6, 7, 8, 9, 10], [6]],
+    ['backwards', [10, 9, 8, 7, 6, 5], [6]],
+    ['forwards and then backwards', [5, 6, 7, 4, 3, 2], [3, 3]],
+    ['in turns that a late dot regroups', [5, 6, 5, 4, 5, 6], [2, 2, 2]],
+    ['apart', [1, 3, 5, 6, 9, 11], [1, 1, 2, 1, 1]],
+  ])('of elements deleted %s has the same entries after merging any two parts', (_, elements, sizes) => {
+    const all = elements.map((from, i) => deletionOf(i + 1, replicaId('a'), from, 1))
+    const whole = deleteLogOf(all)
+    expect([entries(whole).map(({ dots }) => dots), meaning(deletionsOf(whole))]).toEqual([sizes, meaning(all)])
+    const results = new Set([JSON.stringify(entries(all.reduce(pushDeletion, emptyDeleteLog())))])
+    for (let mask = 0; mask < 2 ** all.length; mask++) {
+      const has = (at: number) => ((mask >> at) & 1) === 1
+      const [ours, rest] = [logWith(all, has), logWith(all, at => !has(at))]
+      for (const added of [deletionsOf(rest), deletionsOf(whole), missingDeletions(ours, whole)])
+        results.add(JSON.stringify(entries(added.reduce(addDeletion, ours))))
+      if (meaning(missingDeletions(ours, whole)).join() !== meaning(deletionsOf(rest)).join()) results.add(`${mask}`)
+    }
+    expect([...results]).toEqual([JSON.stringify(entries(whole))])
+  })
+
   test('can be sliced by dots', () => {
     fc.assert(
       fc.property(dots, fc.nat(40), fc.nat(40), (all, first, final) => {

@@ -50,6 +50,25 @@ describe('a script', () => {
     )
   })
 
+  test('is correct and minimal for all short texts of two letters, and joins adjacent steps', () => {
+    const texts = Array.from({ length: 31 }, (_, i) => (i + 1).toString(2).slice(1))
+    const isGood = (old: string, next: string): boolean => {
+      const script = scriptOf(old, next)
+      const edits = script.reduce((sum, { removed, from, to }) => sum + removed + to - from, 0)
+      const areApart = script.slice(1).every(({ at }, i) => at > script[i]!.at + script[i]!.removed)
+      return applied(script, old, next) === next && edits === distance(old, next) && areApart
+    }
+    expect(texts.flatMap(old => texts.filter(next => !isGood(old, next)).map(next => [old, next]))).toEqual([])
+  })
+
+  test.each([
+    ['b', 'abc', 2],
+    ['abc', 'xbz', 4],
+  ])('from %s to %s keeps the common letter only if %i edits are allowed', (old, next, edits) => {
+    const steps = (editsMax: number) => replacements(old.length, next.length, (i, j) => old[i] === next[j], editsMax)
+    expect([steps(edits).length, steps(edits - 1).length]).toEqual([2, 1])
+  })
+
   test('of equal texts is empty', () => {
     expect(scriptOf('abc', 'abc')).toEqual([])
     expect(scriptOf('', '')).toEqual([])
