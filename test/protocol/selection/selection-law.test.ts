@@ -243,6 +243,9 @@ test('selections equal recomputation', { ...slow, timeout: 600_000 }, () => {
   fc.assert(law, { numRuns: byDepth(30, 200, 4000), endOnFailure: true })
 })
 
+test('selections equal recomputation in a few histories', () =>
+  fc.assert(law, { numRuns: 3, seed: 1, endOnFailure: true }))
+
 const nothing = { size: 0, each() {} }
 
 test.each([
