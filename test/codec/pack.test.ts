@@ -127,6 +127,32 @@ describe('packing', () => {
     expect(of).toEqual(before)
   })
 
+  test.each([
+    [63, false, 0],
+    [64, false, 1],
+    [511, true, 0],
+    [512, true, 1],
+  ])('compresses from 64 bytes on, or from 512 in quick mode (%i, quick: %s)', (size, isQuick, kind) => {
+    const packed = pack(new Uint8Array(size).fill(7), isQuick)
+    expect([packed[0], `${read(packed)}`]).toEqual([kind, `${new Uint8Array(size).fill(7)}`])
+  })
+
+  test('round-trips a short input, and is within 5 % of deflate at its best', () => {
+    const of = prose(2000)
+    const packed = pack(of)
+    expect(Buffer.compare(read(packed), of)).toBe(0)
+    expect(packed.length).toBeLessThan(1.05 * deflateRawSync(of, { level: 9 }).length)
+    expect(packed.length).toBeLessThan(pack(of, true).length)
+  })
+
+  test.each([4096, 4099])('round-trips %i bytes in quick mode, which are decoded in pairs', size => {
+    const of = Uint8Array.from([...prose(1000), ...column(1000), ...random(size - 2000).map(byte => byte % 26)])
+    const packed = pack(of, true)
+    expect([packed[0], Buffer.compare(read(packed), of)]).toEqual([1, 0])
+    expectRefused(packed.subarray(0, -9))
+    expectRefused(Uint8Array.from([...packed, 0]))
+  })
+
   test('stores what does not become shorter', () => {
     for (const size of [0, 1, 63, 64, 1000, 30_000]) expect(pack(random(size)).length).toBe(size + 1)
   })
@@ -173,6 +199,46 @@ describe('packing', () => {
 })
 
 describe('the parts', () => {
+  test('the cheapest parse costs as much as the best of all parses', () => {
+    const next = noise(2)
+    const of = Uint8Array.from({ length: 150 }, () => next() % 3)
+    const extra = (n: number, split: number) => Math.max(0, n.toString(2).length - 1 - split)
+    const price = (length: number, distance: number) =>
+      length === 1 ? 5 : 10 + extra(length - 3, 2) + extra(distance - 1, 1)
+    const best = new Array<number>(of.length + 1).fill(0)
+    for (let at = of.length - 1; at >= 0; at--) {
+      best[at] = best[at + 1]! + price(1, 0)
+      for (let from = 0; from < at; from++)
+        for (let length = 1; of[at + length - 1] === of[from + length - 1]; length++)
+          if (length >= 3) best[at] = Math.min(best[at]!, best[at + length]! + price(length, at - from))
+    }
+    const steps = optimalParse(of, hashChains(of), new Uint8Array(330).fill(5), 99)
+    const costFrom = (at: number): number =>
+      at < of.length ? price(steps[at]! & 511, steps[at]! >>> 9) + costFrom(at + (steps[at]! & 511)) : 0
+    expect([...steps.keys()].map(costFrom)).toEqual(best.slice(0, -1))
+  })
+
+  test.each([
+    ['takes a match of four bytes at the end', 'abcdabcd', ['4 from 0 at 4']],
+    ['takes none of three', 'abc-abc+', []],
+    ['cuts a run at 258 bytes', 'a'.repeat(300), ['258 from 0 at 1', '41 from 258 at 259']],
+    [
+      'prefers the previous distance to a nearer match',
+      'abcd1abcd2abcd3|abcd1abcd-abcd',
+      ['4 from 0 at 5', '4 from 5 at 10', '4 from 10 at 16', '5 from 4 at 20', '4 from 10 at 26'],
+    ],
+    [
+      'needs five bytes from a distance of 256',
+      `abcd,efghi${'-'.repeat(246)}abcd;efghi`,
+      ['245 from 10 at 11', '5 from 5 at 261'],
+    ],
+  ])('the quick parse %s', (_, text, expected) => {
+    const steps = [...greedyParse(new TextEncoder().encode(text))]
+    expect(steps.flatMap((step, at) => (step > 1 ? `${step & 511} from ${at - (step >>> 9)} at ${at}` : []))).toEqual(
+      expected,
+    )
+  })
+
   test('a code is complete, no longer than 10 bits, and shorter for what is more frequent', () => {
     const counts = fc.array(fc.oneof(fc.constant(0), fc.nat(9), fc.nat(2 ** 20)), { minLength: 2, maxLength: 284 })
     fc.assert(

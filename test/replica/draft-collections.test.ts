@@ -102,6 +102,60 @@ describe('the draft of a long list', () => {
   })
 })
 
+test.each<(items: number[]) => unknown>([
+  items => [items.splice(-2, 1, 7, 8), items.splice(0, 0), items.splice(9, 9, 6)],
+  items => [items.splice(3), items.splice(-9, 1), items[2], items[1]],
+  items => [items.push(5), items.unshift(6, 7), items.push(8), items.splice(3, 2, 1, 9), items.splice(1, 0, 4)],
+  items => [items.splice(1, 3, 1, 2, 9, 8), items.includes(9), items.indexOf(2, 3), items.lastIndexOf(1)],
+  items => [items.splice(0), items.shift(), items.push(1), items.reverse().length],
+])('the draft of a short list acts like an array (%#)', recipe => {
+  const [Numbers, plain] = [list<number>(), range(5)]
+  const [next] = draft(Numbers, filled(Numbers, plain), items => void expect(recipe(items)).toEqual(recipe(plain)))
+  expect([...view(Numbers, next)]).toEqual(plain)
+})
+
+test('bytes in a drafted list are found as draft and as original, and are written only if they were edited', () => {
+  const Files = list<Uint8Array>()
+  const start = filled(Files, [Uint8Array.of(1), Uint8Array.of(1)])
+  const [same] = draft(Files, start, files => {
+    const [copy, original] = [files[1]!, immer.original(files)[1]!]
+    expect([files.indexOf(copy), files.lastIndexOf(original), files.includes(original)]).toEqual([1, 1, true])
+    expect([files.includes(Uint8Array.of(1)), files.indexOf(files[0]!, 1)]).toEqual([false, -1])
+  })
+  const [edited] = draft(Files, start, files => void files[1]!.fill(2))
+  expect([same === start, [...view(Files, edited)].join()]).toEqual([true, '1,2'])
+})
+
+test('get in the draft of a tree finds a node before and after it has moved, and not once it is deleted', () => {
+  const Outline = meldkit.tree(Row)
+  const [start] = change(Outline, replica(Outline, 'a'), nodes => {
+    const [top, other] = [nodes.create(null), nodes.create(null)]
+    nodes.create(top)
+    nodes.create(other)
+  })
+  const [one, other] = view(Outline, start).roots.map(({ children }) => children[0]!.id)
+  draft(Outline, start, outline => {
+    const [from, to] = outline.roots.map(({ children }) => children)
+    const node = outline.get(one!)
+    expect([node === from![0], outline.get(other!) === to![0]]).toEqual([true, true])
+    to!.splice(0, 1, ...from!.splice(0))
+    expect([outline.get(one!) === node, outline.get(other!)]).toEqual([true, undefined])
+  })
+})
+
+test('the draft of a set acts like a Set', () => {
+  const Ids = meldkit.addWinsSet<number>()
+  const run = (ids: Set<number>) => [
+    ids.delete(9),
+    ids.delete(1),
+    ids.add(2).size,
+    [...ids.entries()],
+    ids.clear(),
+    ids.size,
+  ]
+  draft(Ids, filled(Ids, [1]), ids => void expect(run(ids)).toEqual(run(new Set([1]))))
+})
+
 describe('the draft of a map', () => {
   const steps: ((map: Map<string, number>, key: string) => unknown)[] = [
     (map, key) => map.set(key, map.size).size,

@@ -115,3 +115,26 @@ test('nested, omitted and empty fields get their content, and a cleared one stay
   expect(view(Page, edited)).toEqual({ inner: { on: false }, omitted: '', empty: 'a' })
   expect(edited.seen.ids).toHaveLength(2)
 })
+
+test('real initial content is accepted, also after edits and without its data, but not with another history', () => {
+  const type: AnyCrdt = templates.note
+  const { delta } = seeding.seeds(type)[0]!
+  const [edited] = change(type, replica(type, 'a'), note => note.delete(0, 2))
+  const versions = [delta, edited, { ...delta, state: type.bottom }, { ...delta, chains: fresh.chains }]
+  const problems = versions.map(version => seeding.forgery(type, delta, version as never))
+  expect(problems).toEqual([undefined, undefined, undefined, expect.stringContaining('this data')])
+  expect(seeding.forgery(type, replica(type, 'b'), replica(type, 'b'))).toBeUndefined()
+})
+
+test('the writer of initial content depends on its path and its content, and not on empty fields', () => {
+  const writerOf = (type: AnyCrdt) => seeding.seeds(type)[0]?.delta.seen.ids[0]
+  const rows = (more: object, title = 'a') =>
+    withInitial(list(struct({ title: text(), ...more })), [{ title }] as never)
+  const writers = [
+    { rows: rows({}) },
+    { rows: rows({ extra: text() }) },
+    { rows: rows({}, 'b') },
+    { other: rows({}) },
+  ].map(fields => writerOf(struct({ page: struct(fields as Record<string, AnyCrdt>) })))
+  expect(writers.map(writer => writer === writers[0])).toEqual([true, true, false, false])
+})

@@ -172,3 +172,26 @@ test('the mutators of a retyped field start from the converted value', () => {
   const [edited] = change(After, replica(After, 'a'), ({ n }) => [n.increment(2), n.increment(3)])
   expect(view(Before, as(After, edited, Before))).toEqual({ n: '10' })
 })
+
+test('a counter with a derived default stores only its difference to that default', () => {
+  const Row = evolve(struct({ name: lwwRegister('tea') }), {
+    size: added(pnCounter(), { from: ['name'], initial: ({ name }) => name.length }),
+  })
+  const [counted] = reconcile(Row, replica(Row, 'a'), { size: 5 })
+  expect([counted, reconcile(Row, counted, { name: 'coffee' })[0]].map(each => view(Row, each).size)).toEqual([5, 8])
+})
+
+test('a set that is stored as nested lists keeps their order', () => {
+  const Before = struct({ tags: orMap(list<string>()) })
+  const After = evolve(Before, { tags: retyped('tags', orMap(addWinsSet<string>())) })
+  const old = as(Before, reconcile(Before, replica(Before, 'a'), { tags: { k: ['c', 'a', 'd', 'b'] } })[0], After)
+  const [edited] = change(After, old, ({ tags }) => {
+    tags.at('k').remove('d')
+    tags.at('k').add('0')
+  })
+  expect([...view(Before, as(After, edited, Before)).tags.get('k')!]).toEqual(['c', 'a', 'b', '0'])
+})
+
+test('the fields of an evolved record are in alphabetical order, like those of a struct', () => {
+  expect(Object.keys(view(New, start).get('a')!)).toEqual(['cents', 'labels', 'title'])
+})
