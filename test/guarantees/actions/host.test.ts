@@ -1,8 +1,10 @@
 // The options that a server with actions needs, and what it reports to its observer.
 
+import { action, actionsOf, callsOf } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
+import { z } from 'zod'
 import { errorNaming } from '../../support/naming'
-import { callsTo, withShop } from './shop'
+import { callsTo, schema, withShop } from './shop'
 
 describe('a server with actions', () => {
   test(
@@ -43,3 +45,28 @@ describe('a server with actions', () => {
     }),
   )
 })
+
+test(
+  'an action gets the first five problems of its arguments, and can schedule only between 2001 and 9999',
+  withShop(async shop => {
+    const issues = [
+      { message: 'Whole' },
+      ...[1, 2, 3, 4, 5].map(at => ({ message: 'No', path: [{ key: 'list' }, at] })),
+    ]
+    const refusing = { '~standard': { version: 1, vendor: 'test', validate: () => ({ issues }) } } as const
+    const own = actionsOf(schema)({
+      checked: action(refusing, () => 1),
+      fail: action(z.number(), (_, length) => expect.fail('x'.repeat(length))),
+      plan: action(z.any(), ({ later }, at) => later({ action: 'fail', args: 1, at })),
+    })
+    const calls = callsOf<typeof own>(await shop.server({ actions: own, onError() {} }))
+    const [checked, long] = await shop.wait(Promise.all([calls.checked(1 as never), calls.fail(1001)]))
+    expect(checked).toMatchObject({ reason: expect.stringMatching(/\. Whole; list\.1: No;.*list\.4: No$/) })
+    expect(long).toMatchObject({ reason: 'x'.repeat(1000) })
+    const year10000 = Date.UTC(10_000, 0)
+    const outcomes = await shop.wait(
+      Promise.all([1e12 - 1, 1e12, year10000 - 1, year10000, '1000000000000'].map(at => calls.plan(at))),
+    )
+    expect(outcomes.map(({ kind }) => kind)).toEqual(['failed', 'ok', 'ok', 'failed', 'failed'])
+  }),
+)

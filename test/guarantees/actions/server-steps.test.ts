@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { type OperationId, operationId } from '../../../src/core/base/outcome'
+import { champOf } from '../../../src/core/collections/champ'
 import { acknowledgeReceived, forgetReceived, keepReceived } from '../../../src/guarantees/actions/follow-up-results'
 import {
   type CallsMessage,
@@ -21,6 +22,7 @@ import {
   timingOfRoom,
 } from '../../../src/guarantees/actions/overload'
 import { actionsPart } from '../../../src/guarantees/actions/part'
+import { withPauseNotices } from '../../../src/guarantees/actions/pause-notices'
 import {
   acknowledge,
   findResult,
@@ -317,4 +319,35 @@ describe('the result of a follow-up from another room', () => {
     saveResults(context, loaded)
     expect(context.effects).toContainEqual(expect.objectContaining({ key: 'actions/caller/~old.0', value: undefined }))
   })
+})
+
+test.each([
+  ['a stopped field', { stopped: ['n'] }, 'authority', 'strong field'],
+  ['another role', {}, 'follower', 'only member'],
+  ['no pause', {}, 'authority', undefined],
+])('with %s, a server reports each call that a batch has left behind, and each copy of it', (_, voting, role, fact) => {
+  const waiting = ['ann/1', 'ann/2', '~1-0.0/1', 'old/1', 'ann/3'].map(operation => ({
+    from: operation.slice(0, 3),
+    ask: { operation },
+  }))
+  const positions = champOf(waiting.map(({ ask }, at) => [ask.operation, at] as const))
+  const actions = {
+    first: 1,
+    unseen: 0,
+    waiting: champOf([...waiting.entries()]),
+    loads: champOf([['ann', { positions }]]),
+  }
+  const contacts = new Map(['ann', '~1-'].map(name => [name, { event: { level: 6 } }]))
+  const members = { members: ['a'] }
+  const context = stepContext(
+    { actions },
+    { members, outbox: { role, contacts }, voting: { lost: new Map(), ...voting } },
+  )
+  const part = withPauseNotices({ message: () => Object.assign(actions, { unseen: 4 }) } as never)
+  const notices = [undefined, 'ann/2', 'ann/3', 'ann/9'].map(operation => {
+    part.message!(context as never, 'ann', (operation ? { ask: { operation } } : { isRun: true }) as never)
+    return takeSent<{ notice: object }>(context).map(({ notice }) => notice)
+  })
+  const paused = fact ? [{ kind: 'paused', operation: 'ann/2', reason: expect.stringContaining(fact) }] : []
+  expect(notices).toEqual([paused, paused, [], []])
 })

@@ -1,9 +1,10 @@
 // Quorum fields message by message: the rounds of an operation, the checks of a replica, and the cache and log of maps.
 
-import { lwwMap, pnCounter, quorum, register } from 'meldkit'
+import { lwwMap, operationId, pnCounter, quorum, register } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { type QuorumMessage, quorumCodec } from '../../../src/guarantees/quorum/codec'
 import { copiesOf } from '../../../src/guarantees/quorum/copy'
+import { quorumPart } from '../../../src/guarantees/quorum/part'
 import { membersKey } from '../../../src/protocol/base/members'
 import {
   endedWith,
@@ -253,4 +254,65 @@ test.each([
 ])('%j is adapted or dropped for the two earlier releases', (message, ...expected) => {
   const whole = { ...message, terms: 'terms' } as unknown as QuorumMessage
   expect([false, true].map(isLate => quorumCodec.forEarlier!(whole, isLate))).toMatchObject(expected)
+})
+
+describe('while a long message travels to a member', () => {
+  const traffic = { isBusy: () => true, isFull: () => false }
+  const requestOn = (kim: ScriptedNode, number: number) =>
+    kim.deliver({ kind: 'request', operation: operationId('kim', number), request: read, traffic })
+
+  test('a read waits for the answer to the earlier request, and is then sent once', () => {
+    const kim = nodeOf('kim', 'a')
+    expect([requestOn(kim, 1), kim.cancel(), requestOn(kim, 2)]).toEqual([['read > a'], 'failed', []])
+    const late = kim.lastTo('a')
+    expect([1, 2].map(() => kim.respond('a', nothing, late))).toEqual([['read > a'], []])
+    expect(kim.respond('a', nothing)).toEqual(['ok'])
+  })
+
+  test.each([
+    [{ traffic }, [], 15_000],
+    [{}, ['write > a'], 10_000],
+  ])('a write is not repeated, and its round is extended (%#)', (more, lines, endMs) => {
+    const kim = nodeOf('kim', 'a')
+    const startMs = kim.nowMs()
+    kim.request(write)
+    kim.respond('a', nothing)
+    const timerOf = (name: string) => [...kim.timers].findLast(([timer]) => timer.endsWith(name))!
+    const [timer, { detail }] = timerOf('again')
+    kim.timers.delete(timer)
+    kim.wait(5000)
+    expect(kim.deliver({ kind: 'timer', timer, detail, ...more })).toEqual(lines)
+    expect(timerOf('deadline')[1].atMs - startMs).toBe(endMs)
+  })
+})
+
+test.each([
+  [{}, 32],
+  [{ read: 3, write: 1 }, 33],
+])('with the quorums %j, a silent member receives %i of 33 reads', (sizes, expected) => {
+  const kim = nodeOf('kim', 'abc', sizes)
+  const lines = Array.from({ length: 33 }, (_, at) => [...kim.request(read, at + 1), kim.cancel(at + 1)])
+  expect(lines.flat().filter(line => line === 'read > c')).toHaveLength(expected)
+})
+
+test('a member reports which copies have changed, which it must transfer, and their size', () => {
+  const part = quorumPart({ q: quorum(Count), other: quorum(Count) }, {} as never, 1)
+  const a = nodeOf('a', 'a')
+  const before = a.state()
+  send(a, 'kim', { kind: 'write', copy: copyAt(1) })
+  const after = a.state()
+  expect([{}, before, after].map(each => part.changedKeys!(each as never, after))).toEqual([['q'], ['q'], []])
+  expect([before, after].map(each => part.transfers!.held(each))).toEqual([[], ['q']])
+  expect(part.bytes!(after)).toBeGreaterThan(part.bytes!(before))
+})
+
+test('a member that finds its data lost restarts its reads, but not its writes', () => {
+  const lines = [read, write].map(request => {
+    const a = nodeOf('a', 'abc', {}, { recovers: true })
+    a.receive('b', { to: 'recovery', kind: 'handshake', history: { floor: 0, lives: [] }, marks: new Map() })
+    a.request(request)
+    if (request === write) a.respond('b', nothing)
+    return a.request({ kind: 'catchUp' }, 2).filter(line => /^(read|write)/.test(line))
+  })
+  expect(lines).toEqual([['read > b', 'read > c'], []])
 })

@@ -2,16 +2,20 @@
 
 import { describe, expect, test } from 'vitest'
 import { lostWrites } from '../../../src/core/base/protocol'
+import { recoveryPart } from '../../../src/guarantees/recovery/part'
 import {
+  countOf,
   decodeReport,
   type Mark,
   noWrites,
   type RecoveryMessage,
   reportRecord,
 } from '../../../src/guarantees/recovery/report'
+import type { WithRecovery } from '../../../src/guarantees/recovery/state'
 import { witnessedRecord } from '../../../src/guarantees/recovery/witnesses'
 import { ballotOf } from '../../../src/quorum/protocols/acceptor'
 import { requestName, type ScriptedNode, type ScriptOptions, scriptedNode } from '../../quorum/support/scripted-node'
+import { naming } from '../../support/naming'
 
 const mark = (count: number, instanceId = 5): Mark => ({ life: instanceId, count })
 const report = (kind: string, last?: Mark, marks: Record<string, Mark> = {}, loss?: string) => ({
@@ -35,6 +39,7 @@ const prepare = (node: ScriptedNode, from = 'b', counter = 1, kind = 'ask') =>
 const savedMarks = (node: ScriptedNode, record = reportRecord) =>
   Object.fromEntries(decodeReport(node.disk.get(record)!).marks)
 const lostAt = (node: ScriptedNode) => [...node.state().voting.lost.keys()]
+const stateOf = (node: ScriptedNode) => node.state() as ReturnType<ScriptedNode['state']> & WithRecovery
 const vote = ['promised > b', 'update > b']
 
 function running() {
@@ -221,4 +226,72 @@ describe('a sole member', () => {
     expect([kim.timers.size, lostAt(kim), kim.disconnect('a'), lostAt(kim)]).toEqual([0, ['a'], [], []])
     expect(started('a', { disk: kim.disk }, 'kim').lastTo('a')).toEqual(report('update', undefined, { a: mark(2) }))
   })
+})
+
+describe('the number of a write', () => {
+  const countAt = (a: ScriptedNode) => countOf(stateOf(a).recovery.history)
+
+  test('goes to the member that counts the vote, or to all if the vote is for its own request', () => {
+    const a = running()
+    const before = countAt(a)
+    expect([prepare(a, 'c'), prepare(a, 'b', 0)]).toEqual([['promised > c', 'update > c'], ['refused > b']])
+    expect(countAt(a)).toBe(before + 1)
+    expect(running().request({ kind: 'read', key: 'n' })).toEqual([
+      'prepare > b',
+      'prepare > c',
+      'update > b',
+      'update > c',
+    ])
+  })
+
+  test('is given only to the first vote of a member without storage', () => {
+    const a = started('abc', { isVolatile: true })
+    a.receive('b', report('handshake'))
+    expect([countAt(a), prepare(a), prepare(a, 'b', 2), countAt(a)]).toEqual([0, vote, ['promised > b'], 1])
+  })
+
+  test('in a backup makes the restored member catch up, and an unused member has none', () => {
+    const { backup } = recoveryPart({} as never, ['n'])
+    const disk = new Map(backup!(stateOf(running())).map(({ key, value }) => [key, value]))
+    expect([lostAt(started('abc', { disk })), backup!(stateOf(started('a')))]).toEqual([['a'], []])
+  })
+})
+
+test('a member warns once per loss of another, and says which fields may have stopped', () => {
+  const [a, kim] = [running(), started('a', {}, 'kim')]
+  for (const loss of ['damaged', 'older', undefined, 'older']) a.receive('b', report('update', undefined, {}, loss))
+  kim.receive('a', report('update', undefined, {}, 'older'))
+  const expected = [naming('"b"', 'damaged', 'majority'), naming('"b"', 'older copy'), naming('"a"', 'Some or all')]
+  expect([...a.warnings, ...kim.warnings]).toEqual(expected.map(each => expect.stringMatching(each)))
+  a.disconnect('b')
+  expect(lostAt(a)).toEqual(['b'])
+})
+
+test('a member of an earlier release ends the wait for its handshake with a request, on a reliable connection', () => {
+  const lines = [{ isReliable: true }, {}].map(sync => {
+    const a = started('ab', { disk: started('ab').disk, sync })
+    return [prepare(a, 'kim', 0, 'proxy ask'), prepare(a, 'b', 9)].map(each => each.includes('promised > b'))
+  })
+  expect(lines).toEqual([
+    [false, true],
+    [false, false],
+  ])
+})
+
+test('a sole member that finds a loss tells the clients that have its mark, and again when it is accepted', () => {
+  const a = started('a')
+  a.request({ kind: 'update', key: 'n', change: () => ({ data: { n: 1 }, result: null }) })
+  for (const client of ['kim', 'gone', 'idle']) a.connect(client)
+  for (const client of ['kim', 'gone']) prepare(a, client, 0, 'proxy ask')
+  a.disconnect('gone')
+  const returned = (last: Mark) => a.receive('eve', report('update', undefined, { a: last }))
+  expect([returned(mark(9, a.state().life)), lostAt(a)]).toEqual([[], []])
+  expect([returned(mark(Number.MAX_SAFE_INTEGER)), a.lastTo('kim')]).toMatchObject([
+    ['update > kim'],
+    { loss: 'older', history: noWrites },
+  ])
+  expect([returned(mark(9)), a.warnings.length]).toEqual([[], 1])
+  a.request({ kind: 'acceptLoss' }, 2)
+  const { loss, history } = a.lastTo<RecoveryMessage>('kim')
+  expect([loss, history.lives.length, Number.isSafeInteger(countOf(history))]).toEqual([undefined, 1, true])
 })

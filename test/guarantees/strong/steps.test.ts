@@ -3,13 +3,18 @@
 import { operationId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { overloaded } from '../../../src/core/base/admission'
+import { isUnanswered } from '../../../src/guarantees/membership/in-transit'
+import { timingOf } from '../../../src/guarantees/membership/round-trips'
 import { claimRegisters, holdsRegisters, releaseRegisters } from '../../../src/guarantees/strong/direct'
+import { agreedPart } from '../../../src/guarantees/strong/part'
 import type { StrongContext } from '../../../src/guarantees/strong/state/strong-state'
 import type { ChangeFilter } from '../../../src/protocol/base/change-filter'
+import { membersKey, membersOf } from '../../../src/protocol/base/members'
 import { ballotOf, noBallot } from '../../../src/quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../../src/quorum/protocols/cas-state'
 import { endedWith, requestName, type ScriptedNode, scriptedNode } from '../../quorum/support/scripted-node'
 import { slow } from '../../support/depth'
+import { errorNaming } from '../../support/naming'
 
 type State = CasState<{ n: number }>
 
@@ -580,4 +585,90 @@ describe('a change of members', () => {
     a.replaceMembers(members)
     expect([a.outcome()?.kind, a.state().strong.move]).toEqual([kind, undefined])
   })
+})
+
+describe('a joint epoch', () => {
+  const joint = membersOf(2, ['a'], ['a', 'b'])
+
+  test('transfers all held registers, and only then ends and is announced', () => {
+    const a = scriptedNode('a', 'a', { strong: ['n', 'm'] })
+    a.request(add)
+    const { disk } = a
+    const [member, b] = [scriptedNode('a', 'a', { strong: ['m'], disk }), scriptedNode('b', 'a', { peers: '' })]
+    member.request({ kind: 'members', add: ['b'], remove: [] })
+    expect(member.state().strong.move?.left.toSorted()).toEqual([membersKey, 'm', 'n'])
+    b.receive('a', { to: 'members', members: joint })
+    for (let turn = 0; turn < 20 && member.outcome() === undefined; turn++) {
+      b.receive('a', member.lastTo('b'))
+      if (member.receive('b', b.lastTo('a')).length === 0) member.wait(200)
+    }
+    expect(member.outcome()).toMatchObject({ kind: 'ok', value: { epoch: 3, members: ['a', 'b'] } })
+    expect([storedIn(b)?.value, member.state().strong.move]).toEqual([{ n: 1 }, undefined])
+  })
+
+  test('that another member has left unfinished is resumed once', () => {
+    const a = scriptedNode('a', 'a')
+    a.receive('b', { to: 'members', members: joint })
+    const resume = () => a.deliver({ kind: 'timer', timer: 'members', detail: ['members'] })
+    expect([resume(), resume(), a.state().strong.waiting]).toEqual([['prepare > b', 'prepare > b'], [], []])
+  })
+})
+
+describe('a client that cancels', () => {
+  const cancelling = (kim: ScriptedNode, isBusy: boolean) =>
+    kim.deliver({
+      ...{ kind: 'request', operation: operationId('cancel', 1), request: { kind: 'end', of: operationId('kim', 1) } },
+      traffic: { isBusy: () => isBusy, isFull: () => false },
+    })
+
+  test.each([
+    ['a change', add, [], false, ['refusal > a', 'failed'], 0, false],
+    ['a change during a transfer', add, [], true, ['refusal > a', 'failed'], 0, true],
+    ['a change that it has sent', add, [promised()], false, ['unknown'], 0, true],
+    ['a read', read, [], false, ['refusal > a', 'failed'], 0, false],
+    ['a read during a transfer', read, [], true, [], 1, true],
+  ])('%s withdraws it unless it is sent or loading', (_, request, answers, isBusy, lines, running, isOpen) => {
+    const kim = scriptedNode('kim', 'a')
+    kim.request(request)
+    for (const answer of answers) kim.respond('a', answer)
+    expect([cancelling(kim, isBusy), kim.state().strong.running.length]).toEqual([lines, running])
+    expect(isUnanswered(kim.state() as never, 'a', 'ask n')).toBe(isOpen)
+  })
+})
+
+test('a request stays open after a heartbeat, and its answer is timed', () => {
+  const kim = scriptedNode('kim', 'a')
+  kim.request(read)
+  const found = [{ kind: 'queued' }, promised()].map(message => {
+    kim.wait(30)
+    kim.respond('a', message)
+    return isUnanswered(kim.state() as never, 'a', 'ask n')
+  })
+  expect([found, timingOf(kim.state(), 'a').samplesMs.length]).toEqual([[true, false], 1])
+  kim.connect('a')
+  expect(timingOf(kim.state(), 'a').samplesMs).toEqual([])
+})
+
+test('a client is denied hidden data and a place behind a slow storage, but may repeat a change', () => {
+  const a = scriptedNode('a', 'a')
+  const denial = ['denied > eve', 'refusal > eve']
+  expect(wantsTurn(a, 'eve', 1, { leftMs: 1, queueMs: 2 })).toEqual(denial)
+  expect(writes(a, 'eve', 1, changedBy('eve'))).toEqual(['accepted > eve'])
+  a.connect('eve', { hidden: ['n'] })
+  expect([reads(a, 'eve'), writes(a, 'eve', 1, changedBy('eve'))]).toEqual([denial, ['accepted > eve']])
+})
+
+test('the part counts only a new value as a change, measures its registers, and refuses reserved keys', () => {
+  const partWith = (key: string) => agreedPart({ keys: [key] } as never, {})
+  const { changedKeys, bytes } = partWith('n')
+  const a = scriptedNode('a', 'a')
+  const states = [read, add, { ...add, change: (data: object) => ({ data: { ...data }, result: 0 }) }].map(
+    (request, at) => {
+      a.request(request, at + 1)
+      return a.state()
+    },
+  )
+  expect(states.map((state, at) => changedKeys!((states[at - 1] ?? {}) as never, state))).toEqual([[], ['n'], []])
+  expect(bytes!(states[1]!)).toBeGreaterThan(Math.max(0, bytes!(states[0]!)))
+  for (const key of [membersKey, '\u0001n']) expect(() => partWith(key)).toThrow(errorNaming('argument', 'field name'))
 })

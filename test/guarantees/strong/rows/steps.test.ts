@@ -577,3 +577,35 @@ test('a long log is compacted with its type, and without it dropped at twice the
     expect(withShortLogs([], long, undefined)).toBe(times === 1 ? long : undefined)
   }
 })
+
+describe('the cache of a client', () => {
+  const answer = (entries: object, partial: string[] = []) => ({
+    ...{ kind: 'rows answer', key: 'n', place: 5, version: 1 },
+    verdict: { is: 'data', entries, partial, canPatch: true },
+  })
+  const usesAt = (kim: ScriptedNode) => kim.lastTo<RowsAsk>('a').uses
+
+  test('names the version of its last read, and reads again if an answer extends another', () => {
+    const kim = nodeOf('kim', 'a')
+    const data = sold('B2', 'bob')
+    const { id } = (data.n as RowLog).last
+    const digests = [data, { n: new LogTail(id, []) }, { n: new LogTail(id + 1, []) }].map((entries, at) => {
+      kim.request(read, at + 1)
+      return [usesAt(kim)[0]!.digest, ...kim.respond('a', answer(entries))]
+    })
+    expect(digests).toEqual([
+      [0, 'ok'],
+      [id, 'ok'],
+      [id, 'read > a'],
+    ])
+    expect([usesAt(kim)[0]!.digest, kim.outcome()]).toMatchObject([0, { value: { data, place: 5 }, by: ['a'] }])
+  })
+
+  test('keeps the rows of its last write, so that the next one need not fetch them', () => {
+    const [kim, a] = [nodeOf('kim', 'a'), nodeOf('a', 'a')]
+    const exchange = () => a.receive('kim', kim.lastTo('a')) && kim.receive('a', a.lastTo('kim'))
+    a.request({ ...sell, change: selling('A1', 'ann') })
+    expect([kim.request(sell), exchange(), exchange()]).toEqual([['read > a'], ['write > a'], ['ok']])
+    expect([kim.request({ ...sell, change: selling('A1', 'lea') }, 2), exchange()]).toEqual([['write > a'], ['ok']])
+  })
+})
