@@ -2,9 +2,16 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { replicaId } from '../../src/clocks/replica-id'
 import {
+  changeReplicas,
+  copyReplicaMap,
+  countReplicas,
   emptyReplicaMap,
+  everyDifferentReplica,
+  everyReplica,
   getOf,
+  isLargeMap,
   joinReplicaMaps,
+  mapDifferentReplicas,
   mapReplicas,
   type ReplicaMap,
   replicaMapOf,
@@ -86,4 +93,87 @@ describe('a replica map', () => {
     expect(emptyReplicaMap()).toBe(emptyReplicaMap())
     expect(replicaMapOf([])).toBe(emptyReplicaMap())
   })
+})
+
+describe.each([
+  ['small', 20],
+  ['large', 270],
+])('a %s replica map', (_, size) => {
+  const names = Array.from({ length: size }, (_, i) => replicaId(`r${1000 + i}`))
+  const mapOf = (from: number, to: number, value: number) =>
+    replicaMapOf(names.slice(from, to).map(id => [id, value] as const))
+  const ones = mapOf(0, size, 1)
+  /** Comparing texts is much quicker than `toEqual`. */
+  const printed = (map: ReplicaMap<number>) => `${countReplicas(map)} ${map.ids} ${map.values}`
+
+  test.each([1, 2, size / 2, size])('is joined with %i of its ids in either order', count => {
+    const [lower, higher] = [mapOf(size - count, size, 0), mapOf(size - count, size, 2)]
+    expect(
+      [joinReplicaMaps(ones, lower, larger), joinReplicaMaps(lower, ones, larger)].map(map => map === ones),
+    ).toEqual([true, true])
+    const expected = printed(replicaMapOf(names.map((id, i) => [id, i < size - count ? 1 : 2])))
+    expect(printed(joinReplicaMaps(ones, higher, larger))).toBe(expected)
+    expect(printed(joinReplicaMaps(higher, ones, larger))).toBe(expected)
+  })
+
+  test('is itself the join with an empty map, and wins over an equal one only as the first argument', () => {
+    const [empty, copy] = [emptyReplicaMap<number>(), mapOf(0, size, 1)]
+    const joins = [
+      [ones, empty],
+      [empty, ones],
+      [ones, copy],
+      [copy, ones],
+    ] as const
+    expect(joins.map(([a, b]) => joinReplicaMaps(a, b, larger) === ones)).toEqual([true, true, true, false])
+  })
+
+  test('gets new ids at both ends and in the middle, and new values for old ids', () => {
+    const written = ['a', 'r1010', 'r1010!', 'z'].map(name => replicaId(name))
+    const next = written.reduce((map, id) => setOf(map, id, 5), ones)
+    const entries = [...names.map(id => [id, 1] as const), ...written.map(id => [id, 5] as const)]
+    expect(printed(next)).toBe(printed(replicaMapOf(entries)))
+    expect(written.map(id => [getOf(next, id), setOf(next, id, 5) === next])).toEqual(new Array(4).fill([5, true]))
+    expect(mapDifferentReplicas(next, ones, value => value).ids).toEqual(written)
+    expect(mapDifferentReplicas(ones, next, (_, other) => other).values).toEqual([5])
+  })
+
+  test('loses entries from any position, and keeps its identity if none changes', () => {
+    const middle = (value: number, id: string) => (id > 'r1002' && id < 'r1010' ? value : undefined)
+    expect(printed(mapReplicas(ones, middle))).toBe(printed(mapOf(3, 10, 1)))
+    expect(printed(changeReplicas(ones, mapOf(0, 5, 0), () => undefined))).toBe(printed(mapOf(5, size, 1)))
+    expect(mapReplicas(ones, value => value)).toBe(ones)
+    expect(mapReplicas(ones, () => undefined)).toBe(emptyReplicaMap())
+  })
+
+  test('stops a test of all entries at the first failure', () => {
+    const stop = (seen: string[]) => (_: number, id: string) => seen.push(id) < 3
+    const [all, different]: [string[], string[]] = [[], []]
+    expect(everyReplica(ones, stop(all))).toBe(false)
+    expect(everyDifferentReplica(ones, mapOf(0, size, 2), (value, _, id) => stop(different)(value, id))).toBe(false)
+    expect([all, different]).toEqual([names.slice(0, 3), names.slice(0, 3)])
+  })
+
+  test('has a copy with the same entries and form', () => {
+    const copy = copyReplicaMap(ones)
+    expect([copy === ones, printed(copy), isLargeMap(copy)]).toEqual([false, printed(ones), size > 256])
+  })
+})
+
+test('a map of one id is returned itself if it has the joined value', () => {
+  const [a, b] = [replicaId('a'), replicaId('b')]
+  const [low, high] = [replicaMapOf([[a, 1]]), replicaMapOf([[a, 2]])]
+  expect(joinReplicaMaps(low, high, larger)).toBe(high)
+  expect(joinReplicaMaps(high, replicaMapOf([[a, 2]]), larger)).toBe(high)
+  expect(joinReplicaMaps(emptyReplicaMap(), low, larger)).toBe(low)
+  expect(joinReplicaMaps(low, high, (x, y) => x + y).values).toEqual([3])
+  expect(joinReplicaMaps(replicaMapOf([[b, 1]]), high, larger).values).toEqual([2, 1])
+})
+
+test('a map uses a tree only above 256 entries', () => {
+  const last = replicaId('z')
+  const full = replicaMapOf(Array.from({ length: 256 }, (_, i) => [replicaId(`r${i}`), 1] as const))
+  const large = setOf(full, last, 2)
+  const shrunk = mapReplicas(large, value => (value === 2 ? undefined : value))
+  const copies = [full, large].map(({ ids, values }) => mapReplicas({ ids, values }, value => value + 1))
+  expect([full, large, shrunk, ...copies].map(isLargeMap)).toEqual([false, true, false, false, true])
 })

@@ -240,3 +240,103 @@ test.each<[RegExp, () => unknown]>([
 ])('bad input throws %s', (message, call) => {
   expect(call).toThrow(message)
 })
+
+describe('on a few rows', () => {
+  const version = (rows: Record<string, number>, from = replica(Numbers, 'a')) => reconcile(Numbers, from, rows)[0]
+  const first = version({ a: 1, b: 2, c: 3, d: 4 })
+  const few = view(Numbers, first)
+  const later = (rows: Record<string, number>) => view(Numbers, version(rows, first))
+  const keysOf = (list: Iterable<readonly [string, unknown]>) => Array.from(list, ([key]) => key).join('')
+
+  test('a range excludes its end unless it is inclusive, and each bound is optional', () => {
+    const sorted = sortBy(same)(few)
+    const parts = [sorted.range(2, 3), sorted.range(2, 3, { inclusive: true }), sorted.range(3), sorted.range(3, 1)]
+    expect(parts.map(keysOf)).toEqual(['b', 'bc', 'cd', ''])
+    expect(keysOf(sortBy(same, { descending: true })(few).range(undefined, 2))).toBe('dc')
+  })
+
+  test('a bound matches all ranks that it is a prefix of, and its dates are copied', () => {
+    const date = new Date(1)
+    const odd = range([date], [date], { inclusive: true })
+    date.setTime(0)
+    const sorted = sortBy((n: number) => [new Date(n % 2), n])(few)
+    expect([odd(sorted), sorted.range(0, 0, { inclusive: true })].map(keysOf)).toEqual(['ac', 'bd'])
+  })
+
+  test('a comparison for one item receives that item as it is', () => {
+    const compare = [(a: { n: number }, b: { n: number }) => b.n - a.n]
+    expect(keysOf(sortBy((n: number) => [{ n }] as never, { compare })(few))).toBe('dcba')
+  })
+
+  test('a page is new only if it gains, loses or changes a row', () => {
+    const page = numbers.sortBy(same).range(2, 4)
+    const isKept = (rows: Record<string, number>) => page(few) === page(later(rows))
+    const versions = [{ b: 2, c: 3 }, { b: 2 }, { b: 2, c: 3, e: 3 }, { b: 2, e: 3 }, { b: 2, c: 3.5 }]
+    expect(versions.map(rows => isKept(rows as Record<string, number>))).toEqual([true, false, false, false, false])
+  })
+
+  test('the 512 pages that were used last are remembered', () => {
+    const sorted = sortBy(same)(few)
+    const [one, two] = [sorted.limit(1), sorted.limit(2)]
+    for (let i = 0; i < 510; i++) sorted.range(i)
+    expect(sorted.limit(1)).toBe(one)
+    sorted.limit(3)
+    expect([sorted.limit(1) === one, sorted.limit(2) === two]).toEqual([true, false])
+  })
+
+  test('a filter of sorted rows follows removals and new ranks, and keeps its result for other changes', () => {
+    const large = numbers.sortBy(same).filter(n => n > 1)
+    expect(large(few)).toBe(large(later({ a: 0, b: 2, c: 3, d: 4 })))
+    expect(keysOf(large(later({ b: 5, c: 3, d: 0 })))).toBe('cb')
+    const blank = numbers.sortBy(same).mapValues(() => '')
+    expect([few, later({ a: 9, b: 2, c: 3, d: 4 })].map(rows => keysOf(blank(rows)))).toEqual(['abcd', 'bcda'])
+  })
+
+  test('the groups of sorted rows keep their order through changes', () => {
+    const groups = numbers.sortBy(n => -n).groupBy(n => n % 2)
+    const odd = (rows: typeof few) => keysOf(groups(rows).get(1)!)
+    expect([few, later({ a: 7, b: 5, c: 3 })].map(odd)).toEqual(['ca', 'abc'])
+  })
+
+  test('a query counts sorted rows, pages and groups', () => {
+    const counts = [numbers.sortBy(same).limit(3).count(), numbers.filter(n => n > 2).count(), numbers.count()]
+    expect(counts.map(count => count(few))).toEqual([3, 2, 4])
+    const sizes = numbers.groupBy(
+      n => n > 1,
+      group => group.count(),
+    )
+    expect([true, false].map(key => sizes(few).get(key))).toEqual([3, 1])
+  })
+
+  test('min and max return the value itself, also a date', () => {
+    const dateOf = (n: number) => new Date(n)
+    expect([min(same), max(same), min(dateOf), max(dateOf)].map(look => look(few))).toEqual([
+      1,
+      4,
+      dateOf(1),
+      dateOf(4),
+    ])
+  })
+
+  test('several aggregates of one group each keep their own result', () => {
+    const groups = groupBy((_: number) => 'all')
+    const looks = [max((n: number) => new Date(n)), sum(same), max(same)]
+    const [old, next] = [few, later({ a: 1, b: 9 })].map(rows => groups(rows).get('all')!)
+    const results = looks.map(look => look(old!))
+    expect([results, looks.map(look => look(next!))]).toEqual([
+      [new Date(4), 10, 4],
+      [new Date(9), 10, 9],
+    ])
+    expect(looks.map((look, i) => look(old!) === results[i])).toEqual([true, true, true])
+  })
+
+  test('changedRows compares the results of two views row by row', () => {
+    const other = numbers.filter(n => n > 1).mapValues(n => Math.min(n, 3))
+    expect(changedRows(later({ a: 1, c: 3, d: 4 }), other(few))).toEqual([
+      { kind: 'removed', key: 'a', before: 1 },
+      { kind: 'added', key: 'b', after: 2 },
+      { kind: 'changed', key: 'd', before: 4, after: 3 },
+    ])
+    expect(changedRows(sortBy(same)(few), sortBy((n: number) => -n)(few))).toEqual([])
+  })
+})

@@ -63,3 +63,25 @@ test.each([
   expect(heapSize(holder)).toBe(heapSize(holder))
   expect(visits).toBe(expected)
 })
+
+const withFields = (names: string[]) => Object.fromEntries(names.map(name => [name, 0]))
+/** Returns names of two letters. */
+const fieldNames = (length: number) =>
+  Array.from({ length }, (_, i) => String.fromCharCode(97 + (i % 26), 97 + Math.floor(i / 26)))
+
+// An object has a header of 24 bytes and four slots of 8. A hidden class takes 160 bytes, and a short key 24.
+test.each([
+  ['a fraction', 16, 0.5],
+  ['wide characters', 16 + 16, '日本語日本語日本'],
+  ['a date', 280, new Date(0)],
+  ['four fields', 56, withFields(fieldNames(4))],
+  ['five fields', 24 + 32 + 5 * 8, withFields(fieldNames(5))],
+  ['32 fields', 24 + 32 + 32 * 8, withFields(fieldNames(32))],
+  ['a dictionary of 33 keys', 24 + 32 + 33 * 8 + 32 * (160 + 16 + 2) + (160 + 24) + 160, withFields(fieldNames(33))],
+  ['two numeric keys', 56 + 144 + 2 * (8 + 64), withFields(['0', '7'])],
+  ['a field name of 24 letters from A to z', 56, withFields([`A${'z'.repeat(23)}`])],
+  ['a key of 25 letters', 56 + (160 + 48) + 160, withFields(['z'.repeat(25)])],
+  ['a key with a digit, and a field after it', 56 + 2 * (160 + 24) + 160, withFields(['a', 'a1', 'b'])],
+  ['a key with a brace', 56 + (160 + 24) + 160, withFields(['{'])],
+  ['an instance', 24 + 8 + 24, Object.assign(new TreeNode(), { own: 'ab' })],
+])('the estimate for %s is %i bytes', (_, bytes, value) => expect(heapSize(value)).toBe(bytes))

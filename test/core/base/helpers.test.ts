@@ -1,10 +1,14 @@
 // The helpers for error messages, caching and objects.
 
+import { runInNewContext, runInThisContext } from 'node:vm'
 import { expect, test, vi } from 'vitest'
 import { InvariantError, kindOf, named, pathText, show } from '../../../src/core/base/error'
 import { memoByIdentity, once } from '../../../src/core/base/memo'
-import { arrayIndex } from '../../../src/core/base/objects'
+import { didYouMean } from '../../../src/core/base/nearest-name'
+import { arrayIndex, compactObject, copyFields, indexOfKey } from '../../../src/core/base/objects'
 import { checkPeerVersion } from '../../../src/core/base/peer-version'
+import { isArrayBuffer, isError, isMapOrSet, isNativePromise, isProgramError } from '../../../src/core/base/realms'
+import { setMethods } from '../../../src/core/base/set-methods'
 
 test('show cuts a value after 80 characters, and never throws', () => {
   expect(show('x'.repeat(78))).toBe(`"${'x'.repeat(78)}"`)
@@ -55,4 +59,64 @@ test('peer versions are compared numerically, and the oldest one is accepted', (
   for (const version of ['3.9.0', '3.10.0']) expect(() => checkPeerVersion('vue', '3.9.0', version)).not.toThrow()
   for (const version of ['3.8.99', undefined])
     expect(() => checkPeerVersion('vue', '3.9.0', version)).toThrow(/vue 3\.9\.0/)
+})
+
+test.each([
+  ['crads', ['cards'], 'cards'],
+  ['CARD', ['carts', 'cards'], 'cards'],
+  ['caards', ['cards'], 'cards'],
+  ['xards', ['cards'], 'cards'],
+  ['cxyzs', ['cards'], undefined],
+  ['xy', ['id'], undefined],
+  ['aaaaa', ['aa'], undefined],
+  ['cards', ['cards', 'carts'], undefined],
+  [1, ['1a'], undefined],
+])('the name nearest to %j among %j is %j', (given, names, nearest) => {
+  expect(/"(.*)"/.exec(didYouMean(given, names))?.[1]).toBe(nearest)
+})
+
+test('built-in objects of any realm are recognized', () => {
+  const code = `[new Error(), new TypeError(), new ReferenceError(), Promise.resolve(), new ArrayBuffer(1), new Map(),
+    new Set(), { name: 'TypeError', then() {} }]`
+  const kinds = Object.entries({ isError, isProgramError, isNativePromise, isArrayBuffer, isMapOrSet })
+  for (const values of [runInThisContext(code), runInNewContext(code)] as unknown[][])
+    expect(values.map(value => kinds.flatMap(([name, is]) => (is(value) ? name : [])).join())).toEqual([
+      'isError',
+      'isError,isProgramError',
+      'isError,isProgramError',
+      'isNativePromise',
+      'isArrayBuffer',
+      'isMapOrSet',
+      'isMapOrSet',
+      '',
+    ])
+})
+
+test.each([[['a', '__proto__', 'toString']], [['917', 'a']], [[...'abcdefghijklmn']], [[]]])(
+  'an object with the keys %j and its copy have only those, as ordinary properties',
+  (keys: string[]) => {
+    const made = compactObject(keys, keys)
+    const expected = keys.map(value => [value, { value, writable: true, enumerable: true, configurable: true }])
+    for (const object of [made, copyFields(made)])
+      expect(Object.entries(Object.getOwnPropertyDescriptors(object))).toEqual(expected)
+    expect(copyFields(made)).not.toBe(made)
+  },
+)
+
+test('indexOfKey reads keys that start with any digit', () => {
+  expect(['0', '9', '90', 'a', ''].map(indexOfKey)).toEqual([0, 9, 90, -1, -1])
+})
+
+test('the set methods visit the smaller set, or their own among equals, and refuse what is no set', () => {
+  const call = (name: string, own: string, other: unknown) => Reflect.get(setMethods, name).call(new Set(own), other)
+  const both = (own: string, other: string) => [...call('intersection', own, new Set(other))].join('')
+  expect([both('ab', 'cba'), both('ab', 'ba'), both('abc', 'ba')]).toEqual(['ab', 'ab', 'ba'])
+  const unlisted = { size: 2, has: (letter: string) => letter === 'a', keys: () => expect.unreachable() }
+  expect([call('difference', 'ab', unlisted), call('isDisjointFrom', 'bc', unlisted)]).toEqual([new Set('b'), true])
+  expect(() => call('union', 'a', { ...unlisted, size: -1 })).toThrow(RangeError)
+  for (const other of [
+    { size: 0, has: () => true },
+    { size: 0, keys: () => [].values() },
+  ])
+    expect(() => call('union', 'a', other)).toThrow(TypeError)
 })
