@@ -3,7 +3,7 @@
 import { Window } from 'happy-dom'
 import { type History, historyHtml, type Operation, type Verdict } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { historyLayout } from '../../../src/lab/check/history-html'
+import { historyLayout, historySvg, verdictHtml } from '../../../src/lab/check/history-html'
 import { durationText, numberText } from '../../../src/lab/check/report-text'
 import { slow } from '../../support/depth'
 import { hostileTexts, outsideReferences, tagProblems } from '../../support/html'
@@ -151,6 +151,105 @@ describe('the layout', () => {
     expect(document.querySelector('.intro .note')!.textContent).toContain('240 of 10,000 operations are drawn')
     expect(document.querySelector('.intro .note')!.textContent).toContain('7,500 operations on other keys')
     expect(html.length).toBeLessThan(240 * 600 + 12_000)
+  })
+})
+
+describe('the selection', () => {
+  const writes = (length: number, keys = 1) =>
+    Array.from(
+      { length },
+      (_, call): Operation => ({ ...base, process: 'p', key: `k${call % keys}`, name: 'write', call, return: call }),
+    )
+  const selected = (all: History, ...marked: number[]) => {
+    const { bars, note } = historyLayout(all, marked.length === 0 ? ok() : violationOf(marked.map(at => all[at]!)))
+    return { calls: [bars[0]?.operation.call, bars.at(-1)?.operation.call, bars.length], note }
+  }
+
+  test('has the first operations if there is no violation', () => {
+    expect(selected(writes(241, 2))).toEqual({
+      calls: [0, 239, 240],
+      note: expect.stringMatching(/240 of 241 .*first\.$/),
+    })
+  })
+
+  test('has as many operations before the violation as after it', () => {
+    expect(selected(writes(300), 140, 159)).toEqual({
+      calls: [30, 269, 240],
+      note: expect.stringMatching(/time\. Not drawn: 60 operations further[^:]*$/),
+    })
+  })
+
+  test('omits other keys only above 60 operations', () => {
+    expect(selected(writes(60, 2), 0)).toEqual({ calls: [0, 59, 60], note: '' })
+    expect(selected(writes(61, 2), 0)).toEqual({
+      calls: [0, 60, 31],
+      note: expect.stringMatching(/30 operations on other keys\.$/),
+    })
+  })
+
+  test('lists twelve operations of a violation, with links on request', () => {
+    const html = (length: number, hasLinks?: boolean) => verdictHtml(violationOf(writes(length)), hasLinks)
+    expect(html(12)).not.toMatch(/more|href/)
+    expect(html(13, true)).toMatch(/#bad1".*#bad12"[^#]*And 1 more/s)
+  })
+})
+
+describe('the diagram', () => {
+  const numbersOf = (svg: string, pattern: RegExp) =>
+    [...svg.matchAll(pattern)].map(([, ...numbers]) => numbers.map(Number))
+
+  test('labels keys only if there are several, and leaves room for each label and for fading out', () => {
+    const [first, open] = history as [Operation, Operation]
+    const barOf = (...some: History) => historyLayout(some, ok()).bars[0]!
+    expect([barOf(first).label, barOf(first, { ...open, key: 'y' }).label]).toEqual(['write 1', 'write x 1'])
+    const spare = ({ x, end, label }: ReturnType<typeof barOf>) => end - x - label.length * 6.7
+    expect([spare(barOf(first)) >= 36, spare(barOf(open)) >= 66]).toEqual([true, true])
+    const { bars, width } = historyLayout(history, ok())
+    expect(bars.find(bar => bar.open)?.end).toBe(width - 12)
+  })
+
+  test('shades the violation, of an open operation only the start, and links its bars on request', () => {
+    const layout = historyLayout(history, violation)
+    const [first, open, , , last] = layout.bars
+    expect(layout.region).toEqual([first!.x, last!.end])
+    expect(historyLayout(history, violationOf([history[1]!])).region).toEqual([open!.x, open!.x + 40])
+    expect(numbersOf(historySvg(layout), /"region" x="(\d+)" width="(\d+)"/g)).toEqual([
+      [first!.x - 8, last!.end - first!.x + 16],
+    ])
+    expect(numbersOf(historySvg(layout, true), /href="#bad(\d)"/g)).toEqual([[1], [2], [3]])
+    expect(historySvg(layout)).toMatch(/^<div class="history marked">(?!.*href)/s)
+    expect(historySvg(historyLayout(history, ok()))).not.toMatch(/marked|region|disc|pin|undefined|false/)
+  })
+
+  test('centers each bar, its number and its pin on the track of its process', () => {
+    const layout = historyLayout(history.slice(0, 2), ok([history[0]!]))
+    const svg = historySvg(layout)
+    const [[upper], [lower]] = numbersOf(svg, /M0 (\d+)H/g) as [[number], [number]]
+    const { x, point } = layout.bars[0]!
+    expect(numbersOf(svg, /top:(\d+)px/g)).toEqual([[upper - 19], [lower - 19]])
+    expect(numbersOf(svg, /height:(\d+)px/g)).toEqual([[upper + lower]])
+    expect(numbersOf(svg, /<rect x="\d+" y="(\d+)"[^>]*height="(\d+)"/g)).toEqual([
+      [upper - 11, 22],
+      [lower - 11, 22],
+    ])
+    expect(numbersOf(svg, /cx="(\d+)" cy="(\d+)"/g)).toEqual([[x + 13, upper]])
+    expect(numbersOf(svg, /"pin" d="M(\d+) (\d+)v(\d+)/g)).toEqual([[point, upper - 15, 30]])
+    expect(numbersOf(svg, /<text x="(\d+)" y="(\d+)"/g)).toEqual([
+      [x + 13, upper + 4],
+      [x + 26, upper + 4],
+      [layout.bars[1]!.x + 8, lower + 4],
+    ])
+    expect(svg.match(/url\(#open\)/g)).toHaveLength(1)
+  })
+
+  test.each<[Verdict, RegExp, hasPins: boolean]>([
+    [ok(), /"good">Linearizability holds/, false],
+    [ok([]), /"good">Linearizability holds/, true],
+    [violation, /"bad">Violated: stale read/, false],
+    [{ kind: 'unknown', guarantee: 'x', steps: 0, reason: 'Too long.' }, /gave up<.*<p>Too long/s, false],
+  ])('has a heading for its verdict, and explains pins only for an order: %#', (verdict, heading, hasPins) => {
+    const html = historyHtml([], verdict)
+    expect([heading.test(html), html.includes('A pin'), /NaN|undefined/.test(html)]).toEqual([true, hasPins, false])
   })
 })
 
