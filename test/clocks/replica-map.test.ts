@@ -171,7 +171,7 @@ test('a map of one id is returned itself if it has the joined value', () => {
 
 test('a map uses a tree only above 256 entries', () => {
   const last = replicaId('z')
-  const full = replicaMapOf(Array.from({ length: 256 }, (_, i) => [replicaId(`r${i}`), 1] as const))
+  const full = replicaMapOf<number>(Array.from({ length: 256 }, (_, i) => [replicaId(`r${i}`), 1] as const))
   const large = setOf(full, last, 2)
   const shrunk = mapReplicas(large, value => (value === 2 ? undefined : value))
   const copies = [full, large].map(({ ids, values }) => mapReplicas({ ids, values }, value => value + 1))

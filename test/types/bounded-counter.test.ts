@@ -15,10 +15,12 @@ import {
   merge,
   type Replica,
   replica,
+  replicaId,
   type Spending,
   toJson,
   view,
 } from 'meldkit'
+import { replicaMapOf } from 'meldkit/clocks'
 import { laws, lawTests } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { type BoundedOp, boundedFixtureTo } from '../support/arbitraries/counters'
@@ -227,5 +229,29 @@ describe('scenarios', () => {
     expect(() => change(Stock, east, stock => stock.transfer('a@b', 1))).toThrow('Replica id')
     expect(() => boundedCounter(0.5)).toThrow(InvariantError)
     expect(encode(Stock, east)).toEqual(bytes)
+  })
+})
+
+describe('rows', () => {
+  const [west] = change(Stock, replica(Stock, 'west'), stock => stock.increment(10))
+  const withRows = (state: unknown[]) => fromJson(Stock, { ...toJson(Stock, west), state } as never)
+
+  test('two transfers to one replica add up, and a counter that is back at its bound can be read', () => {
+    const [given] = change(Stock, west, stock => [stock.transfer('east', 4), stock.transfer('east', 1)])
+    expect(view(Stock, given).rights).toEqual({ east: 5, west: 5 })
+    expect(view(Stock, withRows([['west', 1, 10, 10, []]]))).toEqual({ value: min, rights: {} })
+  })
+
+  test('an equal copy adds nothing to a merge or a diff', () => {
+    const copy = withRows([['west', 1, 10, 0, []]])
+    expect(merge(Stock, west, copy).state).toBe(west.state)
+    expect(diff(Stock, west, copy).state).toBe(Stock.bottom)
+  })
+
+  test('hundreds of writers have the value and the rights of a few', () => {
+    const row = { at: 1, granted: 3, used: 1, given: Stock.bottom as never }
+    const ids = Array.from({ length: 260 }, (_, i) => `w${100 + i}`)
+    const { value, rights } = Stock.view(replicaMapOf(ids.map(id => [replicaId(id), row] as const)))
+    expect([value, Object.keys(rights).length, rights.w100]).toEqual([min + 520, 260, 2])
   })
 })

@@ -64,3 +64,9 @@ test('a write after the change is refused', () => {
   })
   expect(() => kept?.set('jam', 2)).toThrow(/after its change ended/)
 })
+
+test('many writes over old ones and a tombstone give the states and deltas of single writes', () => {
+  const keys = (length: number) => Array.from({ length }, (_, key) => key)
+  const all: Recipe[] = [[[keys(32), 'count']], [[keys(2), 'count']], [], [[[...keys(33), 1], 'count']]]
+  expect(history(Numbers, all)).toEqual(history(Joined, all))
+})

@@ -213,3 +213,68 @@ describe('why', () => {
     ])
   })
 })
+
+describe('undo of a value', () => {
+  test.each<AnyCrdt>([lwwRegister(''), register('')])(
+    'goes back through the writes of a $tag, but not past a later one',
+    type => {
+      const [ann, bob] = pair(type, 'a')
+      ann.set('b').set('c')
+      expect([undo, undo, redo].map(verb => ann.undo(verb).view)).toEqual(['b', 'a', 'b'])
+      expect(ann.hear(bob.hear(ann).set('later')).undo().view).toBe('later')
+    },
+  )
+
+  test('does not repeat a write beside the later one of another writer', () => {
+    const [ann, bob] = pair<AnyCrdt>(orMap(mvRegister()), { k: [1] })
+    bob.hear(ann.set({})).set({ k: [2] })
+    expect(shown(ann.hear(bob).undo())).toEqual({ k: [2] })
+  })
+
+  test('subtracts only the counts after a reset that has cut a step in two', () => {
+    const type = resettableCounter()
+    const [ann, bob] = pair(type, 0)
+    bob.hear(ann.set(1)).edit(count => [count.reset(), count.increment(10)])
+    const { state } = ann.set(3).now
+    const { now } = ann.hear(bob)
+    const [undone] = inScope(type, now, scope => facetsOf(type).inverse(scope, type.bottom, state, newRestored()))
+    expect([view(type, now), view(type, undone)]).toEqual([12, 10])
+  })
+
+  test('keeps the earlier counts of its writer and of others', () => {
+    const [ann, bob] = pair<AnyCrdt>(orMap(pnCounter()), { k: 100 })
+    ann
+      .set({ k: 101 })
+      .set({ k: 103 })
+      .hear(bob.set({ k: 110 }))
+    expect([undo, undo, redo].map(verb => ann.undo(verb).view.get('k'))).toEqual([111, 110, 111])
+  })
+})
+
+describe('a row of a map', () => {
+  const child = lwwRegister('')
+  const valuesOf = (writes: readonly { value?: unknown }[]) => writes.flatMap(({ value }) => value ?? [])
+
+  test.each<[AnyCrdt, deleted: unknown[]]>([
+    [orMap(child, { onConflict: 'delete' }), ['deleted']],
+    [lwwMap(), []],
+  ])('is found in a $tag only while it shows, and its absence is explained', (type, deleted) => {
+    const { part, explainRow, why } = facetsOf(type)
+    const { state } = new User(type, 'ann').set({ gone: 'a', kept: 'b' }).set({ kept: 'b' }).now
+    expect(['kept', 'gone', 'new'].map(key => part!(state, key) !== undefined)).toEqual([true, false, false])
+    expect(['gone', 'new', 1].map(key => explainRow!(state, key, undefined)?.[2]?.absent)).toEqual([
+      'deleted',
+      'unknown',
+      undefined,
+    ])
+    expect(valuesOf(why(state).winners).sort()).toEqual(['b', ...deleted])
+  })
+
+  test.each<[string, unknown]>([
+    ['string key', [{ id: 1 }]],
+    ['different keys', [{ id: 'k' }, { id: 'k' }]],
+  ])('from an array of records needs %s', (fact, records) => {
+    const type: AnyCrdt = lwwMap()
+    expect(() => reconcile(type, replica(type, 'ann'), records, { key: 'id' })).toThrow(errorNaming('value', fact))
+  })
+})

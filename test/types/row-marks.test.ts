@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest'
 import { jsonReader } from '../../src/codec/json'
-import { dot, dotEntry, rangeContext, replicaId } from '../../src/index'
-import { isExpired, isPresent, type Mark, marksType } from '../../src/types/row-marks'
+import { addWinsSet, dot, dotEntry, lwwMap, pnCounter, rangeContext, replicaId, struct } from '../../src/index'
+import { conflictRule, hasProperties, isExpired, isPresent, type Mark, marksType } from '../../src/types/row-marks'
+import { errorNaming } from '../support/naming'
 
 const mark = (counter: number, kind?: Mark['value']): Mark => dotEntry(replicaId('a'), counter, 0, kind)
 const deletion = (...covered: number[]): Mark => ({
@@ -58,4 +59,18 @@ test.each([
   ['descending covered dots', [1, 0, dots(2, 1)], 'malformed'],
 ])('decoding refuses %s', (_, payload, code) => {
   expect(() => read(...payload)).toThrow(expect.objectContaining({ code }))
+})
+
+test('the option of a container is checked', () => {
+  const ruleOf = (options: unknown) => conflictRule('orMap', {}, options as never)
+  const valid = [undefined, {}, { onConflict: undefined }, { onConflict: 'keep' }, { onConflict: 'delete' }]
+  expect(valid.map(ruleOf)).toEqual([undefined, undefined, undefined, 'keep', 'delete'])
+  for (const options of [null, 1, { onConflict: 'merge' }, { conflict: 'keep' }])
+    expect(() => ruleOf(options)).toThrow(errorNaming('argument', 'orMap'))
+  expect(() => conflictRule('list', undefined, {})).toThrow(errorNaming('argument', 'list'))
+})
+
+test('structs, maps and sets have properties', () => {
+  const types = [struct({}), lwwMap(), addWinsSet(), pnCounter(), undefined]
+  expect(types.map(hasProperties)).toEqual([true, true, true, false, false])
 })

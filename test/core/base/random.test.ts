@@ -120,3 +120,14 @@ test('the halves of a split draw different numbers, and splitting twice gives th
     }),
   )
 })
+
+test('a range of one number, and a shuffle of one item, have only one result', () => {
+  const random = randomFrom(1)
+  expect(randomInt(random, 1)[0]).toBe(0)
+  expect(randomShuffle(random, ['a'])).toEqual([['a'], random])
+})
+
+test('a fraction consists of the high bits of two draws', () => {
+  const [high, low] = draws(randomFrom(1), 2, randomBits).map(bits => bits.toString(2).padStart(32, '0'))
+  expect(randomFraction(randomFrom(1))[0] * 2 ** 53).toBe(Number.parseInt(high!.slice(0, 27) + low!.slice(0, 26), 2))
+})

@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest'
-import { bisect, countLeading, patchedArray, sameItems, spliced } from '../../../src/core/collections/arrays'
+import {
+  bisect,
+  countLeading,
+  findLast,
+  findLastIndex,
+  patchedArray,
+  sameItems,
+  spliced,
+} from '../../../src/core/collections/arrays'
 
 test('both binary searches find every boundary', () => {
   const items = [0, 1, 2, 3, 4]
@@ -29,4 +37,23 @@ test('patchedArray replaces, removes, moves and inserts, and reuses an unchanged
     { from: -1, to: 0, item: 'x' },
   ]
   expect(patchedArray(items, changes)).toEqual(['x', 'c', 'a'])
+})
+
+test('patchedArray accepts insertions in any order', () => {
+  const changes = [3, 1, 0].map(to => ({ from: -1, to, item: to }))
+  expect(patchedArray([2, 4], changes)).toEqual([0, 1, 2, 3, 4])
+})
+
+test('the last matching item is found at any position, without reading beyond the array', () => {
+  const items = ['a', 'b', 'b']
+  const find = (wanted: string) => {
+    const passes = (item: string) => item.includes(wanted)
+    return [findLastIndex(items, passes), findLast(items, passes)]
+  }
+  expect(['a', 'b', 'c'].map(find)).toEqual([
+    [0, 'a'],
+    [2, 'b'],
+    [-1, undefined],
+  ])
+  expect(countLeading(items, item => item.length > 0)).toBe(3)
 })

@@ -14,7 +14,7 @@ import {
   bTreeSplice,
 } from '../../../src/core/collections/b-tree'
 import { bTreeDiff } from '../../../src/core/collections/b-tree-diff'
-import type { BTreeNode, Measure } from '../../../src/core/collections/b-tree-node'
+import { type BTreeNode, type Measure, spliceRoot } from '../../../src/core/collections/b-tree-node'
 import {
   bTreeBisect,
   bTreeItems,
@@ -473,4 +473,56 @@ describe('a difference', () => {
     expect(bTreeDiff(top(tree.root), top(after.root))).toHaveLength(1)
     expect(read).toBe(2)
   })
+})
+
+describe.each([
+  ['a sum', sum],
+  ['a sum with subtraction', group],
+])('with %s, a splice', (_, measure) => {
+  // Three leaves of 20 to 32 items.
+  const items = range(70, 1)
+  const owner = {}
+
+  test.each([
+    [3, 1, 3],
+    [3, 3, 1],
+    [23, 0, 1],
+    [23, 1, 0],
+    [22, 2, 0],
+    [0, 16, 0],
+    [10, 36, 0],
+    [5, 0, 10],
+    [70, 0, 40],
+  ])('at %i replaces %i items by %i, in a copy and then in place', (at, drop, count) => {
+    const put = range(count, 100)
+    const expected = [...items]
+    let { root } = deepFreeze(bTree(measure, items))
+    for (const start of [at, Math.min(at, 4)]) {
+      const dropped = Math.min(drop, expected.length - start)
+      root = spliceRoot(measure, root, start, dropped, put, owner)
+      expected.splice(start, dropped, ...put)
+      const leaves = root.height === 0 ? [root] : root.kids
+      const total = expected.reduce((a, b) => a + b, 0)
+      expect([String(leaves.map(leaf => leaf.items)), root.count, root.sum]).toEqual([
+        String(expected),
+        expected.length,
+        total,
+      ])
+      expect(root.kids.filter(({ count }) => count < 8 || count > 32)).toEqual([])
+    }
+  })
+
+  test('reuses the nodes of its owner only', () => {
+    const first = spliceRoot(measure, bTree(measure, items).root, 1, 1, [9], owner)
+    const [leaf] = first.kids
+    expect(spliceRoot(measure, first, 2, 1, [9], {})).not.toBe(first)
+    expect(spliceRoot(measure, first, 2, 1, [9], owner)).toBe(first)
+    expect(first.kids[0]).toBe(leaf)
+  })
+})
+
+test('a leaf splits above 32 items, and stays fuller on the left if they were appended', () => {
+  const sizes = (length: number, at: number) =>
+    spliceRoot(sum, bTree(sum, range(length)).root, at, 0, [0], null).kids.map(leaf => leaf.count)
+  expect([sizes(31, 31), sizes(32, 0), sizes(32, 32)]).toEqual([[], [16, 17], [24, 9]])
 })

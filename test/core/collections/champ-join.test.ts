@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   type AnyChamp,
   type Champ,
@@ -10,7 +10,7 @@ import {
   emptyChamp,
 } from '../../../src/core/collections/champ'
 import { eachDifference } from '../../../src/core/collections/champ-diff'
-import { champsEqual, type JoinCases, joinChamps } from '../../../src/core/collections/champ-join'
+import { champSlice, champsEqual, type JoinCases, joinChamps } from '../../../src/core/collections/champ-join'
 import { compareKeys, type Scalar } from '../../../src/core/collections/key'
 import { expectCanonical, hardKeys, shape } from './champ-support'
 
@@ -199,5 +199,76 @@ describe('a subtree that both sides share', () => {
     expect(champsEqual(map, map, never)).toBe(true)
     expect(joinChamps(map, emptyChamp(), { both: never, onlyA: null, onlyB: never, visit: never })).toBe(map)
     expect(joinChamps(emptyChamp(), map, { both: never, onlyA: never, onlyB: null, visit: never })).toBe(map)
+  })
+})
+
+describe('on maps of 40 numbers', () => {
+  const keys = Array.from({ length: 40 }, (_, key) => key)
+  const mapOf = (valueAt: (key: number) => number): Numbers => champOf(keys.map(key => [key, valueAt(key)] as const))
+  const ones = mapOf(() => 1)
+  const printed = (map: Numbers) => JSON.stringify([map.size, shape(map)])
+  const larger: Cases = { both: (a, b) => Math.max(a, b), onlyA: null, onlyB: null }
+
+  test('slices divide the entries, and have the shape of any equal map', () => {
+    const cuts = [0, 1, 7, 20, 33, 39, 40]
+    const slices = cuts.slice(1).map((to, i) => champSlice(ones, cuts[i]!, to))
+    expect(slices.map(slice => slice.size)).toEqual([1, 6, 13, 13, 6, 1])
+    expect(slices.map(printed)).toEqual(slices.map(slice => printed(champOf(champEntries(slice)))))
+    expect(printed(slices.reduce((all, slice) => joinChamps(all, slice, larger)))).toBe(printed(ones))
+    expect(champSlice(ones, 0, 40)).toBe(ones)
+  })
+
+  test('a join returns the second map if that has all the results', () => {
+    const twos = mapOf(() => 2)
+    for (const first of [ones, champUpdate(ones, 7, () => undefined)])
+      expect(joinChamps(first, twos, { ...larger, onlyA: value => value })).toBe(twos)
+  })
+
+  test.each([2, 40])('a join that keeps every %ith key has the shape of any equal map', step => {
+    const both: Cases['both'] = (a, _, key) => (Number(key) % step === 0 ? a : undefined)
+    const expected = champOf<Scalar, number>(keys.flatMap(key => (key % step === 0 ? [[key, 1] as const] : [])))
+    expect(
+      printed(
+        joinChamps(
+          ones,
+          mapOf(() => 2),
+          { ...larger, both },
+        ),
+      ),
+    ).toBe(printed(expected))
+  })
+
+  test.each([false, true])('a join combines equal values only with looksIntoShared: %s', looksIntoShared => {
+    const others: Numbers[] = [ones, mapOf(() => 1), champSet(ones, 'new', 1), champOf([[7, 1]])]
+    const calls = others.map(other => {
+      const both = vi.fn(larger.both)
+      joinChamps(ones, other, { ...larger, both, looksIntoShared })
+      return both.mock.calls.length
+    })
+    expect(calls).toEqual(looksIntoShared ? [40, 40, 40, 1] : [0, 0, 0, 0])
+  })
+
+  test('a join with one entry applies the rules to it and to the rest', () => {
+    const sizes = [{ onlyA: () => undefined }, { onlyB: () => undefined }, {}].map(
+      rules => joinChamps(ones, champOf([['new', 1]]), { ...larger, ...rules }).size,
+    )
+    expect(sizes).toEqual([1, 40, 41])
+  })
+
+  test('maps that differ in one key are unequal, even if all values count as equal', () => {
+    const single = (key: number): Numbers => champOf([[key, 1]])
+    expect(
+      keys.filter(key => keys.some(other => other !== key && champsEqual(single(key), single(other), () => true))),
+    ).toEqual([])
+  })
+
+  test('NaN and both zeros are no differences', () => {
+    const found: unknown[] = []
+    eachDifference(
+      mapOf(key => (key % 2 ? Number.NaN : 0)),
+      mapOf(key => (key % 2 ? Number.NaN : -0)),
+      key => found.push(key),
+    )
+    expect(found).toEqual([])
   })
 })

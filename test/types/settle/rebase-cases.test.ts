@@ -9,6 +9,7 @@ import {
   type Delta,
   type Edit,
   facetsOf,
+  growOnlySet,
   list,
   lwwMap,
   lwwRegister,
@@ -20,6 +21,7 @@ import {
   presence,
   reconcile,
   record,
+  register,
   replica,
   resettableCounter,
   struct,
@@ -35,11 +37,13 @@ import { describe, expect, test } from 'vitest'
 import { emptyContext, joinContexts } from '../../../src/clocks/causal-context'
 import { replicaId } from '../../../src/clocks/replica-id'
 import { blankDelta, emptyChange, rebaseDelta } from '../../../src/replica/settle'
+import type { BlockKind } from '../../../src/types/block'
 import { makeRow } from '../../../src/types/counter-rows'
 import { type DotFun, dotEntry, isLive, liveEntries, removeLive } from '../../../src/types/dot-fun'
 import { countsApart, rebaseCounter } from '../../../src/types/settle/counters'
 import { rebaseDotStore, withoutRejected } from '../../../src/types/settle/dot-stores'
 import type { Rebasing } from '../../../src/types/settle/structure'
+import { inferredBlock } from '../../../src/types/settle/undeclared'
 
 type Recipe = (edit: Edit<AnyCrdt>) => unknown
 /** A recipe, a next value, `undo`, or `sync`, with which Ann receives all changes so far. */
@@ -579,4 +583,81 @@ describe('dot stores', () => {
     expect(outcome({ ...Register, rebase: () => undefined }, [rejected([1]), [2]])).toBeUndefined()
     expect(outcome({ ...pnCounter(), rebase: () => undefined }, [rejected(1), 2])).toBeUndefined()
   })
+})
+
+describe('undos and deletions', () => {
+  const Tags = orMap(addWinsSet())
+  const Kept = orMap(addWinsSet(), { onConflict: 'keep' })
+  const Counts = list(pnCounter())
+
+  test.each<Case>([
+    [
+      'the undo of a creation removes a key that a rejected change had filled',
+      Tags,
+      [{ k: [1] }, rejected({ k: [1, 2] }, 'cy'), sync, undo],
+      {},
+    ],
+    [
+      'a deletion clears a row that a concurrent edit had kept',
+      Tags,
+      [{ k: [1] }, bob({ k: [1, 2, 3] }), {}, sync, rejected({ k: [2] }), {}],
+      {},
+    ],
+    [
+      'a removal from such a row clears nothing else',
+      Tags,
+      [{ k: [1] }, bob({ k: [1, 2, 3, 4] }), {}, sync, rejected({ k: [2, 3] }), { k: [2] }],
+      { k: [2, 4] },
+    ],
+    [
+      'the undo of a deletion shows what a rejected change had removed',
+      Kept,
+      [{ k: [1, 2] }, rejected({ k: [1] }), {}, undo],
+      { k: [1, 2] },
+    ],
+    [
+      'an edit of a row that only a rejected creation of another writer shows creates it',
+      Tags,
+      [rejected({ k: [1] }, 'cy'), sync, { k: [1, 2] }],
+      { k: [2] },
+    ],
+    [
+      'a count in a restored item leaves out the rejected one',
+      Counts,
+      [[1], [], undo, rejected(count(0, 10)), count(0, 100)],
+      [101],
+    ],
+    ['an undo does not restore rejected text', text(), ['ab', rejected('aXYb'), '', undo], 'ab'],
+    [
+      'an edit of an item stays beside a deletion',
+      Counts,
+      [[1, 2], rejected(count(0, 10)), (edit => [edit.at(0).increment(100), edit.delete(1)]) as Recipe],
+      [101],
+    ],
+  ])('%s', check)
+
+  test('a deletion of a node also beats the edit that a rejected deletion had removed', () => {
+    const type: AnyCrdt = tree(addWinsSet(), { onConflict: 'keep' })
+    const node = '1@ann'
+    const steps: Recipe[] = [nodes => nodes.create(null), nodes => nodes.at(node).add(1), nodes => nodes.delete(node)]
+    const [create, edit, remove] = steps as [Recipe, Recipe, Recipe]
+    expect(outcome(type, [create, edit, rejected(remove), rejected(undo), remove])).toMatchObject({ roots: [] })
+  })
+})
+
+test.each<[AnyCrdt, unknown, BlockKind | undefined]>([
+  [mvRegister(), [1], 'dotStore'],
+  [register(0), 1, 'lastWrite'],
+  [struct({ count: pnCounter() }), {}, 'product'],
+  [lwwMap(), {}, 'dotMap'],
+  [text(), '', 'sequence'],
+  [pnCounter(), 1, 'counter'],
+  [pnCounter(), 0, undefined],
+  [boundedCounter(), 1, 'boundedCounter'],
+  [growOnlySet(), [1], undefined],
+  [{ ...struct({ count: pnCounter() }), parts: [] }, {}, undefined],
+  [{ ...struct({ count: pnCounter() }), parts: [text()] }, {}, undefined],
+])('the building block of a $tag with %j is inferred as %s', (type, value, expected) => {
+  const { state } = reconcile(type, replica(type, 'ann'), value)[0]
+  expect(inferredBlock(type, state)).toBe(expected)
 })

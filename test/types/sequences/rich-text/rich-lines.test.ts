@@ -171,6 +171,17 @@ describe('a deleted line that concurrent text has kept', () => {
     expect(ann.hear(bob.at('WX', 'W[Y]')).printed).toBe('ab|Y#ef|gh|')
   })
 
+  test('gets the concurrent block of a user who has stored it', () => {
+    const [ann, bob] = kept()
+    expect(ann.write().hear(bob.at('X', 'X>')).printed).toBe('ab|X>ef|gh|')
+  })
+
+  test('does not hide another stored line that is empty', () => {
+    const [ann, bob] = pair()
+    ann.at('cd', '(cd#ef|)').hear(bob.at('cd', 'c[X]d#e[Y]'))
+    expect(ann.at('Y', '(Y)').printed).toBe('ab|X#|gh|')
+  })
+
   test('survives a compaction', () => {
     const [ann] = kept()
     expect(ann.compact().printed).toBe('ab|X#ef|gh|')
@@ -206,6 +217,12 @@ describe('undo', () => {
   ])('of a split %s', (_, step, expected) => {
     const [ann, bob] = pair()
     expect(ann.hear(step(bob.hear(ann.at('ef', 'e[#]f')))).undo().printed).toBe(expected)
+  })
+
+  test('of a split of the last line joins it, also if another user has deleted its second half', () => {
+    const [ann, bob] = pair()
+    bob.hear(ann.at('gh', 'g[|]h')).at('g', 'g>(h|)')
+    expect(ann.hear(bob).undo().printed).toMatch(/^ab\|cd#ef\|g.$/)
   })
 
   test('of a new line does not pass its new block on to the next line', () => {
@@ -329,6 +346,23 @@ describe('marks with fields', () => {
     const ann = new Author('ann').hear(start).format(0, 5, { [name]: value })
     ann.format(1, 3, { [name]: null }).edit(page => [5, 4, 1].map(at => page.insert(at, 'X')))
     expect(ann.units.flatMap(([unit, marks]) => (name in marks ? unit : []))).toEqual(['a', 'd'])
+  })
+
+  test('new text gets its own value as a whole, and no inherited one', () => {
+    const ann = withMark('textStyle', { x: 1 })
+    ann.write([{ retain: 7 }, { insert: 'X', marks: { textStyle: { y: 2 }, link: '/a' } }, { insert: 'Y' }])
+    expect([7, 8, 9].map(at => marksAt(ann, at))).toEqual([
+      { textStyle: { y: 2 }, link: '/a' },
+      {},
+      { textStyle: { x: 1 } },
+    ])
+  })
+
+  test('the block of a new line takes a concurrent change of its list', () => {
+    const [ann, bob] = pair(withMark('block', line(bullets, item)))
+    ann.write([{ retain: 7 }, { insert: '\n', marks: { block: line(bullets, item) } }])
+    ann.hear(bob.format(8, 1, { block: line(numbers, item) }))
+    expect([7, 9].map(at => marksAt(ann, at).block)).toEqual([line(numbers, item), line(numbers, item)])
   })
 
   test('a malformed patch leaves the whole value', () => {
