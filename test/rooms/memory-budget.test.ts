@@ -1,7 +1,7 @@
 // The exact thresholds of a server's memory budgets. `limits.test.ts` has them with real clients.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { bufferBudget, memoryBudget } from '../../src/rooms/memory-budget'
+import { bufferBudget, memoryBudget, memoryOf } from '../../src/rooms/memory-budget'
 import { openWithParts } from '../../src/store/open'
 import type { AnyEdit } from '../protocol/outbox/stories'
 import { fakeClock, pass } from './fake-time'
@@ -115,4 +115,12 @@ describe('a memory budget of 100,000 bytes', () => {
     await grow('b')
     expect(budget.used()).toBe(used)
   })
+})
+
+test('the default budget holds at least one room of the largest allowed size', () => {
+  const limits = { storeBytesMax: 2 ** 50 }
+  expect([
+    memoryOf({ limits } as never).bytesMax,
+    memoryOf({ limits, budget: { memoryBytesMax: 7 } } as never).bytesMax,
+  ]).toEqual([2 ** 50, 7])
 })

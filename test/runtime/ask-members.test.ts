@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { failed, type OperationId, operationId, unknown } from '../../src/core/base/outcome'
-import { askMembers, type MemberRequest, startOnNode } from '../../src/runtime/ask-members'
+import { askMembers, checksEachChange, type MemberRequest, startOnNode } from '../../src/runtime/ask-members'
 import type { Protocol } from '../../src/runtime/calls/round'
 import type { StoreContext } from '../../src/runtime/context'
 import { afterTurn } from '../../src/runtime/platform'
@@ -153,4 +153,67 @@ test('a restart fails reads, leaves updates unknown, and retries queued operatio
   await turn()
   expect(outcomes.slice(1)).toEqual([failed('Restarted.'), unknown(operation, 'Restarted.')])
   expect(shell.ask.mock.calls).toEqual([['a:8/3', expect.anything(), true]])
+})
+
+test.each<[object[], boolean]>([
+  [[], true],
+  [[{ level: 5 }], false],
+  [[{ level: 5 }, { level: 4 }], true],
+  [[{ level: 5, hasRules: true }], true],
+])('a member with the connections %j may check each change: %s', (links, expected) => {
+  const peers = { links: { open: new Map([['b', links]]) } }
+  expect(checksEachChange({ ...scripted().store, currentNode: () => ({ peers }) } as never)).toBe(expected)
+})
+
+test.each<[Partial<MemberRequest>, number]>([
+  [{}, 1],
+  [{ otherwise: 'queue' }, 0],
+])('an operation with %j whose precondition is missing for five seconds has %i outcomes', async (question, count) => {
+  const { ask, forward, outcomes } = scripted()
+  await ask({ ...question, missing: () => 'No rows.' })
+  await forward(4999)
+  expect(outcomes).toEqual([])
+  await forward(1)
+  expect(outcomes).toMatchObject(Array(count).fill({ kind: 'failed', reason: expect.stringContaining('No rows.') }))
+})
+
+test('only updates count as changes, need the own user, and are reported to the inspector', async () => {
+  const { store, ask, forward } = scripted()
+  const [assertOwn, onUpdate] = [vi.fn(), vi.fn()]
+  Object.assign(store, { ownership: { assertOwn }, onUpdate })
+  for (const isRead of [true, false]) {
+    await ask({ isRead }, { deadline: 5 })
+    expect([store.questions?.hasChanges(), assertOwn.mock.calls.length]).toEqual([!isRead, Number(!isRead)])
+  }
+  await forward(5)
+  expect([store.questions?.hasChanges(), onUpdate.mock.calls]).toEqual([false, [['x', expect.any(Promise)]]])
+})
+
+test.each([
+  [undefined, 'No.'],
+  ['No.', 'No.'],
+  ['Down.', 'Down. No.'],
+])('an engine with the problem %s needs no members, and fails with %s', async (problem, reason) => {
+  const { store, ask, forward, outcomes } = scripted({ connected: '', epoch: 0 })
+  await ask({ engine: { timing: { triedMs: () => 99 }, problem: () => problem } as never }, { operation })
+  store.questions?.replied(operation, failed('No.'))
+  await forward(0)
+  expect(outcomes).toEqual([failed(reason)])
+})
+
+test.each([
+  [false, 5000],
+  [true, 2400],
+])('an operation whose transfer breaks (refused for good: %s) waits %i ms', async (isFinal, ms) => {
+  const { store, ask, forward, names, outcomes } = scripted()
+  const node = store.currentNode()
+  Object.assign(node.peers, { isBusy: () => true })
+  Object.assign(store, { currentNode: () => node, refusals: { problem() {}, isFinal: () => isFinal } })
+  await ask()
+  await forward(0)
+  names.clear()
+  await forward(ms - 1)
+  expect(outcomes).toEqual([])
+  await forward(1)
+  expect(outcomes).toMatchObject([{ kind: 'unknown' }])
 })

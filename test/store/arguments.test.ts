@@ -5,7 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { action, actionsOf, checkToken, issueToken, open } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { engineName } from '../../src/runtime/engine-adapter'
-import { checkOptions } from '../../src/runtime/options'
+import { checkEngines, checkOptions } from '../../src/runtime/options'
 import { quorumLevel } from '../../src/schema/fields/quorum'
 import { checkedGrant, checkedRefusal } from '../../src/store/guards/permissions'
 import { hasSame, planOf } from '../../src/store/make-plan'
@@ -28,6 +28,19 @@ test.each<[string, (given: never) => unknown, unknown, unknown, RegExp]>([
   ['the schema', planOf, {}, null, /fields by name/],
   ['replica', replica => checkOptions({ replica }), text(100), text(101), /1 to 100/],
   ['members', members => checkOptions({ members }), ['a'], 'a', /array of names/],
+  [
+    'the number of members',
+    length => checkOptions({ members: Array.from({ length }, (_, i) => `${i}`) }),
+    64,
+    65,
+    /64/,
+  ],
+  ['the length of a user id', user => checkOptions({ user }), text(4096), text(4097), /1 to 4096/],
+  ['an empty user id', user => checkOptions({ user }), 'a', '', /1 to 4096/],
+  ['the type of a user id', user => checkOptions({ user }), undefined, ['a'], /1 to 4096/],
+  ['keepRows', keepRows => checkOptions({ keepRows }), '1s', 'soon', /keepRows/],
+  ['storage', storage => checkOptions({ storage }), memoryStorage(), memoryStorage, /memoryStorage\(/],
+  ['an engine', capability => checkEngines({ engine: { cache: { capability } as never } }), 'cache', 'relay', /cache/],
   ['onRejected', onRejected => checkOptions({ onRejected }), null, true, /must be a function/],
   ['rules', rules => checkOptions({ rules }), undefined, {}, /rulesOf/],
   ['actions', actions => checkOptions({ actions }), undefined, {}, /actionsOf/],

@@ -22,13 +22,21 @@ const session = (texts: Record<string, string> = {}) => ({
 const lock = () => ({ cancel: vi.fn() })
 
 /** Opens a store whose storage answers with `first`, and with empty sessions after that. */
-async function started(first: object = session(), role = 'client') {
+async function started(first: object = session(), role = 'client', more: object = {}) {
   const [clock, onError, unsubscribe, disconnect] = [fakeClock(), vi.fn(), vi.fn(), vi.fn()]
   const reopen = vi.fn(async (_?: (freed: object) => void): Promise<object> => session()).mockResolvedValueOnce(first)
   const connect = vi.fn(async () => disconnect)
   const subscribe = vi.fn((_: (event: PageEvent) => void) => unsubscribe)
   const adapters = { storage: { label: 'disk', open: reopen }, peers: [{ label: 'net', role, start: connect }] }
-  const options = { replica: 'ann', store: 'board', clock, onError, page: { subscribe }, ...(adapters as object) }
+  const options = {
+    replica: 'ann',
+    store: 'board',
+    clock,
+    onError,
+    page: { subscribe },
+    ...(adapters as object),
+    ...more,
+  }
   const store = await open({ title: eventual(lwwRegister('')) }, options)
   onTestFinished(() => store.close())
   const context = storeContexts.get(store.status) as OpenStore
@@ -135,6 +143,65 @@ describe('a storage that fails', () => {
     ])
   })
 
+  test.each([
+    [5000, 1600],
+    [5001, 100],
+  ])('again %i ms after its recovery is reopened after %i ms the next time', async (ms, pauseMs) => {
+    const { supervisor, reopen, expectRetries, forward } = await failing()
+    await forward(100)
+    await forward(ms)
+    supervisor.instance.disk.abort(new Error('bug'))
+    await expectRetries(reopen, [100])
+    supervisor.failed()
+    await expectRetries(reopen, [pauseMs])
+  })
+
+  test('and is then held by another tab needs a temporary name, and a trial write once it is free', async () => {
+    const { store, reopen, forward, free, connect, onError, notified } = await failing()
+    const full = session()
+    full.write.mockRejectedValue(new Error('full'))
+    reopen.mockResolvedValueOnce(lock()).mockResolvedValueOnce(lock())
+    await forward(100)
+    const { replica } = store.status()
+    await free(full)
+    expect([replica, full.close.mock.calls.length]).toEqual([expect.stringMatching(/^ann~/), 1])
+    await forward(100)
+    expect([store.status().replica, connect.mock.calls.length, onError.mock.calls]).toEqual([replica, 1, []])
+    await free(session({ room: 'other' }))
+    expect([notified.join(), onError.mock.calls.length]).toEqual(['failing,waiting,failing,waiting,failing', 1])
+  })
+
+  test('releases the session of a failed trial at once when the page is left', async () => {
+    const { reopen, forward, page } = await failing()
+    const full = { ...session(), closeNow: vi.fn() }
+    full.write.mockRejectedValue(new Error('full'))
+    reopen.mockResolvedValueOnce(full)
+    await forward(100)
+    await page('hide')
+    expect(full.closeNow.mock.calls).toEqual([[[]]])
+  })
+
+  test('is released if the page is left during its trial', async () => {
+    const { reopen, forward, page, connect, clock } = await failing()
+    const late = session()
+    reopen.mockReturnValueOnce(new Promise(resolve => clock.after(150, () => resolve(late), false)))
+    await forward(100)
+    await page('hide')
+    await forward(50)
+    expect([late.close.mock.calls.length, connect.mock.calls.length]).toEqual([1, 0])
+  })
+
+  test('after an exception reports that, and is released between trials on a server', async () => {
+    const first = session()
+    const { supervisor, reopen, forward, onError } = await started(first, 'server')
+    const [error, full] = [new Error('bug'), session()]
+    full.write.mockRejectedValue(new Error('full'))
+    reopen.mockResolvedValueOnce(full)
+    supervisor.instance.disk.abort(error)
+    await forward(100)
+    expect([onError.mock.calls, first.close.mock.calls.length, full.close.mock.calls.length]).toEqual([[[error]], 1, 1])
+  })
+
   test('has only one retry pending', async () => {
     const { supervisor, reopen, expectRetries } = await failing()
     supervisor.failed()
@@ -187,6 +254,16 @@ describe('a page', () => {
     expect(first.closeNow).toHaveBeenCalledTimes(Math.min(stops, 1))
   })
 
+  test('that is left releases a storage without a synchronous close, and waits for its lock on returning', async () => {
+    const first = session()
+    const { store, page, reopen, notified } = await started(first)
+    await page('hide')
+    expect(first.close).toHaveBeenCalledOnce()
+    reopen.mockResolvedValueOnce(lock())
+    await page('show')
+    expect([store.status().replica, notified]).toEqual([expect.stringMatching(/^ann~/), ['waiting']])
+  })
+
   test('that returns to a broken storage reconnects, reports one error, and shows the latest reason', async () => {
     const { page, reopen, forward, supervisor, onError, connect, notified } = await started()
     reopen.mockRejectedValueOnce(new Error('first')).mockRejectedValueOnce(new Error('second'))
@@ -219,4 +296,43 @@ test.each([
   supervisor.adopt('board~~1', isFromClient)
   const saved = disk.write.mock.calls.flat(2).findLast(({ key }) => key === 'room')
   expect([supervisor.room, saved && new TextDecoder().decode(saved.value)]).toEqual([room, room])
+})
+
+describe('a new instance', () => {
+  const savedIn = (disk: ReturnType<typeof session>, key: string) =>
+    disk.write.mock.calls.flat(2).flatMap(change => (change.key === key ? new TextDecoder().decode(change.value) : []))
+
+  test.each([
+    [{}, ['board']],
+    [{ room: 'board' }, []],
+  ])('saves the adopted room in a storage with %j as %j, and keeps the changes in memory', async (texts, saved) => {
+    const { store, supervisor, free, forward } = await started(lock())
+    const disk = session(texts)
+    supervisor.adopt('board', false)
+    store.title.change(title => title.set('Plan'))
+    await free(disk)
+    await forward(1000)
+    expect([savedIn(disk, 'room'), store.title.value, store.status().data.title?.isSaved]).toEqual([
+      saved,
+      'Plan',
+      true,
+    ])
+  })
+
+  test('takes the stored room, and without the option replica the stored name', async () => {
+    const first = session()
+    const { store } = await started(first, 'client', { replica: undefined })
+    const records = new Map(first.write.mock.calls.flat(2).map(({ key, value }) => [key, value]))
+    const again = { ...session(), records: new Map([...records, ...session({ room: 'board~~1' }).records]) }
+    const other = await started(lock(), 'client', { replica: undefined })
+    await other.free(again)
+    expect([other.store.status().replica, other.supervisor.room]).toEqual([store.status().replica, 'board~~1'])
+  })
+
+  test('whose transport cannot start releases its storage', async () => {
+    const disk = session()
+    const peers = [{ label: 'net', start: () => Promise.reject(new Error('busy')) }]
+    await expect(started(disk, 'client', { peers })).rejects.toThrow('busy')
+    expect(disk.close).toHaveBeenCalledOnce()
+  })
 })
