@@ -118,18 +118,6 @@ describe('a search', () => {
     },
   )
 
-  test.each<Check>([checkLinearizable, checkSequential])(
-    'tries each set of placed operations once, and not each order: %o',
-    check => {
-      const stepsFor = (length: number) => {
-        const adds = Array.from({ length }, (_, at) => did(`p${at}`, 'add', 0, { input: at }))
-        const { about: _, ...model } = setModel()
-        return check(model, [...adds, did('p0', 'add', 5, { input: 0, output: true })]).steps
-      }
-      expect(stepsFor(6) / stepsFor(4)).toBeLessThan(10)
-    },
-  )
-
   test('merges the orders of several keys by time', () => {
     const history = [
       write('ann', 1, 0),

@@ -303,6 +303,12 @@ describe('two versions', () => {
     )
   })
 
+  test('report a diff that throws, at the step that needs it', () => {
+    expect(detailOf({ ...tags, verbs: { diff: crash } }, [{ kind: 'diff', from: 0, to: 1 }], 0)).toMatch(
+      /crash.*the diff of \w+ \(/,
+    )
+  })
+
   test('report replicas that do not converge', () => {
     const merge: Verbs['merge'] = (type, to, from) => ('id' in to ? to : standardVerbs.merge(type, to, from))
     expect(detailOf({ ...tags, verbs: { merge } }, [], 0)).toMatch(

@@ -145,15 +145,29 @@ describe('a random search', () => {
     expect(played(60)[0]).toBe('Ax0 Ax1 Ax0 Ax1')
   })
 
-  test.each<[string, ReturnType<typeof setup>, prefixMax: number]>([
-    ['the last seat', setup({ book: count('x', ({ x }) => x < 3) }, ({ x }) => x <= 3), 6],
-    [
-      'a reply without its message',
-      setup({ post: count('x'), reply: count('y', ({ x }) => x > 0) }, ({ x, y }) => x > 0 || y === 0),
-      0,
-    ],
-  ])('finds %s', (_, { search }, prefixMax) => {
-    expect(searchAtRandom(search({ histories: 60, prefixMax }))?.broken).toBeDefined()
+  /** Has a prefix of three calls, and races of three on three replicas. Returns each call's replica and what it saw. */
+  function inThrees(histories: number, limit: number, style: string, ...percents: number[]) {
+    const calls: string[] = []
+    const run: Operation['run'] = (edits, _, { x }, { replica }) =>
+      calls.push(replica + x) && x < limit && edits.x.increment()
+    const pick: Dice['pick'] = items => items.find(item => item === 3 || item === style) ?? items[0]!
+    searchAtRandom({ ...setup({ add: { run } }).search({ histories }), dice: { ...loaded(75, ...percents), pick } })
+    return calls.join(' ')
+  }
+  const racesAt = (x: number) => `A${x} B${x} A${x} B${x} C${x}`
+
+  test('races at each point of a prefix that all replicas have received', () => {
+    expect(inThrees(8, 9, 'apart')).toBe(`${racesAt(0)} A0 ${racesAt(1)} A1 ${racesAt(2)} A2 ${racesAt(3)}`)
+    expect(inThrees(4, 9, 'apart')).toBe(`${racesAt(0)} A0 ${racesAt(1)}`)
+  })
+
+  test('races four more times for the last call that a guard has allowed', () => {
+    expect(inThrees(5, 1, 'apart')).toBe(`${racesAt(0)} A0 A1 A1 B1 C1 A1${' A0 B0 C0'.repeat(4)}`)
+  })
+
+  test('sometimes delivers each call before the next, or continues from the result of a race', () => {
+    expect(inThrees(2, 9, 'chain', 60)).toBe('A0 B1 A0 B1 C2')
+    expect(inThrees(4, 9, 'apart', 10)).toBe(`${racesAt(0)} A3 ${racesAt(4)}`)
   })
 })
 
@@ -257,6 +271,14 @@ describe('the races of a survey', () => {
         .map(({ replica }) => replica)
         .join(''),
     ).toBe('000111222')
+  })
+
+  test('meet the last allowed call with rivals, one of which has received it, and go offline only without a strong field', () => {
+    const racesOf = (x: Guaranteed) => raced(setup({ book: count('x', ({ x }) => x < 2) }, undefined, x), 0).search
+    const { histories, tally } = racesOf(counter)
+    // Four races of three calls, two of two, one whose second call is refused, and three replicas that are offline.
+    expect([histories, ...tally.values()]).toMatchObject([8, { changed: 4 * 3 + 2 * 2 + 1 + 3 * 2, unchanged: 1 }])
+    expect(racesOf(strong(pnCounter())).histories).toBe(7)
   })
 
   test('race an operation against itself and against another one', () => {
