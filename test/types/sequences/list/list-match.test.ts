@@ -120,7 +120,7 @@ test.each<[string, AnyCrdt, unknown[], unknown[], number[]]>([
   ['a record in a register is edited in place', lwwRegister<Json>(null), [a], [b], [1]],
   ['a record in a register is replaced by two items', lwwRegister<Json>(null), [a], [b, x], [0, 0]],
 ])('%s', (_, child, old, next, expected) => {
-  const type: AnyCrdt = movableList(child as never)
+  const type = movableList(child as never) as AnyCrdt
   const before = filled(type, old)
   expect(continued(type, before, reconcile(type, before, next)[0])).toEqual(expected)
 })
