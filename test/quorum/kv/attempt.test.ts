@@ -9,6 +9,7 @@ import { BlockedByOthers } from '../../../src/quorum/kv/members'
 import { decodeRecord, encodeRecord, isConfirmed, turnKey } from '../../../src/quorum/kv/record'
 import { keyServer } from '../../../src/quorum/kv/server'
 import { ballotOf, noBallot } from '../../../src/quorum/protocols/acceptor'
+import { emptyCasState } from '../../../src/quorum/protocols/cas-state'
 import { inVirtualTime } from '../../support/virtual-time'
 import { emptiable, never, type Route, routed, wait } from '../support/kv'
 
@@ -295,6 +296,22 @@ describe('one server', () => {
     const second = await server.answer(first, prepare(2))
     expect([second.counts, isConfirmed(texts.get('k')), second.ownSince]).toEqual([counts, counts, first.text])
     expect(holders.quorum).toHaveBeenCalledTimes(1)
+  })
+
+  test('a record is not used before its server is admitted', async () => {
+    const { server, markers } = serverWith(promiseOf(1))
+    Object.assign(markers.members, { admit: failing(new Error('foreign')) })
+    await expect(server.load()).rejects.toThrow('foreign')
+  })
+
+  test.each([
+    [4, 'refused'],
+    [5, 'promised'],
+  ])('after it accepted ballot 5, a proposer that has seen ballot %i is %s', async (counter, kind) => {
+    const ballot = ballotOf(5, 'bob/1')
+    const { server } = serverWith(encodeRecord({ promised: ballot, accepted: ballot, value: emptyCasState() }))
+    const { answer } = await server.answer(await server.load(), prepare(9), ballotOf(counter, 'bob/1'))
+    expect(answer.kind).toBe(kind)
   })
 
   test('a write that the driver has sent twice counts as stored', async () => {
