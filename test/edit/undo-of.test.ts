@@ -8,6 +8,7 @@ import type { Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { slow } from '../support/depth'
+import { errorNaming } from '../support/naming'
 import { append, inWorld, Shop, stackOf, undoRecords } from './undo-support'
 
 const single = { groupMs: 0 }
@@ -251,5 +252,42 @@ test(
     ])
     await pass(5000)
     expect(server.export()).toEqual(again.export())
+  }),
+)
+
+test(
+  'a new history trims the steps of editors, and its first change starts a step',
+  inWorld(async ({ open, pass }) => {
+    const shop = await open()
+    stackOf(shop.notes)
+    for (const letter of 'abc') {
+      await pass(1000)
+      append(shop, letter)
+    }
+    const history = undoOf(shop, ['notes'], { groupsMax: 2 })
+    expect(stackOf(shop.notes).undo).toHaveLength(2)
+    append(shop, 'd')
+    const { value } = history
+    expect([history.value === value, history.undo().kind, shop.notes.value]).toEqual([true, 'undone', 'abc'])
+  }),
+)
+
+test(
+  'a group that throws still ends its step, and clear removes the stored steps',
+  inWorld(async ({ open, pass, wait }) => {
+    const storage = memoryStorage()
+    const shop = await open({ storage })
+    const history = undoOf(shop, ['notes', 'cart'], { groupsMax: 1 })
+    expect(() => history.group(() => [append(shop, 'a'), expect.unreachable('refused')])).toThrow('refused')
+    append(shop, 'b')
+    expect([history.undo().receipts.length, shop.notes.value]).toEqual([1, 'a'])
+    expect(() => history.ignore('a' as never)).toThrow(errorNaming('argument', 'ignore', 'function'))
+    for (const options of [{ groupMs: '1' }, { groupsMax: 1.5 }, 5])
+      expect(() => undoOf(shop, ['likes'], options as never)).toThrow(errorNaming('argument', 'undoOf'))
+    await pass(1000)
+    history.clear()
+    await wait(shop.close())
+    expect(history.clear).toThrow(expect.objectContaining({ code: 'closed' }))
+    expect(undoOf(await open({ storage }), ['notes', 'cart']).value).toEqual({ undo: undefined, redo: undefined })
   }),
 )

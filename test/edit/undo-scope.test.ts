@@ -216,3 +216,32 @@ test(
     expect(store.tasks.value.get('a')).toEqual({ name: 'tea', body: 'tea' })
   }),
 )
+
+test(
+  'editors undo their own texts of one step in any order, and the step goes with the last',
+  inWorld(async ({ open }) => {
+    const store = await open({}, schema)
+    const keys = ['a', 'b', 'c']
+    const addToAll = (added: string) =>
+      store.pages.change(pages => {
+        for (const key of keys) pages.at(key).insert(0, added)
+      })
+    addToAll('x')
+    const history = undoOf(store, ['pages'])
+    const editors = keys.map(key => modelEditor(store.pages, { path: [key] }))
+    addToAll('y')
+    const states = [1, 0, 2].map(at => {
+      editors[at]?.undo()
+      return [
+        keys.map(key => store.pages.value.get(key)).join(),
+        editors.filter(({ can }) => can('undo')).length,
+        !!history.value.undo,
+      ]
+    })
+    expect(states).toEqual([
+      ['yx,x,yx', 2, true],
+      ['x,x,yx', 1, true],
+      ['x,x,x', 0, false],
+    ])
+  }),
+)

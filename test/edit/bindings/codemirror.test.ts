@@ -1,7 +1,7 @@
 // @vitest-environment dom
 // The CodeMirror binding in a DOM without layout. test/system/editors/ has the tests in a browser.
 
-import { history, historyField, redo, redoDepth, undo, undoDepth } from '@codemirror/commands'
+import { history, historyField, redo, redoDepth, undo, undoDepth, undoSelection } from '@codemirror/commands'
 import { Compartment, EditorSelection, EditorState, type Extension, Transaction } from '@codemirror/state'
 import { Decoration, EditorView, WidgetType } from '@codemirror/view'
 import fc from 'fast-check'
@@ -251,4 +251,38 @@ test('a caret is redrawn only for another user, name or color, and sits inside i
   const changes = [{ anchor: 2, head: 2 }, { id: 'b' }, { name: 'Bo' }, { color: 'blue' }]
   expect(changes.map(change => specOf({}).widget.eq(specOf(change).widget))).toEqual([true, false, false, false])
   expect([specOf({}).side, specOf({ anchor: 2 }).side]).toEqual([-1, 1])
+})
+
+test('changes of the store are remote and outside of the history, and set no selection without need', async () => {
+  const seen: Transaction[] = []
+  const { view, binding, receive, type } = await editorWith(
+    'tea',
+    EditorView.updateListener.of(update => seen.push(...update.transactions.filter(tr => tr.docChanged))),
+  )
+  view.dispatch({ selection: { anchor: 1, head: 2 } })
+  type(3, 'm')
+  await receive(0, 'x')
+  view.dispatch({ selection: { anchor: 2, head: 4 } })
+  expect(undoSelection(view)).toBe(false)
+  binding.undo()
+  const facts = (tr: Transaction) => [
+    tr.annotation(Transaction.remote),
+    tr.annotation(Transaction.addToHistory),
+    tr.selection?.main.head,
+  ]
+  expect(seen.slice(-2).map(facts)).toEqual([
+    [true, false, undefined],
+    [false, false, 3],
+  ])
+})
+
+test('a destroyed view leaves the binding, and the undo key', async () => {
+  const { note } = await sharedNote('')
+  const binding = codeMirror(note)
+  const view = new EditorView({ extensions: binding })
+  view.dispatch({ changes: { from: 0, insert: 'a' } })
+  view.destroy()
+  const key = new KeyboardEvent('keydown', { key: 'z', ctrlKey: true, cancelable: true })
+  expect([view.contentDOM.dispatchEvent(key), binding.positions(), note.value]).toEqual([true, undefined, 'a'])
+  expect(() => codeMirror(note, { path: ['a'] })).toThrow(expect.objectContaining({ code: 'argument' }))
 })

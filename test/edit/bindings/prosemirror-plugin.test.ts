@@ -2,10 +2,12 @@
 
 import { proseMirror } from 'meldkit/editor/prosemirror'
 import { history } from 'prosemirror-history'
-import { EditorState, Plugin } from 'prosemirror-state'
+import { AllSelection, EditorState, NodeSelection, Plugin, TextSelection, type Transaction } from 'prosemirror-state'
 import { CellSelection } from 'prosemirror-tables'
-import { expect, test } from 'vitest'
+import { EditorView } from 'prosemirror-view'
+import { expect, onTestFinished, test } from 'vitest'
 import { slow } from '../../support/depth'
+import { sharedNote } from './dom-support'
 import { kit, listSchema } from './prosemirror-editors'
 import { client, exchange, startOf, tick } from './prosemirror-support'
 
@@ -163,4 +165,98 @@ test("commands cannot edit a read-only editor, and the application's own setting
 test('a second history and a wrong handle are errors', async () => {
   await expect((await client('a')).proseMirror(listSchema, [history()])).rejects.toThrow('remove the history() plugin')
   expect(() => proseMirror({} as never)).toThrow('expected an eventual or causal field')
+})
+
+test.each([
+  ['a node', (state: EditorState) => NodeSelection.create(state.doc, 3), { type: 'node', anchor: 4 }],
+  ['everything', (state: EditorState) => new AllSelection(state.doc), { type: 'all' }],
+  ['text', (state: EditorState) => TextSelection.create(state.doc, 6, 5), { type: 'text', anchor: 7, head: 6 }],
+])('undo selects %s again and scrolls, and other changes of the store do neither', async (_, select, expected) => {
+  const [a, b] = [await client('a'), await client('b')]
+  b.append(['a\n'], ['\n', { block: { type: 'horizontalRule' } }], ['b\n'])
+  const seen: Transaction[] = []
+  const watcher = new Plugin({ appendTransaction: all => void seen.push(...all.filter(tr => tr.docChanged)) })
+  const view = await a.proseMirror(listSchema, [watcher])
+  await exchange(a, b)
+  view.dispatch(view.state.tr.setSelection(select(view.state)))
+  view.dispatch(view.state.tr.insertText('!', 6))
+  view.dispatch(view.state.tr.setSelection(TextSelection.create(view.state.doc, 2)))
+  seen.length = 0
+  if (expected.type !== 'all') b.store.page.change(page => page.insert(1, 'x'))
+  else b.store.page.change(page => page.mark(0, 1, 'bold', true))
+  await exchange(a, b)
+  expect(view.state.selection.head).toBe(2)
+  view.binding.undo()
+  expect(view.state.selection.toJSON()).toEqual(expected)
+  expect(seen.map(tr => [tr.scrolledIntoView, tr.getMeta('addToHistory'), tr.getMeta('y-sync$')])).toEqual(
+    [false, true].map(scrolls => [scrolls, false, { isChangeOrigin: true }]),
+  )
+})
+
+test('an empty last paragraph that a plugin appends is shown, and stored only with its text', async () => {
+  const trailing = new Plugin({
+    appendTransaction: (_, __, { doc, tr }) =>
+      doc.lastChild?.type.name === 'paragraph' ? null : tr.insert(doc.content.size, listSchema.node('paragraph')),
+  })
+  const a = await client('a')
+  a.append(['a'], ['\n', { block: { type: 'heading' } }])
+  const view = await a.proseMirror(listSchema, [trailing])
+  expect([view.state.doc.childCount, a.store.page.value.text]).toEqual([2, 'a\n'])
+  view.dispatch(view.state.tr.insertText('b', 4))
+  view.dispatch(view.state.tr.split(5))
+  expect(a.store.page.value.text).toBe('a\nb\n\n')
+})
+
+test('what a plugin appends to an edit outside of the history stays outside', async () => {
+  const stamp = new Plugin({
+    appendTransaction: (all, _, { tr }) => (all.some(each => each.getMeta('stamp')) ? tr.insertText('!', 1) : null),
+  })
+  const view = await (await client('a')).proseMirror(listSchema, [stamp])
+  view.dispatch(view.state.tr.insertText('a').setMeta('stamp', true).setMeta('addToHistory', false))
+  expect([view.binding.undo(), view.state.doc.textContent]).toEqual([false, '!a'])
+})
+
+test('a view without the plugin neither writes nor shows changes, and leaves undo keys alone', async () => {
+  const a = await client('a')
+  const view = await a.proseMirror()
+  view.updateState(view.state.reconfigure({ plugins: [] }))
+  view.dispatch(view.state.tr.insertText('own'))
+  a.append(['stored'])
+  await tick()
+  const isIgnored = view.dom.dispatchEvent(new KeyboardEvent('keydown', { key: 'z', ctrlKey: true, cancelable: true }))
+  expect([view.state.doc.textContent, a.store.page.value.text, view.binding.positions(), isIgnored]).toEqual([
+    'own',
+    'stored',
+    undefined,
+    true,
+  ])
+})
+
+test('a state of unknown origin gets the stored text and the permission, and keeps its caret', async () => {
+  const a = await client('a')
+  a.append(['teapot'])
+  const view = await a.proseMirror()
+  view.binding.setOptions({ readOnly: true })
+  const doc = listSchema.node('doc', null, listSchema.node('paragraph', null, listSchema.text('xyz')))
+  view.updateState(EditorState.create({ doc, selection: TextSelection.create(doc, 3), plugins: [view.binding] }))
+  expect([view.editable, view.binding.positions()]).toEqual([false, undefined])
+  await tick()
+  expect([view.state.doc.textContent, view.state.selection.head, view.editable]).toEqual(['teapot', 3, false])
+})
+
+test("another user's selection follows local typing, and outlasts a new state with the same document", async () => {
+  const { note, options, selectAsBob } = await sharedNote('teapot')
+  const plugins = [proseMirror(note, options)]
+  const view = new EditorView(null, { state: EditorState.create({ schema: listSchema, plugins }) })
+  onTestFinished(() => view.destroy())
+  const selected = () => view.dom.querySelector('.meldkit-selection')?.textContent
+  selectAsBob(5, 2)
+  await tick()
+  view.dispatch(view.state.tr.insertText('my ', 1))
+  expect(selected()).toBe('apo')
+  await tick()
+  view.updateState(EditorState.create({ doc: view.state.doc, plugins }))
+  plugins[0]?.setOptions({})
+  await tick()
+  expect([selected(), view.dom.querySelectorAll('.meldkit-caret').length]).toEqual(['apo', 1])
 })
