@@ -3,6 +3,7 @@
 import { memcached } from 'meldkit/engine/memcached'
 import { Client } from 'memjs'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { errorNaming } from '../../support/naming'
 import { inVirtualTime } from '../../support/virtual-time'
 import { deadline, testLaws } from './support'
 
@@ -63,5 +64,42 @@ test(
     await engine.close()
     await engine.get('x', deadline)
     expect(perform).toHaveBeenCalledTimes(2)
+  }),
+)
+
+test.each([[[]], [['127.0.0.1:0']], [['127.0.0.1:65536']], [['memcached://ann:pw@127.0.0.1:1']]])(
+  'the servers %j are refused',
+  servers => expect(() => memcached({ servers })).toThrow(errorNaming('argument', 'memcached', '11211')),
+)
+
+test.each([
+  [0, 1],
+  [1, 0],
+])(
+  'a value that is %i bytes above the limit is stored %i times',
+  inVirtualTime(async (_, excess: number, count: number) => {
+    const [{ items }, engine] = [fakeMemcached(), cache()]
+    await engine.update('x', () => new Uint8Array(engine.valueBytesMax + excess), 1000, deadline)
+    expect(items.size).toBe(count)
+  }),
+)
+
+test(
+  'an update sends nothing after its deadline, and starts again if its key has expired meanwhile',
+  inVirtualTime(async () => {
+    const [{ items, perform }, engine] = [fakeMemcached(), cache()]
+    await engine.update('x', () => Uint8Array.of(1), 1000, { deadlineMs: 0 })
+    expect(perform).not.toHaveBeenCalled()
+    await engine.update('x', () => Uint8Array.of(1), 1000, deadline)
+    const change = vi.fn((_?: Uint8Array) => {
+      items.clear()
+      return Uint8Array.of(2)
+    })
+    await engine.update('x', change, 1000, deadline)
+    expect([change.mock.calls, await engine.get('x', deadline)]).toEqual([
+      [[Uint8Array.of(1)], [undefined]],
+      Uint8Array.of(2),
+    ])
+    expect(new Set(perform.mock.calls.map(([, , seq]) => seq)).size).toBe(perform.mock.calls.length)
   }),
 )

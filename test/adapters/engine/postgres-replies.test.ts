@@ -364,3 +364,48 @@ test('another notice does not make a write unknown', async () => {
     kind: 'ok',
   })
 })
+
+test.each([
+  [undefined, 'postgres'],
+  ['shop', 'postgres shop'],
+  ['Postgres eu', 'Postgres eu'],
+])('the label %j is shown as %j', (label, shown) => {
+  expect(postgresRelay(poolWith({}), label === undefined ? {} : { label }).label).toBe(shown)
+})
+
+test('an update writes only the keys that it changes, and a deletion as null', async () => {
+  const [create, replace] = [vi.fn<Reply>(oneRow), vi.fn<Reply>(oneRow)]
+  const { update } = postgresStrong(poolWith({ lock: () => [row(1, 5)], create, replace }))
+  expect(await update!(['y', 'x'], () => [entry(1)], deadline)).toEqual(ok([entry(2)]))
+  expect([create.mock.calls, replace.mock.calls.map(([values]) => values[1])]).toEqual([[], [null]])
+})
+
+test.each(['end', 'close'])(
+  'a watch reports no further key after %s',
+  inVirtualTime(async ({ pass }, how: string) => {
+    let revision = 1
+    const find = () => ['x', 'y'].map(key => ({ ...row(revision, 7), key: Buffer.from(key) }))
+    const engine = postgresStrong(poolWith({ find }), { listen: false })
+    const changed = vi.fn(() => void (how === 'end' ? end() : engine.close()))
+    const end: () => void = await engine.watch(['x', 'y'], changed)
+    await pass(1)
+    revision++
+    await pass(3000)
+    expect(changed).toHaveBeenCalledOnce()
+  }),
+)
+
+test('PGlite causes no warning about fsync', async () => {
+  const query = async () => ({ rows: [{ there: true, fsync: 'off', commit: 'on' }] })
+  const relay = postgresRelay({ query, transaction: work => work({ query }), listen: async () => async () => {} })
+  expect(await relay.inspector!.check(deadline)).toEqual(ok([]))
+})
+
+test(
+  'a read of copies passes on the failure of its last attempt',
+  inVirtualTime(async ({ wait }) => {
+    const standby = poolWith({ replayed: () => Promise.reject(new Error('reset')) })
+    const { read } = postgresStrong(poolWith({}), { copies: [standby] }).copies!
+    expect(await wait(read(['x'], [], { deadlineMs: 10 }))).toEqual(outcome('failed', 'reset'))
+  }),
+)

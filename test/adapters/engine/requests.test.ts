@@ -82,3 +82,40 @@ test('a key is removed with its last item', () => {
   expect([1, 1, 2, 2].map(item => removeFrom(sets, 'x', item))).toEqual([false, false, true, false])
   expect(sets.size).toBe(0)
 })
+
+test(
+  'an interruption rejects a request and ends a pause, and a pause after closing takes no time',
+  inVirtualTime(async ({ wait, now }) => {
+    const { within, pause, interrupt, close } = pendingRequests(() => {})
+    const [request, paused] = [within(99, () => new Promise(() => {})), pause(99)]
+    interrupt('lost')
+    await Promise.all([expect(request).rejects.toThrow('lost'), paused])
+    await wait(pause(10))
+    await close()
+    await wait(pause(99))
+    expect(now()).toBe(11)
+  }),
+)
+
+test(
+  'a poller has one timer, and none after its end or without a delay',
+  inVirtualTime(async ({ pass, pending }) => {
+    const delays = [100, 100, undefined, 100, 100]
+    const start = () => poller(async () => delays.shift(), vi.fn())
+    const timers: number[][] = []
+    const [first, second] = [start(), start()]
+    for (const action of [
+      first.wake,
+      first.wake,
+      first.wake,
+      first.wake,
+      first.end,
+      () => [second.wake(), second.end()],
+    ]) {
+      action()
+      await pass(1)
+      timers.push(pending())
+    }
+    expect(timers).toEqual([[100], [100], [], [100], [], []])
+  }),
+)

@@ -1,9 +1,11 @@
 // Origin checks, with the headers that browsers and proxies send.
 
+import { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { sameOrigin, webSocketServer } from 'meldkit/transport/websocket-server'
-import { describe, expect, test } from 'vitest'
-import { originIn } from '../../../src/adapters/transport/gate'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { gate, originIn } from '../../../src/adapters/transport/gate'
+import { errorNaming } from '../../support/naming'
 
 const request = (headers: IncomingMessage['headers'], socket: object = {}) => ({ headers, socket }) as IncomingMessage
 
@@ -67,5 +69,49 @@ describe('allowedOrigins', () => {
   test('cannot be combined with isOriginAllowed', () => {
     const both = { port: 0, allowedOrigins: [], isOriginAllowed: () => true }
     expect(() => webSocketServer(both)).toThrow('either allowedOrigins or isOriginAllowed')
+  })
+})
+
+describe('a gate', () => {
+  function warnings() {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+    onTestFinished(() => warn.mockRestore())
+    return warn.mock.calls
+  }
+
+  test.each([
+    [{ address: '127.0.0.2' }, 0],
+    [{ address: '::1' }, 0],
+    [{ address: '::' }, 1],
+    ['/socket', 0],
+    [null, 0],
+  ])('of a server at %j warns %i times, and stops waiting', (at, count) => {
+    const logged = warnings()
+    const server = Object.assign(new EventEmitter(), { address: () => at })
+    const { watch } = gate(undefined, undefined)
+    watch(server)
+    server.emit('listening')
+    expect([logged.length, server.eventNames()]).toEqual([count, []])
+    watch(Object.assign(server, { listening: true }))
+    expect([logged.length, server.eventNames()]).toEqual([count, []])
+  })
+
+  test.each([
+    [{ origin: 'http://a.example' }, 0],
+    [{ origin: 'http://b.example', cookie: 'a' }, 0],
+    [{ origin: 'http://a.example', cookie: 'a' }, 1],
+  ])('without a check accepts %j, and warns %i times', (headers, count) => {
+    const logged = warnings()
+    const isOpen = gate(undefined, undefined).isOpen(request({ host: 'b.example', ...headers }), vi.fn())
+    expect([isOpen, logged.length]).toEqual([true, count])
+  })
+
+  test.each([
+    [1, 'got 1'],
+    [Promise.resolve(true), 'got a promise'],
+  ])('refuses each request for the answer %s, and reports that once', (answer, got) => {
+    const [{ isOpen }, onError] = [gate(undefined, () => answer as never), vi.fn()]
+    expect([1, 2].map(() => isOpen(request({}), onError))).toEqual([false, false])
+    expect(onError.mock.calls).toEqual([[errorNaming('argument', 'isOriginAllowed', got)]])
   })
 })

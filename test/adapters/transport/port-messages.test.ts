@@ -97,3 +97,88 @@ test(
     await stop()
   }),
 )
+
+test(
+  'a port keeps its connection for a repeated open, replaces it for a restarted peer, and stays stopped',
+  inVirtualTime(async ({ pass, pending }) => {
+    let drawn = 0
+    const [{ host, seen }, post] = [recordingHost('a', { random: () => ++drawn, frameBytesMax: 2 }), vi.fn()]
+    const link = portLink(post, 'port', {}, host, {})
+    for (const _ of [1, 2]) link.open()
+    for (const mine of [9, 9]) link.receive({ meldkit: 'open', mine })
+    expect(post.mock.calls.splice(0).flat()).toEqual(
+      [undefined, undefined, 9].map(yours => ({ meldkit: 'open', mine: 2, yours })),
+    )
+    link.receive({ meldkit: 'frame', to: 2, frame: new Uint8Array(2) })
+    link.receive({ meldkit: 'open', mine: 8 })
+    expect(seen).toMatchObject([{ frames: [{ length: 2 }], code: 'ended' }])
+    await pass(pending()[0]!)
+    link.receive({ meldkit: 'open', mine: 8 })
+    seen[1]?.connection.send(new Uint8Array(2))
+    expect(seen.map(({ connection }) => connection.bufferedBytes())).toEqual([0, 2])
+    link.stop('x'.repeat(201))
+    link.open()
+    link.receive({ meldkit: 'open', mine: 7 })
+    expect([post.mock.lastCall, seen.length, pending()]).toEqual([
+      [{ meldkit: 'close', to: 8, reason: 'x'.repeat(200), code: 'ended' }],
+      2,
+      [],
+    ])
+  }),
+)
+
+test(
+  'a port is started, marks its connection as one, and ignores a malformed announcement',
+  inVirtualTime(async ({ pass }) => {
+    const [locks, port] = [manualLocks(), Object.assign(new EventTarget(), { postMessage: vi.fn(), start: vi.fn() })]
+    const { host, seen } = recordingHost('a')
+    const stop = await messagePort(port, { locks }).start(host)
+    for (const data of [null, { meldkit: 'held', by: ['c'] }, { meldkit: 'open', mine: 9, by: 'b' }])
+      port.dispatchEvent(new MessageEvent('message', { data }))
+    await pass(1)
+    expect([port.start.mock.calls, locks.request.mock.calls.length]).toEqual([[[]], 1])
+    expect(seen).toMatchObject([{ connection: { isPort: true } }])
+    await stop()
+  }),
+)
+
+test(
+  'a forgotten peer is not reported, and can be watched again',
+  inVirtualTime(async ({ pass }) => {
+    const [locks, old, current] = [manualLocks(), vi.fn(), vi.fn()]
+    const lock = livenessLock({ locks }, 'a', () => {})
+    lock.awaitEnd('b', old)
+    await pass(1)
+    lock.forget('b')
+    lock.awaitEnd('b', current)
+    await pass(1)
+    for (const [, , grant] of locks.request.mock.calls.slice(1)) grant()
+    expect([old.mock.calls, current.mock.calls]).toEqual([[], [[]]])
+  }),
+)
+
+test(
+  'a channel says when it joins and leaves, and drops the connection and the lock of a tab that has left',
+  inVirtualTime(async ({ pass, pending }) => {
+    const channel = { onmessage: (_: object) => {}, postMessage: vi.fn(), close() {} }
+    const BroadcastChannel = new Proxy(class {}, { construct: () => channel }) as never
+    const [locks, { host, open }] = [manualLocks(), recordingHost('a', { random: () => 4 })]
+    const stop = await broadcastChannel('x', { BroadcastChannel, locks }).start(host)
+    const receive = (word: unknown, to?: string) => channel.onmessage({ data: { meldkit: 1, from: 'b', to, word } })
+    const counts: number[] = []
+    for (const _ of [1, 2]) {
+      receive('held')
+      receive({ meldkit: 'open', mine: 9 }, '4-4')
+      await pass(1)
+      counts.push(open().length)
+      receive('gone')
+      counts.push(open().length)
+    }
+    const waits = locks.request.mock.calls.slice(1).map(([, { signal }]) => signal?.aborted)
+    expect([counts, waits, pending()]).toEqual([[1, 0, 1, 0], [true, true], []])
+    receive('here')
+    await stop()
+    const words = channel.postMessage.mock.calls.map(([{ word }]) => word)
+    expect(words.filter(word => typeof word === 'string')).toEqual(['here', 'gone'])
+  }),
+)
