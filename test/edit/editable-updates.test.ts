@@ -1,6 +1,6 @@
 // What the core of the bindings shows and publishes, and when. Each test has one store.
 
-import { causal, lwwRegister, movableList, pnCounter, richDocument, richText, struct, text } from 'meldkit'
+import { causal, type Json, lwwRegister, movableList, pnCounter, richDocument, richText, struct, text } from 'meldkit'
 import { type Changes, type EditorAdapter, type EditorUpdate, editable, editing, richModel, undoOf } from 'meldkit/edit'
 import { open } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -338,4 +338,63 @@ test('a history warns once of each list whose rows an undo would copy', async ()
     'warned.copied',
     'warned.copied[*]',
   ])
+})
+
+test.each<[string, Json, Json, Json, Json]>([
+  ['comment', { id: 0 }, [{ id: 0 }, { id: 1 }], [{ id: 0 }, { id: 2 }], [{ id: 0 }, { id: 1 }, { id: 2 }]],
+  ['comment', 'a', ['a', 'b'], ['a', 'c'], ['a', 'b', 'c']],
+  ['tone', { a: 0, b: 0 }, { a: 1, b: 0 }, { a: 0, b: 2 }, { a: 1, b: 2 }],
+  ['link', '/a', '/b', { href: '/a', title: 'c' }, { href: '/b', title: 'c' }],
+])('concurrent edits of the mark %s from %j both stay', async (name, base, ours, theirs, merged) => {
+  const [a, b] = [await storeWith(), await open(schema, { replica: 'b' })]
+  onTestFinished(() => b.close())
+  const model = richModel(
+    () => true,
+    mark => mark === 'comment',
+  )
+  const editorOf = ({ page }: typeof a) => editable(page, { model, show() {} })
+  editorOf(a).edit([{ insert: 'x', marks: { [name]: base } }])
+  b.import(a.export())
+  editorOf(a).edit([{ retain: 1, marks: { [name]: ours } }])
+  editorOf(b).edit([{ retain: 1, marks: { [name]: theirs } }])
+  a.import(b.export())
+  expect(editorOf(a).content[0]).toEqual({ insert: 'x', marks: { [name]: merged } })
+})
+
+test('an insertion does not change the marks of the text that the same edit skips', async () => {
+  const { page } = await storeWith()
+  page.change(edit => edit.insert(0, 'ab', bold))
+  modelEditor(page, { marks: ['bold'] }).type(
+    { retain: 1 },
+    { insert: 'x', marks: bold },
+    { retain: 1 },
+    { insert: 'y' },
+  )
+  expect(page.value.spans).toEqual([
+    { text: 'axb', marks: bold },
+    { text: 'y', marks: {} },
+  ])
+})
+
+test('a new editor gets an update by itself, and an edit while it is read-only is taken back once', async () => {
+  const { note } = await storeWith('tea')
+  const editor = modelEditor(note, { readOnly: true })
+  await tick()
+  expect(editor.updates).toMatchObject([{ changes: [], isReadOnly: true }])
+  editor.type({ insert: 'x' })
+  await tick()
+  editor.pull()
+  expect([editor.text(), note.value, editor.updates.length]).toEqual(['tea', 'tea', 2])
+})
+
+test('a composition is an undo step of its own', async () => {
+  const store = await open(schema)
+  onTestFinished(() => store.close())
+  undoOf(store, ['note'], { groupMs: 0 })
+  const editor = modelEditor(store.note)
+  editor.type({ insert: 'a' })
+  editor.compose(true)
+  for (const insert of 'bc') editor.type({ insert })
+  editor.compose(false)
+  expect([editor.undo(), store.note.value]).toEqual([true, 'a'])
 })

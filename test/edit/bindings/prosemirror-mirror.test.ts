@@ -2,7 +2,7 @@
 
 import { type Node, Schema } from 'prosemirror-model'
 import { EditorState, type Transaction } from 'prosemirror-state'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { mirror } from '../../../src/edit/bindings/prosemirror-mirror'
 import { translator } from '../../../src/edit/bindings/prosemirror-schema'
 import type { Block } from '../../../src/edit/blocks'
@@ -47,10 +47,9 @@ const contentOf = (lines: string): Changes =>
 const outline = (doc: Node) => `${doc}`.replace(/^doc\(|\)$|"/g, '').replaceAll('paragraph', 'p')
 
 function editorWith(lines: string, own = schema) {
-  const both = mirror(
-    translator(own, {}, undefined, () => {}),
-    contentOf(lines),
-  )
+  const names = translator(own, {}, undefined, () => {})
+  const calls = [vi.spyOn(names, 'inlineOf'), vi.spyOn(names, 'spansOf'), vi.spyOn(names, 'shapeOf')]
+  const both = mirror(names, contentOf(lines))
   let state = EditorState.create({ schema: own })
   function apply<T extends Transaction | undefined>(tr: T): T {
     if (tr) state = state.apply(tr)
@@ -60,6 +59,8 @@ function editorWith(lines: string, own = schema) {
   return {
     ...both,
     doc: () => state.doc,
+    /** Counts the lines and nodes that were translated since the last call. */
+    translated: () => calls.flatMap(spy => spy.mock.calls.splice(0) as unknown[]).length,
     show: (changes: Changes) => apply(both.show(state, changes)),
     settle: () => apply(both.settle(state, false)),
     edit: (recipe: (tr: Transaction) => Transaction) => both.read(apply(recipe(state.tr))),
@@ -201,4 +202,37 @@ test('an empty last block of a plugin is not stored, and stays until it is needl
   ).toBe('k\na\nx\n')
   expect(editorWith('k ').keepTail(tr => tr.setNodeMarkup(3, heading))).toBe(false)
   expect(withTail().keepTail(tr => tr.insert(6, rule.create()))).toBe(false)
+})
+
+test.each<[string, string, (tr: Transaction, at: number) => Transaction]>([
+  ['typing at the start of a quoted line', '>', (tr, at) => tr.insertText('x', at)],
+  ['typing at the end of a quoted line', '>', (tr, at) => tr.insertText('x', at + 2)],
+  ['typing in two lines', '', (tr, at) => tr.insertText('x', at + 8).insertText('yy', at)],
+  ['a split', '', (tr, at) => tr.split(at + 1)],
+  ['an attribute', '#', (tr, at) => tr.setNodeAttribute(at - 1, 'level', 2)],
+])('%s translates no more in a longer document', (_, sign, recipe) => {
+  const countsFor = (half: number) => {
+    const lines = Array<string>(2 * half).fill(`${sign}ab`)
+    const [author, other] = [editorWith(lines.join(' ')), editorWith(lines.join(' '))]
+    const at = author.toShown(3 * half)
+    for (const editor of [author, other]) editor.translated()
+    other.show(author.edit(tr => recipe(tr, at)))
+    author.settle()
+    expect(other.doc().eq(author.doc())).toBe(true)
+    return [author.translated(), other.translated()]
+  }
+  expect(countsFor(7)).toEqual(countsFor(5))
+})
+
+test('a document that holds only text shows each change of its line', () => {
+  const editor = editorWith('ab', schemaOf('text*'))
+  editor.show([{ delete: 2 }])
+  editor.show([{ insert: 'cd' }])
+  expect([editor.doc().textContent, editor.positions(3)]).toEqual(['cd', [0, 1, 2]])
+  expect(
+    applied(
+      'cd\n',
+      editor.edit(tr => tr.insertText('x', 1)),
+    ),
+  ).toBe('cxd\n')
 })

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { type Block, paragraph } from '../../../src/edit/blocks'
-import { type Line, lineOf } from '../../../src/edit/blocks-lines'
+import { type Line, lineOf, type Span } from '../../../src/edit/blocks-lines'
 import { linesIn, linesOf, type Tree, treesOf } from '../../../src/edit/blocks-tree'
 import type { Changes } from '../../../src/edit/changes'
 import { type BlocksEdit, blocksEdit, storedNode, treeOf } from '../../../src/edit/document/block-operations'
@@ -21,7 +21,7 @@ type Outline = string | readonly [type: string, ...children: Outline[]]
 function treeFor(outline: Outline): Tree {
   if (typeof outline !== 'string') return { type: outline[0], children: outline.slice(1).map(treeFor) }
   const type = { '#': 'heading', '`': 'codeBlock', '?': 'widget' }[outline.charAt(0)]
-  const spanOf = (text: string) =>
+  const spanOf = (text: string): Span =>
     text === '@'
       ? { text: '\ufffc', marks: { embed: { type: 'mention' } } }
       : { text: text.toLowerCase(), marks: /[A-Z]/.test(text) ? { bold: true } : {} }
