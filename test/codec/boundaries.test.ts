@@ -7,6 +7,7 @@ import { isWhole, seal } from '../../src/codec/envelope'
 import type { Reader, Writer } from '../../src/codec/format'
 import { hashWriter } from '../../src/codec/hash-writer'
 import { jsonReader } from '../../src/codec/json'
+import { holdsDate, withBytes, withoutBytes } from '../../src/codec/json-bytes'
 import { pack, packer } from '../../src/codec/pack'
 import { plainOf } from '../../src/codec/plain'
 import { readVector } from '../../src/codec/replica-map'
@@ -164,4 +165,44 @@ test('the search for an invalid value skips bytes, dates and repeated objects', 
 test('plainOf keeps dates, calls toJSON, and sorts a map with other keys into pairs', () => {
   expect(plainOf([new Date(5), { toJSON: () => 1 }])).toEqual([new Date(5), 1])
   expect(JSON.stringify(plainOf(new Map([2, 1].map(key => [key, 'x']))))).toBe('[[1,"x"],[2,"x"]]')
+})
+
+test('long ill-formed text, and keys at the limits of their short form and of their shared prefix, round-trip', () => {
+  const text = `\ud800${'ab'.repeat(512)}`
+  expect(readerOf(bytesOfBody(writer => writer.text(text, packer))).text(packer)).toBe(text)
+  const record = Object.fromEntries(
+    ['a'.repeat(15), 'b'.repeat(16), 'c'.repeat(130), `${'c'.repeat(130)}d`].map(key => [key, 1]),
+  )
+  expect(readerOf(bytesOfBody(writer => writer.value(record))).value()).toEqual(record)
+})
+
+test.each<[unknown, number, number[]]>([
+  [{ a: 1 }, 0, []],
+  [{ 0: 1 }, 1, [0]],
+  [{ 1023: 1 }, 1, [1023]],
+  [{ 1024: 1 }, 1, []],
+  [{ 1: 1, 5000: 1 }, 1, [2048]],
+  [[{ 3: 1 }, { 4: 1 }], 2, [3, 7]],
+])(
+  'the numeric keys of %j take memory for %i tables, and a copy of one value reserves %j slots',
+  (value, tables, slots) => {
+    const bytes = Uint8Array.from(bytesOfBody(writer => [value, value].forEach(each => writer.value(each as never))))
+    const [taken, copied]: [number[], number[]] = [[], []]
+    const memory = {
+      take: (size: number) => taken.push(size),
+      copy: (size: number) => copied.push(size / 12),
+      field() {},
+    }
+    const reader = byteReader(bytes, 0, bytes.length, { memory })
+    expect([reader.value(), reader.value()]).toEqual([value, value])
+    expect([taken.filter(size => size === 144).length, copied]).toEqual([2 * tables, [...slots, ...slots]])
+  },
+)
+
+test('the JSON of bytes and dates escapes only records that look like it, and refuses other forms', () => {
+  const value = [{ $bytes: 'a' }, { $bytes: 1, more: null }, { other: new Date(5) }, Uint8Array.of(0, 255)]
+  const json = [{ $$bytes: 'a' }, value[1], { other: { $bytes: { date: 5 } } }, { $bytes: 'AP8' }]
+  const read = (json: unknown) => withBytes(json, () => 'refused' as never)
+  expect([withoutBytes(value), read(json), value.map(holdsDate)]).toEqual([json, value, [false, false, true, false]])
+  for (const $bytes of ['A', 'AP9', 'A=', { date: 5, more: 1 }, { date: 0.5 }]) expect(read({ $bytes })).toBe('refused')
 })

@@ -128,12 +128,10 @@ describe('packing', () => {
   })
 
   test.each([
-    [63, false, 0],
-    [64, false, 1],
-    [511, true, 0],
-    [512, true, 1],
-  ])('compresses from 64 bytes on, or from 512 in quick mode (%i, quick: %s)', (size, isQuick, kind) => {
-    const packed = pack(new Uint8Array(size).fill(7), isQuick)
+    [63, 0],
+    [64, 1],
+  ])('compresses from 64 bytes on (%i)', (size, kind) => {
+    const packed = pack(new Uint8Array(size).fill(7))
     expect([packed[0], `${read(packed)}`]).toEqual([kind, `${new Uint8Array(size).fill(7)}`])
   })
 

@@ -1,7 +1,9 @@
 // How a node records, announces and compares versions of the schema.
 
+import { change, openStruct, pnCounter, replica } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import type { StepContext } from '../../../src/protocol/kernel/part'
+import { refuseMovedFields } from '../../../src/protocol/schema-versions/moved-fields'
 import { schemaPart, schemaRecord } from '../../../src/protocol/schema-versions/part'
 import {
   type Description,
@@ -9,6 +11,7 @@ import {
   parseDescription,
   versionOfPeer,
 } from '../../../src/protocol/state/schema-state'
+import { naming } from '../../support/naming'
 
 const described = (...names: string[]): Description => ({
   version: 0,
@@ -98,4 +101,39 @@ test('an added field is found at any depth', () => {
     ['struct', [['row', ['struct', names.map(name => [name, ['text']] as const)]]]] as const
   expect(hasMoreFields(nested('a', 'b'), nested('a'))).toBe(true)
   expect(hasMoreFields(nested('a'), nested('a', 'b'))).toBe(false)
+})
+
+test.each<[string, string[], string[], string | undefined]>([
+  ['quorum/a', ['strong/a'], ['strong/a'], 'strong,'],
+  ['strong/a', ['strong/g'], ['strong/g'], 'strong in the group "g"'],
+  ['strong/a', ['eventual'], ['eventual'], 'eventual'],
+  ['eventual', [], ['quorum/a'], 'quorum'],
+  ['causal', [], ['strong/a'], 'strong'],
+  ['strong/a', ['eventual'], ['strong/b'], undefined],
+  ['strong/a', ['strong/g', 'strong/a'], ['strong/g'], undefined],
+  ['eventual', [], ['eventual', 'quorum/a'], undefined],
+])('a field that is now %s and was %j, with data in %j, is refused as: %s', (home, earlier, filled, stored) => {
+  const types = { eventual: openStruct({ a: pnCounter() }), causal: openStruct({}) }
+  const [eventual] = change(types.eventual, replica(types.eventual, 'ann'), ({ a }) => {
+    if (filled.includes('eventual')) a.increment()
+  })
+  const versionIn = (home: string) => ({
+    version: 0,
+    fields: [
+      ['a', ['pnCounter'], home],
+      ['b', ['text'], 'strong/b'],
+    ],
+  })
+  const schema = {
+    own: { text: '', description: versionIn(home) },
+    stored: earlier.map(each => JSON.stringify(versionIn(each))),
+  }
+  const outbox = {
+    eventual: { follower: { shown: eventual } },
+    causal: { follower: { shown: replica(types.causal, 'ann') } },
+  }
+  const records = new Map(filled.map(key => [key, new Uint8Array()]))
+  const check = () => refuseMovedFields({ schema, outbox } as never, types as never, { records } as never)
+  if (stored === undefined) expect(check).not.toThrow()
+  else expect(check).toThrow(naming('"a"', stored, home.split('/')[0]!))
 })

@@ -1,6 +1,15 @@
-import { change, replica, text } from 'meldkit'
+import { change, decode, encode, replica, text, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { emptyDisk, gather, nextRecord, recordOf } from '../../../src/protocol/storage/record-log'
+import {
+  emptyDisk,
+  gather,
+  nextRecord,
+  recordOf,
+  replaced,
+  rewritten as rewrite,
+  writingOf,
+  written,
+} from '../../../src/protocol/storage/record-log'
 import { slow } from '../../support/depth'
 
 test.each([
@@ -29,4 +38,32 @@ test.each([
   const records = sizes.map((each, i) => recordOf(i + 1, each, delta, false))
   const disk = gather({ ...emptyDisk(), records }, delta, new Uint8Array(size), false)
   expect(nextRecord(text(), disk, false)?.replaced).toHaveLength(merged)
+})
+
+const [typed, a] = change(text(), replica(text(), 'a'), note => note.insert(0, 'a'))
+const [, b] = change(text(), typed, note => note.insert(1, 'b'))
+const contentOf = (disk: unknown) => view(text(), decode(text(), nextRecord(text(), disk as never, false)!.bytes))
+
+test('a write has all queued deltas, and without a disk only the last one is kept', () => {
+  const queued = (isVolatile: boolean) =>
+    gather(gather(emptyDisk(), a, undefined, isVolatile), b, encode(text(), b), isVolatile)
+  expect([contentOf(queued(false)), queued(true).gathered?.older]).toEqual(['ab', undefined])
+  expect(nextRecord(text(), queued(true), true)).toMatchObject({ record: { size: 0 }, bytes: { length: 0 } })
+})
+
+test('a snapshot supersedes records of any size, and a replacement also the running write', () => {
+  const disk = { ...emptyDisk(), records: [recordOf(1, 100_000, a, false)], next: 2 }
+  expect(nextRecord(text(), rewrite(disk, typed), false)).toMatchObject({
+    record: { isWhole: false },
+    replaced: [{ number: 1 }],
+  })
+  const running = writingOf(disk, { record: recordOf(2, 9, b, false), replaced: [], seen: b.seen } as never)
+  const waiting = replaced(running, typed)
+  expect([running.isReplaced, nextRecord(text(), waiting, false)]).toEqual([false, undefined])
+  const done = written(waiting, waiting.writing!)
+  expect([contentOf(done), done.saved.ids]).toEqual(['a', []])
+  expect(nextRecord(text(), done, false)).toMatchObject({
+    record: { number: 3, isWhole: true },
+    replaced: { length: 2 },
+  })
 })
