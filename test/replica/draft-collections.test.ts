@@ -136,10 +136,11 @@ test('get in the draft of a tree finds a node before and after it has moved, and
   const [one, other] = view(Outline, start).roots.map(({ children }) => children[0]!.id)
   draft(Outline, start, outline => {
     const [from, to] = outline.roots.map(({ children }) => children)
-    const node = outline.get(one!)
-    expect([node === from![0], outline.get(other!) === to![0]]).toEqual([true, true])
+    const get = (id: unknown) => (outline as unknown as { get: (id: unknown) => unknown }).get(id)
+    const node = get(one)
+    expect([node === from![0], get(other) === to![0]]).toEqual([true, true])
     to!.splice(0, 1, ...from!.splice(0))
-    expect([outline.get(one!) === node, outline.get(other!)]).toEqual([true, undefined])
+    expect([get(one) === node, get(other)]).toEqual([true, undefined])
   })
 })
 

@@ -26,6 +26,7 @@ import {
 import {
   bytesOfSelection,
   eachMoved,
+  eachRow,
   isAffected,
   prepareFilter,
   select,
@@ -44,7 +45,7 @@ import { shownRowsOf } from '../../../src/protocol/selection/shown-rows'
 import { changeBetween, liveRow, type MapInfo, type Version } from '../../../src/protocol/selection/version'
 import { behindView } from '../../../src/types/champ-view'
 
-const type = lwwMap<unknown>()
+const type = lwwMap()
 const empty = replica(type, 'server')
 const { show } = behindView(view(type, empty))!
 const infoOf = (name: string): MapInfo => ({
@@ -410,6 +411,35 @@ describe('a selection', () => {
     const identity = next === last ? 'same' : next.filters === last.filters ? 'same filters' : 'new'
     expect([isAffected(edit, last), identity, moves.sort().join('')]).toEqual([affects, kept, moved])
     expect(bytesOfSelection(last)).toBe(3 * 56)
+  })
+
+  test('is affected by new rights, and by a parent that is hidden or revealed', () => {
+    const hiding = changeBetween(first, versionOf({ a: { team: 'B' } }))
+    const renaming = changeBetween(first, versionOf({ a: { team: 'A' } }))
+    const children = select(small(), unchanged, { field: 'comments', parent: { rule, by: ['up'] } }, [
+      filterOf('comments', {}),
+    ])
+    const joining = changeBetween(first, { ...first, field: () => ({ value: 'B' }) })
+    const member: ReadRule = {
+      field: 'issues',
+      filters: look => [filter({ where: { team: look('team')?.value ?? 'A' } })],
+    }
+    const own = select(small(), unchanged, member, wanted)
+    const pairs = [
+      [hiding, children],
+      [renaming, children],
+      [unchanged, own],
+      [joining, own],
+    ] as const
+    expect(pairs.map(([edit, selection]) => isAffected(edit, selection))).toEqual([true, false, false, true])
+  })
+
+  test('has the readable rows of its windows and its other filters, and keeps the cut of another server', () => {
+    const [selector, keys] = [small(), new Set<string>()]
+    const counted = { ...filter({ descending: true, limit: 9 }), cut: { last: { key: 'f', rank: 'f' }, rest: 5 } }
+    const selection = select(selector, unchanged, rule, [top(2), filter({ keys: ['d', 'l'] }), counted])
+    eachRow(selector, first, selection, (_, key) => keys.add(key))
+    expect([keys, selection.filters[2]]).toEqual([new Set('abdf'), counted])
   })
 
   test('builds no index for new rights if its filters select few rows', () => {

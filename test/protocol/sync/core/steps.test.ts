@@ -118,7 +118,7 @@ describe('an acknowledgement', () => {
     expect(sent()).toEqual(expected.map(saved => ({ kind: 'ack', session: 8, by: 5, upTo: 7, saved, epoch: 0 })))
   })
 
-  test.each([
+  test.each<[object, string[], number]>([
     [{}, [], 2],
     [{ session: 6 }, ['note'], 0],
     [{ by: 6 }, ['note', 'send'], 0],
@@ -188,7 +188,7 @@ describe('a received change', () => {
   const bytes = encode(type, ofAnn)
   const changes = { kind: 'changes', session: 9, to: 5, from: 0, upTo: 2, bytes } as const
 
-  test.each([
+  test.each<[object, string[], number]>([
     [{}, ['ack'], 2],
     [{ upTo: 0 }, [], 0],
     [{ session: 8 }, ['ack', 'hello'], 2],
@@ -276,6 +276,21 @@ describe('the machine', () => {
     const { peer } = handled({ ann: { out, unanswered: 7, isLost: true } }, { kind: 'connected', peer: 'ann' })
     const fresh = { retries: 0, isStopped: false, isSlow: false }
     expect(peer).toMatchObject({ out: fresh, unanswered: 1, isLost: false, isOnlySource: false, role: undefined })
+  })
+
+  test('starts with the given saved changes and snapshot, and records what a connection is for', () => {
+    const copied = { from: 'top', seen: hubAt(1).seen }
+    const start = { kind: 'start', replica: hubAt(3), members: [], epoch: 1, saved: copied.seen, copied }
+    const opened = handled({ options: reliable }, start)
+    expect([opened.state.peers.size, opened.state.saved, opened.state.copied]).toEqual([0, version(1), copied])
+    opened.handle({ kind: 'connected', peer: 'ann', isOnlySource: true })
+    expect(opened.peer).toMatchObject({ isOnlySource: true, announcedSaved: version(1) })
+  })
+
+  test('of a member sends even its server a handshake in a new epoch, and will report the next save to it', () => {
+    const setup = { options: reliable, ann: { role: 'server', heardMs: 0 } }
+    const { sent, state } = handled(setup, { kind: 'members', members: ['hub'], epoch: 1 })
+    expect([kinds(sent()), state.authors]).toEqual([['hello'], ['ann']])
   })
 
   test('does not add a member that disconnects before it was known', () => {
@@ -479,7 +494,9 @@ describe('a transfer in fragments', () => {
       title.set('a'.repeat(2000))
     })
     const only = (kept: number) =>
-      (Doc.bottom as readonly unknown[]).map((empty, i) => (i === kept ? Reflect.get(state, i) : empty))
+      (Doc.bottom as unknown as readonly unknown[]).map((empty, i) =>
+        i === kept ? (state as unknown as unknown[])[i] : empty,
+      )
     const meter = shareMeter(Doc, state)
     expect([0, 1, 2].map(kept => Math.round(10 * meter(only(kept))))).toEqual([0, 8, 2])
     expect([meter(state), meter(Doc.bottom), shareMeter(Doc, Doc.bottom)(Doc.bottom)]).toEqual([1, 0, 0])

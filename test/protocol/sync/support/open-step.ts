@@ -12,7 +12,7 @@ import { syncMachine } from '../../../../src/protocol/sync/core/sync-machine'
 import { copyPeer, copyState, type Peer } from '../../../../src/protocol/sync/core/sync-state'
 import { allExtensions } from '../../../../src/protocol/sync/full-sync'
 
-export const type: AnyCrdt = struct({ cells: lwwMap<unknown>() })
+export const type: AnyCrdt = struct({ cells: lwwMap() })
 export const written = (from: Replica<AnyCrdt>, key: string, value: unknown = 1) =>
   change(type, from, ({ cells }) => void cells.set(key, value), { now: 0 })
 
