@@ -50,7 +50,9 @@ export function repairsNear(state: RichTextState, first: number, last: number, o
     if (line && to > start && to <= end && end < text.root.visible) return repairsNear(state, start, Infinity)
     // Text that was typed into a deleted line keeps that line, even if the lines around it were joined.
     if (deleted) {
-      restore(deleted.start, from, marksAt(state, lineFeedFrom(text, to, 1)).block)
+      // The line feed of the joined line has its block. Any before the end of the mark belong to new lines.
+      const markEnd = (deleted.end && indexOfAnchor(text, deleted.end)) ?? to
+      restore(deleted.start, from, marksAt(state, lineFeedFrom(text, markEnd, 1)).block)
       if (deleted.end?.isAfter) restore(deleted.end, to, deleted.value)
     }
     if (
