@@ -1,12 +1,15 @@
 // A started node in the middle of a step, so that a test can set its state and call one function of the protocol.
 
 import { change, lwwMap, replica, struct } from 'meldkit'
-import { emptyContext, rangeContext } from '../../../src/clocks/causal-context'
+import { type CausalContext, emptyContext, rangeContext } from '../../../src/clocks/causal-context'
 import { replicaId } from '../../../src/clocks/replica-id'
 import { noFields } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
-import { followerOf, setContact, setFollower, syncedOf } from '../../../src/protocol/kernel/outbox-context'
+import { rowsMarker } from '../../../src/protocol/base/row-markers'
+import type { Traffic } from '../../../src/protocol/base/traffic'
+import { followerOf, setContact, setFollower, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import type { StepContext } from '../../../src/protocol/kernel/part'
+import type { RowsHooks } from '../../../src/protocol/kernel/row-hooks'
 import type { node as kernel } from '../../../src/protocol/node'
 import { assumedHello } from '../../../src/protocol/outbox/client/roles'
 import { rebuildShown, setReplica } from '../../../src/protocol/outbox/client/shown'
@@ -14,10 +17,12 @@ import type { OutboxSettings } from '../../../src/protocol/outbox/common/setting
 import type { Entry } from '../../../src/protocol/state/entry'
 import { type Contact, newContact } from '../../../src/protocol/state/outbox-state'
 import { withEntry } from '../../../src/protocol/state/pages'
-import type { Body, Claim, Role } from '../../../src/protocol/wire/outbox-messages'
+import { copyStream } from '../../../src/protocol/sync/core/stream'
+import { copyPeer, type SyncState } from '../../../src/protocol/sync/core/sync-state'
+import type { Body, Claim, Follow, Hello, Role } from '../../../src/protocol/wire/outbox-messages'
 import { merge } from '../../../src/replica/merge'
 import type { AnyCrdt } from '../../../src/types/contract'
-import { type NodeOptions, node } from '../support/full-node'
+import { asClient, type NodeOptions, node } from '../support/full-node'
 
 const Doc = struct({ cells: lwwMap<number>(), other: lwwMap<number>() })
 export const type: AnyCrdt = Doc
@@ -29,6 +34,17 @@ export const noClaim: Claim = { seen: none, ledger: emptyLedger, lacks: noFields
 /** Returns the ids of a range of Ann's changes. */
 export const dots = (from: number, to = from) => rangeContext(ann, from, to)
 export const reasonFor = (from: number, to = from) => ({ dots: dots(from, to), reason: 'No.', data: ['cells'] })
+/** Return the ledgers of a server that has rejected or lost some of Ann's changes. */
+export const rejecting = (from: number, to = from) => ({ ...emptyLedger, voids: dots(from, to) })
+export const losing = (from: number, to = from) => ({ ...emptyLedger, missingElsewhere: dots(from, to) })
+export const someRows = rowsMarker(of, 'cells')
+export const openSource = { round: 1, isOpen: true, hasHello: true, isMutual: false }
+export const asAuthority = { role: 'authority', decides: true } as const
+export const followWith = (claim: Partial<Claim> = {}, more: Partial<Follow> = {}): Follow => ({
+  ...{ kind: 'follow', round: 4, sessions: { eventual: 0, causal: 0 }, isMutual: false, canReset: true },
+  ...{ claims: { eventual: noClaim, causal: { ...noClaim, ...claim } }, hasRepaired: false },
+  ...more,
+})
 
 let writer = replica(Doc, ann)
 /** Ann's changes 1 to 3. */
@@ -68,6 +84,29 @@ export function openStep(id: string, options: Partial<NodeOptions> = {}) {
       const event = { kind: 'connected', peer, hasOutbox: true } as const
       setContact(context, peer, { ...newContact, event, hello: assumedHello(role, role === 'authority'), ...more })
     },
+    /** Adds a peer, by default a follower. */
+    add(peer: string, hello: Partial<Hello> = {}, event: Partial<Contact['event']> = {}, more: Partial<Contact> = {}) {
+      setContact(context, peer, {
+        ...newContact,
+        event: { kind: 'connected', peer, hasOutbox: true, ...event },
+        hello: { ...assumedHello('follower', false), ...hello },
+        ...more,
+      })
+    },
+    /** Completes the sync handshake with a peer that has some changes. */
+    syncWith(peer: string, seen: CausalContext = none, each: 'eventual' | 'causal' = of) {
+      const sync = context[each].sync as SyncState<AnyCrdt>
+      const peers = sync.peers.with(peer, copyPeer(peer, { seen, out: copyStream({ life: 1, next: 1 }) }))
+      context[each] = { ...context[each], sync: { ...sync, peers } as typeof sync }
+    },
+    lack: (...lacks: string[]) => void Object.assign(context, { partial: { ...context.partial, lacks } }),
+    setTraffic: (more: Partial<Traffic>) => void Object.assign(context, { traffic: { ...context.traffic, ...more } }),
+    setRowsHooks(hooks: Partial<RowsHooks>) {
+      context.parts = [{ name: 'rows', ...hooks }, ...context.parts]
+    },
+    wait(ms: number) {
+      context.moment = { ...context.moment, monotonicMs: context.moment.monotonicMs + ms }
+    },
     /** Adds changes to confirmed state. */
     confirm(...entries: Entry[]) {
       for (const { delta } of entries) setReplica(context, settings[of], merge(type, syncedOf(context, of), delta))
@@ -87,3 +126,16 @@ export function openStep(id: string, options: Partial<NodeOptions> = {}) {
         .filter(body => kind === undefined || body.kind === kind),
   }
 }
+
+export type OpenStep = ReturnType<typeof openStep>
+
+/** Returns a client that has completed its handshake with `server`. */
+export function openClient(id = 'bob', options: Partial<NodeOptions> = {}): OpenStep {
+  const step = openStep(id, { topology: asClient, ...options })
+  step.add('server', asAuthority, { role: 'server' }, { source: openSource })
+  setOutbox(step.context, { upstream: 'server', round: 1 })
+  return step
+}
+
+/** Returns the receiver and the kind of each message of the outbox protocol so far. */
+export const routesOf = ({ sent }: OpenStep) => sent().map(({ to, kind }) => `${to} ${kind}`)
