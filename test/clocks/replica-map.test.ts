@@ -164,7 +164,7 @@ test('a map of one id is returned itself if it has the joined value', () => {
   const [low, high] = [replicaMapOf([[a, 1]]), replicaMapOf([[a, 2]])]
   expect(joinReplicaMaps(low, high, larger)).toBe(high)
   expect(joinReplicaMaps(high, replicaMapOf([[a, 2]]), larger)).toBe(high)
-  expect(joinReplicaMaps(emptyReplicaMap(), low, larger)).toBe(low)
+  expect(joinReplicaMaps(emptyReplicaMap<number>(), low, larger)).toBe(low)
   expect(joinReplicaMaps(low, high, (x, y) => x + y).values).toEqual([3])
   expect(joinReplicaMaps(replicaMapOf([[b, 1]]), high, larger).values).toEqual([2, 1])
 })

@@ -1,4 +1,4 @@
-// What the core of the bindings shows and publishes, and when. Each test has one store.
+// The content and the timing of updates in the core of the bindings. Each test has one store.
 
 import { causal, type Json, lwwRegister, movableList, pnCounter, richDocument, richText, struct, text } from 'meldkit'
 import { type Changes, type EditorAdapter, type EditorUpdate, editable, editing, richModel, undoOf } from 'meldkit/edit'
@@ -307,7 +307,7 @@ test('a carriage return before a stored line feed stays hidden', async () => {
   expect([editor.text(), note.value]).toEqual(['ax\nyb', 'ax\r\nyb'])
 })
 
-test('edit removes marks, leaves others alone, and refuses those that the text does not declare', async () => {
+test('edit removes marks, keeps the rest, and refuses those that the text does not declare', async () => {
   const store = await storeWith()
   const field = editing(store.bold)
   field.edit([{ insert: 'ab', marks: bold }])

@@ -164,7 +164,7 @@ test('a store refuses other kinds of transactions, permit without authorize, and
   await discardWork(memoryStorage())
 })
 
-test('only records above the size of a slice are loaded in slices, and the result is for the same records', async () => {
+test('only records larger than a slice are loaded in slices, and the result is for the same records', async () => {
   const { prepare } = slicerOf(fakeClock())
   const records = new Map(Object.entries({ 'a/1': new Uint8Array(sliceCost), 'b/1': new Uint8Array(1) }))
   function* steps() {

@@ -125,7 +125,7 @@ describe('permissions', () => {
     expect(() => access.permit(links, 'cy', true)).toThrow(errorNaming('argument', 'cy'))
   })
 
-  test('are remembered for connected peers, and for the last 1,000 others', () => {
+  test('are remembered for connected peers, and for the last 1,000 that have left', () => {
     const { access, join } = server()
     join('bob', writer)
     for (let i = 1; i < 2000; i++) access.follow({ name: `${i}`, given: writer } as LinkedPeer, true)

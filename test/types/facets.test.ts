@@ -241,7 +241,7 @@ describe('undo of a value', () => {
     expect([view(type, now), view(type, undone)]).toEqual([12, 10])
   })
 
-  test('keeps the earlier counts of its writer and of others', () => {
+  test('keeps the earlier counts of its writer and of other replicas', () => {
     const [ann, bob] = pair<AnyCrdt>(orMap(pnCounter()), { k: 100 })
     ann
       .set({ k: 101 })

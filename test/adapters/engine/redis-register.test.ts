@@ -89,7 +89,7 @@ test.each<[MemberRequest, string, string[], object]>([
   expect(await sendToMember(link, 'a', 'x', request, deadline)).toEqual(ok(answer))
 })
 
-/** Members that promise and accept everything, unless `fault` returns an outcome. `ballots` are those accepted by `a`. */
+/** Members that promise and accept everything, unless `fault` returns an outcome. `a` accepted `ballots`. */
 function scripted(names: string[], fault: (name: string, kind: unknown) => object | undefined = () => undefined) {
   const [kinds, ballots, writes]: [unknown[], unknown[], Buffer[]] = [[], [], []]
   function member(name: string): [string, RedisLink] {

@@ -158,7 +158,7 @@ test(
 )
 
 test(
-  'a channel says when it joins and leaves, and drops the connection and the lock of a tab that has left',
+  'a channel reports when it joins and leaves, and drops the connection and the lock of a tab that has left',
   inVirtualTime(async ({ pass, pending }) => {
     const channel = { onmessage: (_: object) => {}, postMessage: vi.fn(), close() {} }
     const BroadcastChannel = new Proxy(class {}, { construct: () => channel }) as never

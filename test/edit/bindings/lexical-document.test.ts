@@ -115,7 +115,7 @@ test.each<[string, string, () => unknown, string, boolean, string]>([
   ['richDocument', 'typing', () => $select(1).insertText('x'), 'axb\n', false, 'paragraph(axb)'],
   ['richDocument', 'a line feed', () => $first().setTextContent('a\nb'), 'a\nb\n', true, 'paragraph(a),paragraph(b)'],
   ['richDocument', 'a selection', () => $select(1), 'ab\n', false, 'paragraph(ab)'],
-])('in a %s, %s is stored, and redrawn only if others see it differently', (tag, _, $run, ...expected) => {
+])('in a %s, %s is stored, and redrawn only if peers see it differently', (tag, _, $run, ...expected) => {
   const { edit, repair, outline } = editorWith(tag, [{ insert: 'ab\n' }])
   expect([applied('ab\n', edit($run)), repair(), outline()]).toEqual(expected)
 })

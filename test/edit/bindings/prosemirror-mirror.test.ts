@@ -65,7 +65,7 @@ function editorWith(lines: string, own = schema) {
     settle: () => apply(both.settle(state, false)),
     edit: (recipe: (tr: Transaction) => Transaction) => both.read(apply(recipe(state.tr))),
     keepTail: (recipe: (tr: Transaction) => Transaction) => both.keepTail(apply(recipe(state.tr))),
-    /** Returns the position of each offset in the stored text, and checks the way back. */
+    /** Returns the position of each offset in the stored text, and checks the reverse mapping. */
     positions(length: number) {
       const offsets = Array.from({ length }, (_, offset) => offset)
       expect(offsets.map(both.toShown).map(both.toStored)).toEqual(offsets)

@@ -207,7 +207,7 @@ test('an empty last paragraph that a plugin appends is shown, and stored only wi
   expect(a.store.page.value.text).toBe('a\nb\n\n')
 })
 
-test('what a plugin appends to an edit outside of the history stays outside', async () => {
+test('steps that a plugin appends to an edit outside of the history stay outside', async () => {
   const stamp = new Plugin({
     appendTransaction: (all, _, { tr }) => (all.some(each => each.getMeta('stamp')) ? tr.insertText('!', 1) : null),
   })

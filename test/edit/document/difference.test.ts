@@ -16,7 +16,7 @@ import { errorNaming } from '../../support/naming'
  * A container with its children, or a line. `#` starts a heading and `` ` `` code, with `/` between its lines. HTML
  * hides the block `?` and the object `@`. Capitals are bold.
  */
-type Outline = string | readonly [type: string, ...children: Outline[]]
+type Outline = string | readonly [string, ...Outline[]]
 
 function treeFor(outline: Outline): Tree {
   if (typeof outline !== 'string') return { type: outline[0], children: outline.slice(1).map(treeFor) }

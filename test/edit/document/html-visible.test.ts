@@ -1,4 +1,4 @@
-// What a reader sees of HTML: its visible elements, their text, and the formats that an import reports.
+// The visible elements of HTML, their text, and the formats that an import reports.
 
 import { expect, test } from 'vitest'
 import { linesIn } from '../../../src/edit/blocks-tree'

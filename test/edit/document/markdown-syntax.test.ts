@@ -120,7 +120,7 @@ test('a footnote is linked only on request, and not inside another link', () => 
 const math = (page: Awaited<ReturnType<typeof pageWith>>) =>
   page.value.spans.flatMap(({ text, marks }) => (marks.markdown || Object(marks.block).attrs?.fence ? text : []))
 
-test('formulas are told apart from prices, variables and markup', async () => {
+test('formulas are distinguished from prices, variables and markup', async () => {
   const formulas = ['$a$', '$$1 and$$2', '$`a`$2', '1$^a$', '$a$th', '$-$a', '$a-$ ', '$1 a$', '$1 ab^2$']
   const others = ['$a$1', '$1 and$', '1$a$', '$a/$b', '$a$$', '$$a$', '$a</b>$', '$)a$', '$a($', '[$a](/b$)']
   const found = math(await pageOf([...formulas, ...others].join('\n\n')))

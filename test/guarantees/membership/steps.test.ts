@@ -185,7 +185,7 @@ test('answers that wait for the disk are dropped if their peer reconnects with h
 describe('a request', () => {
   const id = operationId('a', 1)
 
-  test('of another epoch is not held back, and at most 1,000 others are', () => {
+  test('of another epoch is not held back, and at most 1,000 of this one are', () => {
     const { context, sent } = nodeWith()
     postponeRequest(context, 'b', 2, asking(1))
     expect(context.voting.deferred).toBeUndefined()

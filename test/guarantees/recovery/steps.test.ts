@@ -257,7 +257,7 @@ describe('the number of a write', () => {
   })
 })
 
-test('a member warns once per loss of another, and says which fields may have stopped', () => {
+test('a member warns once per loss of another, and names the fields that may have stopped', () => {
   const [a, kim] = [running(), started('a', {}, 'kim')]
   for (const loss of ['damaged', 'older', undefined, 'older']) a.receive('b', report('update', undefined, {}, loss))
   kim.receive('a', report('update', undefined, {}, 'older'))
@@ -278,7 +278,7 @@ test('a member of an earlier release ends the wait for its handshake with a requ
   ])
 })
 
-test('a sole member that finds a loss tells the clients that have its mark, and again when it is accepted', () => {
+test('a sole member that finds a loss notifies the clients that have its mark, and again when it is accepted', () => {
   const a = started('a')
   a.request({ kind: 'update', key: 'n', change: () => ({ data: { n: 1 }, result: null }) })
   for (const client of ['kim', 'gone', 'idle']) a.connect(client)

@@ -649,7 +649,7 @@ test('a request stays open after a heartbeat, and its answer is timed', () => {
   expect(timingOf(kim.state(), 'a').samplesMs).toEqual([])
 })
 
-test('a client is denied hidden data and a place behind a slow storage, but may repeat a change', () => {
+test('a client is denied hidden data and a turn behind a slow storage, but may repeat a change', () => {
   const a = scriptedNode('a', 'a')
   const denial = ['denied > eve', 'refusal > eve']
   expect(wantsTurn(a, 'eve', 1, { leftMs: 1, queueMs: 2 })).toEqual(denial)

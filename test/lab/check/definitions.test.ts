@@ -196,7 +196,7 @@ describe('transactions', () => {
   const check = (level: (typeof isolationLevels)[number], texts: string[], order?: 'process' | 'realtime') =>
     checkTransactions(texts.map(transaction), level, order && { order })
   /** Returns the anomaly, the processes involved, and the explanation without times. */
-  const told = (verdict: Verdict) =>
+  const summaryOf = (verdict: Verdict) =>
     verdict.kind === 'violation'
       ? `${verdict.anomaly}; ${verdict.operations
           .map(({ process }) => process)
@@ -256,7 +256,7 @@ describe('transactions', () => {
       'called after it had ended',
     ],
   ])('%j are explained as %s', (texts, start, ...facts) => {
-    expect(told(check('strict serializable', texts))).toMatch(naming(`${start}; `, ...facts))
+    expect(summaryOf(check('strict serializable', texts))).toMatch(naming(`${start}; `, ...facts))
   })
 
   test.each<[string, string[], string]>([
@@ -297,13 +297,13 @@ describe('transactions', () => {
     ['a missed append by an earlier appender', ['a: x[] x+1 y[1]', 'b: x+2', 'c: x+3 y+1'], 'G-single; ac'],
     ['a missed append by a later appender', ['a: x+1 y+1', 'b: x+2', 'c: x[] x+3 y[1]'], 'G-single; ac'],
   ])('report %s', (_, texts, start) => {
-    expect(told(check('strict serializable', texts)).slice(0, start.length + 1)).toBe(`${start};`)
+    expect(summaryOf(check('strict serializable', texts)).slice(0, start.length + 1)).toBe(`${start};`)
   })
 
   test('keep the order of a process across other transactions, and only if it is asked for', () => {
     const texts = ['a 1-2: x+1', 'a 3-4: y+1', 'a 5-6: x[]']
     const verdict = check('serializable', texts, 'process')
-    expect([verdict.guarantee, told(verdict)]).toEqual([
+    expect([verdict.guarantee, summaryOf(verdict)]).toEqual([
       'serializable in process order',
       expect.stringMatching(naming('G-single-process; aa;', 'same process')),
     ])

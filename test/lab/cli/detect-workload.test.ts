@@ -1,4 +1,4 @@
-// What `meldkit check` detects in a history, when it asks for an option instead, and what counts as a result.
+// The workloads and results that `meldkit check` detects in a history, and when it asks for an option instead.
 
 import type { Operation } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
@@ -117,7 +117,8 @@ describe('an event', () => {
 
   test('of a named client counts, and one of another type does not', () => {
     const text =
-      '{:process "ann" :type :invoke :f :read} {:process "ann" :type :log} {:process "ann" :type :info :f :read} {:process "ann" :type :invoke :f :read}'
+      '{:process "ann" :type :invoke :f :read} {:process "ann" :type :log} ' +
+      '{:process "ann" :type :info :f :read} {:process "ann" :type :invoke :f :read}'
     expect(readHistory('h', text, 'auto').map(({ process }) => process)).toEqual(['ann', 'ann.1'])
   })
 

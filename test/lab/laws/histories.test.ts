@@ -107,7 +107,7 @@ describe('a step', () => {
     expect(branched(counter, edit(0, 1))).toBe('0')
   })
 
-  test('compacts only what all replicas have seen, and no change on its way is concurrent with', () => {
+  test('compacts only what all replicas have seen, and no change in transit is concurrent with', () => {
     const stable = (...steps: Step[]) => {
       let text = ''
       const compact: Verbs['compact'] = (type, from, vector) => {
@@ -231,7 +231,10 @@ describe('two versions', () => {
   const detailOf = (subject: AnySubject, steps: Step[], seed: number) =>
     brokenLaws(play(steps, subject, { seed }), [twoVersions])[0]?.detail ?? ''
 
-  /** Makes a last edit throw, so that the report lists all steps. After the plain run, each position of the field applies it twice. */
+  /**
+   * Makes a last edit throw, so that the report lists all steps. After the plain run, each position of the field
+   * applies it twice.
+   */
   function storyOf(steps: Step[], seed: number, position = 1) {
     let runs = 0
     const apply: AnySubject['apply'] = (edit, tag) =>

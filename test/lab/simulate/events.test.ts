@@ -175,7 +175,7 @@ describe('a client', () => {
     ])
   })
 
-  test('sends a queued request just after the last one has returned, and gets a new name only after an unknown outcome', () => {
+  test('sends a queued request when the last has returned, and is renamed only after an unknown outcome', () => {
     const actions = [ask(5), ask(5.5), ask(6.5, { client: 2 })]
     const { history } = play(yes, { actions })
     expect(history.map(({ process, call }) => `${process} ${call}`)).toEqual(['c1 5000', 'c3 6500', 'c1 7001'])

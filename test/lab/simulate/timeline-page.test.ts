@@ -50,7 +50,7 @@ describe('lanes', () => {
   const asking = (clients: number, length: number) =>
     many(clients, at => request(`c${at}`, '', 'n1', 'q'.repeat(length)))
 
-  test('list clients before nodes, each by number, with one lane for the names of a client and one for the load', () => {
+  test('list clients before nodes, each by number, with one lane per client and one for the load', () => {
     const { lanes, ofClient, ofNode } = layout([
       ...['c10', 'c2', 'c2.2', 'load1', 'load27'].map(client => request(client)),
       reply('c1'),

@@ -43,7 +43,7 @@ function following() {
 type Client = ReturnType<typeof following>
 
 describe('a patch', () => {
-  test('takes effect after its last part, the sync handshake and the changes that it needs, and before later ones', () => {
+  test('takes effect after its last part, the handshake and the changes that it needs, before later ones', () => {
     const step = following()
     const patches = () => [step.update(), step.context.rows.patches.length][1]
     step.send({ a: 1 })

@@ -69,7 +69,7 @@ describe('an import', () => {
   })
 })
 
-test('the hidden fields are saved when they change, also as a rule, and their record is deleted with the last one', () => {
+test('hidden fields are saved when they change, also as a rule, and their record goes with the last one', () => {
   const { context, settings: both } = openClient()
   const settings = { ...both, eventual: { ...both.eventual, type: struct({}) } }
   const rule = fieldSet(['cells', historyOf(of)], true)

@@ -297,7 +297,7 @@ describe('a count', () => {
     expect(countIn({ a: { n: 0 }, l: { n: 50 } })).toBe(count)
   })
 
-  test('is added to others up to the shortest one that is cut, and has a cut only beyond its limit', () => {
+  test('is added to other windows up to the shortest one that is cut, and has a cut only beyond its limit', () => {
     const part = (key: string, total: number) => ({ total, first: [{ key, rank: 1 }] })
     const sums = [1, 2].map(total => sumOf(top(3), [count, part('z', total)], 0))
     expect(sums.map(summary)).toEqual(['abz of 13', 'a of 14'])
@@ -310,7 +310,7 @@ describe('a count', () => {
   test.each([
     [11, 1],
     [12, 0],
-  ])('is kept for others only if it had more than %i rows', (fewRows, length) => {
+  ])('is kept for reuse only if it had more than %i rows', (fewRows, length) => {
     const selector = small({ fewRows })
     for (const limit of [2, 3]) countOf(selector, first, admin, top(limit))
     expect([selector.recent.length, bytesOfSelector(selector)]).toEqual([length, length * 3 * 56])

@@ -43,7 +43,7 @@ test.each<[string, string, Views]>([
   ['has joined all members and one more', '', { a: 'original abcx', b: used, c: used }],
   ['is still joining', '', { a: 'undecided x', b: used, c: used }],
   ['is empty', '', { a: '', b: used, c: used }],
-])('a server that %s leaves the others usable, and these foreign: "%s"', (_, foreign, views) => {
+])('a server that %s leaves the other servers usable, and these foreign: "%s"', (_, foreign, views) => {
   expect(verdictOf('abc', views)).toMatchObject({ refusal: undefined, members: [...'abc'], foreign: [...foreign] })
 })
 

@@ -361,7 +361,7 @@ describe('a proposal', () => {
   test.each([
     [0, { kind: 'applied', result: '' }],
     [1, { kind: 'forgotten' }],
-  ])('that finds no trace of an earlier one after %i dropped writers ends as %j', (dropped, verdict) => {
+  ])('that finds no trace of an earlier one after %i dropped writers resolves to %j', (dropped, verdict) => {
     const call = callOf()
     const batch = batchOf(call)
     propose(batch, empty, 'ann', 1)

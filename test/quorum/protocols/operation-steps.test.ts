@@ -60,7 +60,7 @@ describe('a plain operation', () => {
     expect(asks.slice(3)).toEqual(['write d for a #4'])
   })
 
-  test('keeps as many requests open as the plan says', () => {
+  test('keeps as many requests open as the plan asks for', () => {
     const { asks } = play(read({ atOnce: 2 }, { r: 1, w: 3 }), ['a', 1, refused])
     expect(asks).toEqual(['read a #1', 'read b #2', 'read c #3'])
     expect(play(read({ atOnce: 1, notFound: 'waits' })).asks).toHaveLength(3)
@@ -105,7 +105,7 @@ describe('an awaited read repair', () => {
     expect([asks, outcome]).toEqual([['read d for c #1', 'read a #2', ...expected], undefined])
   })
 
-  test('does not wait for a stale replica if the others are a write quorum', () => {
+  test('does not wait for a stale replica if the other replicas are a write quorum', () => {
     const { asks, outcome } = play(read({}, { r: 3 }), ['a', 1, found(2)], ['b', 2, found(1)], ['c', 3, found(2)])
     expect([asks.slice(3), outcome]).toMatchObject([['write b #4'], { kind: 'ok', value: tagged(2) }])
   })

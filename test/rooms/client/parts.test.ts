@@ -66,7 +66,7 @@ describe('the user of a client', () => {
     ['ann', [], ['notes']],
     ['bob', [], []],
     ['ann', ['notes'], []],
-  ])('who is admitted as %s with the known paths %j adds %j', (id, known, added) => {
+  ])('a client that is admitted as %s with the known paths %j adds %j', (id, known, added) => {
     const userPaths = new Set()
     const edit = async (change: (draft: object) => void) => change({ userPaths })
     clientUser('ann', { snapshot: { userPaths: known }, edit } as never, 'notes').admitted(id)

@@ -169,7 +169,7 @@ describe('a handshake', () => {
     [{ read: [] }, true, 1, false],
     [{ read: true }, false, 1, false],
     [{}, true, 2, false],
-  ])('with %j (knows permissions: %s, level %i) is too old: %s', (given, knowsPermissions, level, isOld) => {
+  ])('with %j (knows permissions: %s, level %i) needs an upgrade: %s', (given, knowsPermissions, level, isOld) => {
     const setup = { own: { room: level === 2 ? 'board~~1' : 'board' } }
     expect(whyTooOld({ given, knowsPermissions, level, setup } as never) !== undefined).toBe(isOld)
   })

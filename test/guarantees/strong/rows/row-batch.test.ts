@@ -245,7 +245,7 @@ describe('the queue of a member', () => {
     ).toBe(batch)
   })
 
-  test('pauses a request whose answer is not ready, unless its client has sent a newer one, and measures the round', () => {
+  test('pauses a request without an answer, unless its client has sent a newer one, and measures the round', () => {
     const rowGuard = { verdicts: () => verdictOn, dataFor: () => undefined, ended() {} }
     const newer = requestOf('bob', [], undefined, { pausedUntilMs: 9000 })
     const batch = ['ann', 'bob'].map(from => requestOf(from, []))

@@ -87,11 +87,12 @@ function setup(
 
 const receive = (replica: number, id: number): Step => ({ kind: 'receive', replica, id, fields: [0, 1] })
 /** `A1` runs call 1 on replica A, and `A<1` receives it. */
-const told = (world: World | undefined) =>
+const storyOf = (world: World | undefined) =>
   stepsOf(world!)
     .map(
       step =>
-        `${'ABC'[step.replica]}${step.kind === 'run' ? step.id : step.kind === 'receive' ? `<${step.id}` : ` ${step.kind}s`}`,
+        `${'ABC'[step.replica]}` +
+        (step.kind === 'run' ? step.id : step.kind === 'receive' ? `<${step.id}` : ` ${step.kind}s`),
     )
     .join(' ')
 const callsOf = (world: World | undefined) => stepsOf(world!).filter(step => step.kind === 'run')
@@ -124,7 +125,7 @@ describe('a random search', () => {
 
   test('returns the first violation', () => {
     const search = setup({ add: count('x') }, ({ x }) => x === 0).search()
-    expect([told(searchAtRandom(search)), search.histories]).toEqual(['A1', 1])
+    expect([storyOf(searchAtRandom(search)), search.histories]).toEqual(['A1', 1])
   })
 
   test('races each pair of operations, and then a few more that take turns on the replicas', () => {
@@ -178,14 +179,14 @@ describe('the end of a race', () => {
     ['one field first', false, [25], 'B<2 C<2 B<1 C<1'],
   ])('delivers everything, %s', (_, isNewestFirst, percents, expected) => {
     const { play, run } = setup({ y: count('y'), x: count('x') })
-    expect(told(finish(loaded(...percents), play(run(0, 1), run(0, 2, 1)), isNewestFirst))).toBe(`A1 A2 ${expected}`)
+    expect(storyOf(finish(loaded(...percents), play(run(0, 1), run(0, 2, 1)), isNewestFirst))).toBe(`A1 A2 ${expected}`)
   })
 
   test('finishes running operations, and sometimes lets weak values expire', () => {
     const set: Operation = { run: ({ x }) => x.set(1) }
     const ended = (x: Guaranteed, ...percents: number[]) => {
       const { play, run } = setup({ set }, undefined, x)
-      return told(finish(loaded(...percents), play(run(0, 1, 0, { pause: 0 })), true))
+      return storyOf(finish(loaded(...percents), play(run(0, 1, 0, { pause: 0 })), true))
     }
     expect(ended(strong(register(0)))).toBe('A1 A resumes')
     expect(ended(weak(lwwRegister(0), { repeat: false }))).toBe('A1 B<1 C<1')
@@ -273,7 +274,7 @@ describe('the races of a survey', () => {
     ).toBe('000111222')
   })
 
-  test('meet the last allowed call with rivals, one of which has received it, and go offline only without a strong field', () => {
+  test('meet the last allowed call with rivals, one of which has it, and go offline only without strong fields', () => {
     const racesOf = (x: Guaranteed) => raced(setup({ book: count('x', ({ x }) => x < 2) }, undefined, x), 0).search
     const { histories, tally } = racesOf(counter)
     // Four races of three calls, two of two, one whose second call is refused, and three replicas that are offline.
@@ -289,7 +290,7 @@ describe('the races of a survey', () => {
       2,
       false,
     )
-    expect([told(self.world).slice(0, 5), self.search.histories]).toEqual(['A1 B2', 1])
+    expect([storyOf(self.world).slice(0, 5), self.search.histories]).toEqual(['A1 B2', 1])
     const { world } = raced(
       setup({ x: either('x'), y: either('y') }, ({ x, y }) => x * y === 0),
       16,
@@ -323,7 +324,7 @@ describe('a setup', () => {
 
   test('holds all calls up to a series, and has one line for each in a story', () => {
     const { world, run } = prepared(counter, ({ x }) => x < 4)
-    expect([told(world), pendingAt(world, 2)]).toEqual(['', []])
+    expect([storyOf(world), pendingAt(world, 2)]).toEqual(['', []])
     expect(
       historyText(applyStep(world, run(2, 4)))
         .split('\n')
@@ -333,7 +334,7 @@ describe('a setup', () => {
         expect.stringMatching(line),
       ),
     )
-    expect(told(prepared(counter, ({ x }) => x < 3).world)).toMatch(/A3$/)
+    expect(storyOf(prepared(counter, ({ x }) => x < 3).world)).toMatch(/A3$/)
   })
 
   test('runs again only if its states depend on the guarantees or the replicas', () => {
@@ -358,13 +359,13 @@ describe('shrinking', () => {
   test('drops other operations and needless deliveries', () => {
     const { play, run } = seats(1)
     const world = play(run(2, 1, 1), run(0, 2), receive(1, 1), run(1, 3), run(1, 4, 1), receive(2, 2), receive(2, 3))
-    expect(told(shrink(world))).toMatch(/^(\w)2 (\w)3 (\1<3|\2<2)$/)
+    expect(storyOf(shrink(world))).toMatch(/^(\w)2 (\w)3 (\1<3|\2<2)$/)
   })
 
   test('lets one replica do all but the last operation', () => {
     const { play, run } = seats(2)
     const world = settle(play(run(0, 1), run(1, 2), run(2, 3)))
-    expect(told(shrink(world))).toBe('A1 A2 B3 A<3')
+    expect(storyOf(shrink(world))).toBe('A1 A2 B3 A<3')
   })
 
   test('drops a pause that does not matter', () => {

@@ -172,7 +172,7 @@ describe('an entry', () => {
     expect(batches).toMatchObject([{ upTo: 3, skipped: dots(1), entries: { length: 2 } }, undefined])
   })
 
-  test('travels with the confirmed changes that it needs: all in the first submit to a tab, and then the new ones', () => {
+  test('travels with the confirmed changes that it needs: all in the first submit to a tab, then new ones', () => {
     const step = openClient()
     step.add('tab')
     setClass(step.context, of, { ledger: losing(1) })

@@ -66,9 +66,9 @@ function server(options: Partial<NodeOptions> = {}) {
   const step = options.topology?.dials ? openClient('me', options) : openStep('me', options)
   const { context } = step
   const rule = { isBanned: (_: string) => false }
-  const judge = (_: string, { after }: { after: Delta<typeof type> }) =>
+  const changeFilter = (_: string, { after }: { after: Delta<typeof type> }) =>
     rule.isBanned(keysOf(after)) ? { reason: 'No.', data: ['other'] } : undefined
-  const settings = { ...step.settings, [of]: { ...step.settings[of], judge } }
+  const settings = { ...step.settings, [of]: { ...step.settings[of], judge: changeFilter } }
   const inbound = { context, settings, from: 'ann', of } as unknown as Inbound
   step.add('ann')
   return {
@@ -161,7 +161,7 @@ describe('a repair', () => {
     ['an edge server follows its server', edge, () => {}, {}, true],
     ['an edge server is cut off', edge, cutOff, {}, false],
     ['the server has a relay engine', relayed, () => {}, {}, false],
-  ])('with a forbidden field is taken in part or not at all if %s', (_, options, prepare, more, isTaken) => {
+  ])('with a forbidden field is applied partly or not at all if %s', (_, options, prepare, more, isTaken) => {
     const step = server(options)
     all(ban, prepare)(step)
     step.receive(more, true)

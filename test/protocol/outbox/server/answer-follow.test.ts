@@ -186,7 +186,7 @@ describe('a follower', () => {
     expect(ask(step)?.doubtful).toEqual(doubtful)
   })
 
-  test('tells other tabs with the same fields which refused rows are still lost', () => {
+  test('sends other tabs with the same fields the refused rows that are still lost', () => {
     const step = openClient()
     step.confirm(first, second)
     setClass(step.context, of, { ledger: losing(2) })

@@ -395,7 +395,7 @@ describe('a pending change', () => {
       step => [atEdge(step), step.add('server', { decides: true }, { isDialed: true })],
       false,
     ],
-  ])('of another store is left to others or not if %s', (_, self, path, prepare, waits) => {
+  ])('of another store is left to other tabs or not if %s', (_, self, path, prepare, waits) => {
     const step = openClient(self)
     if (path) step.add('ann', { path })
     prepare(step)

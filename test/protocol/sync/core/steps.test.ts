@@ -165,7 +165,7 @@ describe('a handshake', () => {
   })
 
   const known = { seen: hubAt(2).seen, saved, needsUpgrade: true, query: { life: 9 }, transfer: { kind: 'found' } }
-  const incoming = (life: number) => ({ inbox: { life }, incoming: { life } })
+  const incoming = (session: number) => ({ inbox: { life: session }, incoming: { life: session } })
 
   test('of the same session never takes back what the peer has reported', () => {
     const ann = { ...known, ...incoming(9) }
@@ -173,13 +173,13 @@ describe('a handshake', () => {
     expect(peer).toMatchObject({ ...ann, readsNames: true })
   })
 
-  test.each([8, 9])('of a new session 8 keeps only the data that this session has sent (from %i)', life => {
-    const { step, peer } = openStep({ ann: { ...known, ...incoming(life), readsNames: true } })
+  test.each([8, 9])('of a new session 8 keeps only the data that this session has sent (from %i)', session => {
+    const { step, peer } = openStep({ ann: { ...known, ...incoming(session), readsNames: true } })
     receiveHandshake({ ...step, sending: undefined }, 'ann', { ...hello, session: 8 })
     expect(peer).toMatchObject({
       ...{ seen: hello.seen, saved: hello.saved, needsUpgrade: false, readsNames: false, query: undefined },
       ...{ transfer: undefined, out: { life: 8, base: 0 } },
-      ...(life === 8 ? incoming(8) : { inbox: undefined, incoming: undefined }),
+      ...(session === 8 ? incoming(8) : { inbox: undefined, incoming: undefined }),
     })
   })
 })
@@ -216,7 +216,7 @@ describe('a received change', () => {
     expect(effects).toMatchObject([bytes, undefined, undefined].map(bytes => ({ bytes, delta: { seen: ofAnn.seen } })))
   })
 
-  test('tells the memory check about the other data of the node', () => {
+  test('passes the other data of the node to the memory check', () => {
     const fits = vi.fn()
     const { step, peer } = openStep({ ann: { role: 'server' }, options: { fits }, event: { elsewhere: 7 } })
     expect(applyDelta(step, peer, 9, ofAnn)).toBe(true)

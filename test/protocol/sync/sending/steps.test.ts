@@ -1,4 +1,4 @@
-// What a sync machine sends in one step, and when it waits. Retries would hide these mistakes from other tests.
+// The messages and waits of one step of a sync machine. Retries would hide these mistakes from other tests.
 
 import { change, decode, encode, growOnlySet, replica, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -655,7 +655,7 @@ test.each(['server', 'client'])('stopped streams resume only if a server leaves 
 })
 
 test('only a further stranger evicts the longest silent one of 1,000', () => {
-  const stranger = (heardMs: number) => ({ out: null, role: undefined, heardMs })
+  const stranger = (lastMs: number) => ({ out: null, role: undefined, heardMs: lastMs })
   const peers = { member: stranger(0), oldest: stranger(1), old: stranger(1), ...crowd(996, stranger(2)) }
   const { state, handle } = openStep({ ann: { heardMs: 0 }, peers, state: { members: ['member'] } })
   const message = { kind: 'hello', session: 9, heard: 5, seen: hubAt(3).seen, saved: state.saved, epoch: 0 }

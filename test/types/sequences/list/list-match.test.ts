@@ -106,7 +106,7 @@ describe('a plain record', () => {
     expect(continued(type, before, reconcile(type, before, next)[0])).toEqual(expected)
   })
 
-  test('with a key matches only rows with that key, and one without a key only the others', () => {
+  test('with a key matches only rows with that key, and one without a key only rows without one', () => {
     const key = (item: unknown) => (item as { more: unknown }).more ?? undefined
     const before = filled(type, [{ ...a, more: 1 }, b])
     const next = [done(a), { ...b, more: 2 }, done(b)].map(row)

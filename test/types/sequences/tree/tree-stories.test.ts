@@ -184,7 +184,7 @@ describe('an edit', () => {
       ).toThrow(naming('[1]', 'parent'))
   })
 
-  test('that adds and removes many siblings keeps the others, in order', () => {
+  test('that adds and removes many siblings keeps the rest in order', () => {
     const [ann] = pair(
       Outline,
       [...'abcdefghijklm'].map(value => ({ value })),
