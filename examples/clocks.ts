@@ -1,5 +1,7 @@
 // The code of docs/clocks.md.
 
+import assert from 'node:assert/strict'
+
 // #region vector
 import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick } from 'meldkit/clocks'
 
@@ -31,9 +33,9 @@ const saved = JSON.stringify(vectorClockToJson(received))
 saved // => '{"alice":1,"bob":2}'
 counterOf(vectorClockFromJson(saved), 'bob') // => 2
 counterOf(vectorClockFromJson({ bob: '2' }), 'bob') // => 2
-vectorClockFromJson({ bob: -1 }) // => throws InvariantError
 
 // #endregion
+assert.throws(() => vectorClockFromJson({ bob: -1 }), { name: 'InvariantError' })
 
 // #region dotted
 import { currentValues, dottedContext, emptyDottedValues, writeDotted } from 'meldkit/clocks'

@@ -35,6 +35,7 @@ const restarted = await start('desk', disk)
 restarted.guests.value.has('Ann') // => true
 await restarted.close()
 
+import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { assertInvariant } from 'meldkit/laws'
 
@@ -44,9 +45,8 @@ function testSeats() {
     invariant: ({ guests }) => guests.size <= 2,
   })
 }
-testSeats() // => throws InvariantError
+assert.throws(testSeats, { name: 'InvariantError' })
 
-import assert from 'node:assert/strict'
 import { lwwRegister } from 'meldkit'
 import type { Clock } from 'meldkit/store'
 

@@ -2,6 +2,7 @@
 // programs have their own folders and tests.
 // @module-tag slow
 
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { filesIn, root } from '../support/source'
 
@@ -15,4 +16,8 @@ test.each(files)('examples/%s runs', async file => {
 
 test('there are examples', () => {
   expect(files).not.toEqual([])
+})
+
+test('no example expects an error in a comment, since it would end there when a reader runs it', () => {
+  expect(files.filter(file => readFileSync(`${root}examples/${file}`, 'utf8').includes('// => throws'))).toEqual([])
 })
