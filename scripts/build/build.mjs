@@ -145,6 +145,9 @@ function writeOtherFormats() {
     const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
     const isTwofold = name.startsWith('editor/') || /^import .* from '(fast-check|prosemirror-model|yjs)'/m.test(types)
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
+    // Yjs has types only as an ES module, which TypeScript before 5.8 imports into CommonJS only on request.
+    const fromYjs = `import type $1 from 'yjs' with { 'resolution-mode': 'import' }`
+    write(`${name}.d.cts`, types.replace(/^import (.*) from 'yjs'/m, fromYjs))
   }
   // Marks the hooks as client code for React frameworks. Bundling would drop this directive.
   for (const file of ['react.js', 'react.cjs', 'react.node.js', 'react.node.cjs'])
