@@ -58,6 +58,11 @@ export function footnoteStart(label: string, id?: string): string {
   return startTag('div', compact<Values>({ 'data-markdown': 'footnoteDefinition', 'data-label': label, id }))
 }
 
+/** Returns the escaped labels of the start tags that `footnoteStart` printed. */
+export function footnotesIn(html: string): string[] {
+  return html.match(/(?<=<div data-markdown="footnoteDefinition" data-label=")[^"]+/g) ?? []
+}
+
 const footnoteId = (label: string): string => `footnote-${footnoteKey(label)}`
 
 /** Returns the attributes of a link. */

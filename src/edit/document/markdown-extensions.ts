@@ -8,12 +8,12 @@
 import type { MarkdownIt, StateBlock, StateCore, StateInline, Token } from 'markdown-it'
 // @ts-expect-error The package has no types. The build bundles it.
 import footnotePlugin from 'markdown-it-footnote'
-import { footnoteStart, syntaxHtml } from './html-write'
+import { escaped, footnoteStart, footnotesIn, syntaxHtml } from './html-write'
 import { endsMath, footnoteKey, frontMatterOf, labelOf, syntaxes } from './markup-syntax'
 
 /** The facts about a document that inline rules need. They are part of the parser's environment. */
 export type InlineContext = {
-  readonly hasFootnote: (key: string) => boolean
+  readonly hasFootnote: (label: string) => boolean
   /** Takes the list that receives the tokens of a paragraph. */
   readonly startsQuote: (tokens: readonly Token[]) => boolean
 }
@@ -88,11 +88,14 @@ function readDirective(state: StateBlock, from: number, _: number, isSilent: boo
 /** Finds the footnotes and alerts of a document. The first line of an alert becomes a paragraph of its own. */
 function readContext(state: StateCore): void {
   if (state.inlineMode) return
+  // A footnote in a table cell is written as HTML, so labels are compared as HTML has them.
   const footnotes = new Set<string>()
+  const keyOf = (label: string): string => footnoteKey(escaped(label))
   const titles = new Set<unknown>()
   const marker = new RegExp(`(${syntaxes.alert})(?![(:[])(?:\\\\(?=\n)|([^\n]*))\n?`)
   state.tokens = state.tokens.flatMap((token, i, all) => {
-    if (token.type === 'footnote_reference_open') footnotes.add(footnoteKey(Object(token.meta).label))
+    if (token.type === 'footnote_reference_open') footnotes.add(keyOf(Object(token.meta).label))
+    if (token.type === 'html_block') for (const label of footnotesIn(token.content)) footnotes.add(footnoteKey(label))
     const isFirst = all[i - 2]?.type === 'blockquote_open' && all[i - 1]?.type === 'paragraph_open'
     const [line, name, title = ''] = (isFirst && marker.exec(token.content)) || []
     if (!line) return token
@@ -103,7 +106,10 @@ function readContext(state: StateCore): void {
     const rest = Object.assign(new state.Token('inline', '', 0), { content, children: [], map: token.map })
     return [token, new state.Token('paragraph_close', 'p', -1), new state.Token('paragraph_open', 'p', 1), rest]
   })
-  const context: InlineContext = { hasFootnote: key => footnotes.has(key), startsQuote: list => titles.has(list) }
+  const context: InlineContext = {
+    hasFootnote: label => footnotes.has(keyOf(label)),
+    startsQuote: list => titles.has(list),
+  }
   Object.assign(state.env, context)
 }
 
@@ -134,7 +140,7 @@ function syntaxRule(): InlineRule {
     const { hasFootnote, startsQuote } = state.env as InlineContext
     if (info === 'math' && !isFormula(src.charAt(pos - 1), source, after)) return false
     if (info === 'alert' && (!startsQuote(state.tokens) || /[(:[]/.test(after))) return false
-    if (info === 'footnoteReference' && !hasFootnote(footnoteKey(labelOf(source)))) return false
+    if (info === 'footnoteReference' && !hasFootnote(labelOf(source))) return false
     if (!isSilent) Object.assign(state.push('syntax', '', 0), { info, content: source })
     state.pos += source.length
     return true

@@ -103,6 +103,17 @@ test.each([
   expect(getMarkdown(await pageOf(source))).toBe(`${expected}\n`)
 })
 
+test.each([
+  '[^1]\n\n<table><td>\n\n[^1]: ',
+  '> a[^B"<&amp;>\\!]\n\n- <table><td>\n\n  [^b"<&amp;>\\!]: c\n\n  [^2]: d\n\n  </table>\n\n[^3]: e[^2]',
+])('the references in %j stay when their footnotes are written as HTML', async source => {
+  const page = await pageOf(source)
+  const written = getMarkdown(page)
+  expect(written).not.toContain('\\[')
+  expect(setMarkdown(page, written).operation).toBeUndefined()
+  expect(getHtml(await pageOf(written))).toBe(getHtml(page))
+})
+
 test('HTML names an alert, and links a footnote', async () => {
   expect(getHtml(await pageOf('> [!TIP]\n> $a$[^B]\n\n[^b]: c'))).toBe(
     '<blockquote><p><strong data-markdown="alert" data-label="TIP">Tip</strong></p>' +
