@@ -130,7 +130,10 @@ const laws = {
       const [next] = reconcile(type, now, view(type, decode(type, encode(type, old))))
       expect(json(view(type, next))).toEqual(rows(...start))
       const got = numbersAfter(type, now, next)
-      const expected = start.map((_, i) => ids.indexOf(i) + 1)
+      // A list that already has the old value is not written, so each row keeps its position.
+      const isEqual = JSON.stringify(view(type, now)) === JSON.stringify(view(type, old))
+      expect(next === now).toBe(isEqual)
+      const expected = start.map((_, i) => (isEqual ? i : ids.indexOf(i)) + 1)
       checkNumbers(got, expected, moves, at => view(type, now)[got[at]! - 1].title === start[at])
     }),
 }

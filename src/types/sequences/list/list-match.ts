@@ -174,6 +174,15 @@ export function matchRows(
     values.forEach((item, i) => wanted.push(entryOf(item, from + i, range, draft?.at(from + i))))
   })
   if (old.length === 0 || wanted.length === 0) return [ranges, old, wanted]
+  // A value that equals the list is not written, even if its ids or objects put equal rows in another order.
+  // A draft records what the recipe did to each row, so it can still move or replace equal rows.
+  if ((ids || !draft) && hasSameContent(child, old, wanted, ids !== undefined)) {
+    wanted.forEach((entry, i) => {
+      pair(old[i], entry)
+      entry.stays = true
+    })
+    return [ranges, old, wanted]
+  }
   const oldAt = (index = -1): Entry | undefined => {
     const entry = old[countLeading(old, other => other.index < index)]
     return entry?.index === index ? entry : undefined
@@ -250,6 +259,19 @@ export function matchRows(
   }
   for (const entry of staying(wanted)) entry.stays = true
   return [ranges, old, wanted]
+}
+
+/** Returns true if each item equals the row at its position. Items read from Meldkit also need equal carried fields. */
+function hasSameContent(child: AnyCrdt, old: readonly Entry[], wanted: readonly Entry[], isView: boolean): boolean {
+  const isCarrying = mayCarry(child)
+  return (
+    old.length === wanted.length &&
+    wanted.every(({ item }, i) => {
+      const row = old[i]?.item
+      const hasHidden = isCarrying && (isView || sourceOf(item) !== undefined)
+      return row === item || contentText(row, hasHidden) === contentText(item, hasHidden)
+    })
+  )
 }
 
 /** Returns a range without the items that are the same at its start and at its end. */

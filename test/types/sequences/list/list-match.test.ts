@@ -2,6 +2,7 @@
 
 import {
   type AnyCrdt,
+  change,
   draft,
   type Json,
   list,
@@ -123,6 +124,29 @@ test.each<[string, AnyCrdt, unknown[], unknown[], number[]]>([
   const type = movableList(child as never) as AnyCrdt
   const before = filled(type, old)
   expect(continued(type, before, reconcile(type, before, next)[0])).toEqual(expected)
+})
+
+describe.each<AnyCrdt>([list(Row), movableList(Row)])('a $tag whose equal rows have shifted', type => {
+  type Edit = { delete(index: number): void; insert(index: number): { title: { set(title: string): void } } }
+  const old = filled(type, [x, x])
+  const [now] = change(type, old, (edit: Edit) => {
+    edit.delete(0)
+    edit.insert(1).title.set('x')
+  })
+
+  test('writes nothing for an equal value of another version', () => {
+    expect(reconcile(type, now, view(type, old))[0]).toBe(now)
+    expect(draft(type, now, () => view(type, old))[0]).toBe(now)
+  })
+
+  test('writes nothing for a copy of that value', () => {
+    expect(reconcile(type, now, [...view(type, old)])[0]).toBe(now)
+  })
+
+  test('follows the ids if the value differs', () => {
+    const [longer] = change(type, now, (edit: Edit) => edit.insert(2).title.set('a'))
+    expect(continued(type, longer, reconcile(type, longer, view(type, old))[0])).toEqual([0, 1])
+  })
 })
 
 describe('a draft of a long list', () => {
