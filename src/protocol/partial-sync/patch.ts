@@ -254,10 +254,12 @@ function patchEndOf(
 ): PatchEnd {
   const { mode, maps } = stream
   const cleared = updates.flatMap(update => update.cleared ?? [])
+  // Anti-entropy forwards these dots in a later message. Waiting for it would show the other fields before their rows.
+  const adopted = sending.context.adopted?.[of] ?? emptyContext()
   return {
     mode,
     position: cached.length > 0 ? sending.context.rows[of].position : countDots(now.seen),
-    needs: subtractContexts(needed, stream.needed),
+    needs: subtractContexts(needed, joinContexts(stream.needed, adopted)),
     edits,
     dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
     cleared: mode === 'first' ? cleared.concat(withheld(sending, of, maps)) : cleared,

@@ -3,7 +3,7 @@
  * fields of its changes.
  */
 
-import { contextLeq, emptyContext, subtractContexts } from '../../clocks/causal-context'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { DecodeError } from '../../codec/format'
 import { findLast } from '../../core/collections/arrays'
@@ -84,6 +84,7 @@ function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, par
     type,
     makeDelta<AnyCrdt>(true, seen, emptyContext(), chains, latestStamp(chains), type.bottom),
   )
+  context.adopted = { ...context.adopted, [of]: joinContexts(context.adopted?.[of] ?? emptyContext(), seen) }
   const session = peers.get(from)?.out?.life as number
   const sync = { kind: 'changes', session, to, from: 0, upTo: 0, bytes, isPatient: true } as const
   partFor(context, of)?.message?.(context, from, { to: of, sync } satisfies ClassMessage)

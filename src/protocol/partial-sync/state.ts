@@ -277,6 +277,8 @@ export interface RowsContext extends StepContext, WithRows {
   outboxBefore?: OutboxState
   /** The deltas that this step has merged into confirmed rows. Undefined stands for any other kind of change. */
   rowGains?: Map<object, { readonly of: DataClass; readonly delta: Delta<AnyCrdt> | undefined }>
+  /** The dots that this step has taken from patches. They have no content in other fields. */
+  adopted?: Partial<Record<DataClass, CausalContext>>
   /** True if a follower of this store has changed its filters. */
   hasNewDemand?: boolean
   /** True if an index or a count is ready that a follower may wait for. */

@@ -226,3 +226,27 @@ test(
     expect([splits, inner.orders.value.size, behind.orders.value.size]).toEqual([[[], []], 3, 3])
   }),
 )
+
+test(
+  'a tab gets a whole transaction through its neighbor, also if a row of a new writer enters with it',
+  story(true, async w => {
+    const server = await w.serve(schema, asAnn)
+    const other = await w.open(schema, { peers: [w.at.line()] })
+    const tabs = w.channel()
+    await w.open(schema, { peers: [tabs, w.at.line()] })
+    const inner = await w.open(schema, { peers: [tabs] })
+    other.cards.change(cards => {
+      cards.at('gift').owner.set('bob')
+      cards.at('gift').column.set('done')
+    })
+    await w.pass(1000)
+    const counts: number[] = []
+    inner.note.subscribe(note => void (note.length > 0 && counts.push(inner.cards.value.size)))
+    server.transaction('causal', ({ cards, note }) => {
+      cards.at('gift').owner.set('ann')
+      note.insert(0, 'A gift for you')
+    })
+    await w.pass(1000)
+    expect(counts).toEqual([1])
+  }),
+)
