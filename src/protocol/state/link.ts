@@ -163,6 +163,7 @@ export function assertTransition(isAllowed: boolean, { state }: Sending | Receiv
 export interface DeferredRepair {
   readonly repair: Repair
   readonly news: CausalContext
+  readonly sinceMs: number
   readonly untilMs: number
   /** Set if it waits for rows. It is tried again after `fromMs`, once one of `fields` differs from `state`. */
   readonly needs?: {

@@ -2,6 +2,7 @@
 // @module-tag slow
 
 import { causal, lwwMap, lwwRegister, orMap, struct, text } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { contains } from '../../protocol/partial-sync/stories'
@@ -90,6 +91,30 @@ const loads: readonly Load[] = [
   { name: 'a reset', ...breaking, start: 'reset' },
   { name: 'an edge that loads on demand', ...breaking, start: 'edge' },
 ]
+
+test.each(['after a break', 'without a break'])(
+  'an edge that is behind %s does not take changes without their rows from a client',
+  inVirtualTime(async (time: VirtualTime, when: string) => {
+    const w = await boardOf(time, 2, 100, false)
+    const edge = await w.client('edge', 4000, {
+      peers: [w.listener('edge')],
+      authorize: (_, { name }) => name === 'server' || { write: true },
+    })
+    const bob = await w.client('bob', 1e6, { to: 'edge' })
+    await time.pass(5000)
+    for (const { store } of [edge, bob]) w.watch(store)
+    if (when === 'after a break') edge.line.cut()
+    w.edit(w.noise(200_000))
+
+    const asAnn = { storage: memoryStorage(), onDemand: ['cards'] }
+    const direct = await w.client('ann', 1e8, asAnn)
+    await w.until(() => direct.store.tick.value === 1, 5)
+    await time.wait(direct.store.close())
+    const { store } = await w.client('ann', 1e8, { ...asAnn, to: 'edge' })
+    expect(await w.until(() => store.tick.value !== 1, 70)).toBe(Infinity)
+    await w.expectEqual(bob.store)
+  }),
+)
 
 describe('a load of rows', { tags: ['slow'] }, () => {
   test.each(loads)(

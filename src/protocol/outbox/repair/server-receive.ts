@@ -26,7 +26,16 @@ import type { AllowedFields } from './server-allowed-fields'
 import { applyRepair } from './server-apply'
 import { decodeRepair, type ReceivedRepair } from './server-decode'
 import { verdictOn } from './server-verdict'
-import { deferRepair, isWorthRetrying, pollMs, shortWaitMs, syncsWithAll, waitForRows } from './server-wait'
+import {
+  deferRepair,
+  isWorthRetrying,
+  longWaitMs,
+  pollMs,
+  shortWaitMs,
+  syncsWithAll,
+  waitForRows,
+  waitsForTransfer,
+} from './server-wait'
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {
@@ -40,8 +49,9 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   if (isDue) setServers(context, of, { overdue: received.news })
   switch (verdict.kind) {
     case 'wait': {
-      const untilMs = contactOf(context, from)[of].deferred?.untilMs ?? nowMs(context) + verdict.waitMs
-      deferRepair(inbound, { repair, news: received.news, untilMs })
+      const { sinceMs = nowMs(context), untilMs = sinceMs + verdict.waitMs } =
+        contactOf(context, from)[of].deferred ?? {}
+      deferRepair(inbound, { repair, news: received.news, sinceMs, untilMs })
       break
     }
     case 'ignore':
@@ -111,12 +121,16 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
   }
 }
 
-/** Tries a waiting repair again, or shortens its wait once the other servers are in reach. */
+/**
+ * Tries a waiting repair again. Its wait starts anew during a transfer, and otherwise gets shorter once
+ * the other servers are in reach.
+ */
 function resumeRepair(inbound: Inbound, deferred: DeferredRepair): void {
   const { context, from, of } = inbound
-  const soonMs = nowMs(context) + shortWaitMs
-  if (deferred.untilMs <= nowMs(context)) receiveRepair(inbound, deferred.repair, true)
+  const now = nowMs(context)
+  const waitUntil = (untilMs: number): void => noteOnLink(context, from, of, { deferred: { ...deferred, untilMs } })
+  if (waitsForTransfer(context, deferred)) waitUntil(now + longWaitMs)
+  else if (deferred.untilMs <= now) receiveRepair(inbound, deferred.repair, true)
   else if (isWorthRetrying(inbound, deferred)) receiveRepair(inbound, deferred.repair)
-  else if (syncsWithAll(context) && deferred.untilMs > soonMs)
-    noteOnLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
+  else if (syncsWithAll(context) && deferred.untilMs > now + shortWaitMs) waitUntil(now + shortWaitMs)
 }

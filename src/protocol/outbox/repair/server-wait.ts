@@ -34,7 +34,9 @@ export const authorTimeoutMs = 30_000
 export const pollMs = 100
 /** The wait for other servers while they sync with this one, and otherwise. */
 export const shortWaitMs = 2000
-const longWaitMs = 30_000
+export const longWaitMs = 30_000
+/** A line that is always busy must not keep lost changes from returning. */
+const transferWaitMsMax = 600_000
 
 /** Keeps a repair for `resumeRepairs`. */
 export function deferRepair({ context, from, of }: Inbound, deferred: DeferredRepair): void {
@@ -58,6 +60,15 @@ export function syncsWithAll(context: StepContext): boolean {
   if (isFollower(context)) return isFollowing(context)
   const others = otherVoters(context)
   return others.length > 0 && others.every(name => findContact(context, name)?.isDirect)
+}
+
+/** Returns true while a transfer with another server runs. On a slow line, its changes are then late and not lost. */
+export function waitsForTransfer(context: StepContext, { sinceMs }: DeferredRepair): boolean {
+  const others = isFollower(context) ? [context.outbox.upstream] : otherVoters(context)
+  return (
+    nowMs(context) < sinceMs + transferWaitMsMax &&
+    others.some(name => name !== undefined && context.traffic.isBusy(name, 'data'))
+  )
 }
 
 /**
@@ -85,7 +96,7 @@ export function waitForRows(
   const needs = { fields, state, pauseMs, fromMs: now + pauseMs }
   // The transport may reuse its buffer.
   const copy = { ...repair, bytes: new Uint8Array(repair.bytes) }
-  deferRepair(inbound, { repair: copy, news: emptyContext(), untilMs, needs })
+  deferRepair(inbound, { repair: copy, news: emptyContext(), sinceMs: now, untilMs, needs })
 }
 
 /** Returns true if another attempt may restore more. */

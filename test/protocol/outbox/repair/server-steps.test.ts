@@ -252,6 +252,39 @@ describe('a repair', () => {
     expect(step.context.outbox.timers).toEqual({})
   })
 
+  describe.each<[string, Partial<NodeOptions>, Prepare]>([
+    ['a member', {}, member(true)],
+    ['an edge server', edge, () => {}],
+  ])('that waits at %s', (_, options, prepare) => {
+    function duringTransfer() {
+      const step = server(options)
+      const line = { isBusy: true }
+      const isBusy = (peer: string, lane: string) => line.isBusy && peer !== 'ann' && lane === 'data'
+      Object.assign(step.context, { traffic: { ...step.context.traffic, isBusy } })
+      all(ban, prepare)(step)
+      step.receive()
+      return { step, line }
+    }
+
+    test('is applied 2 s after a transfer with another server has ended', () => {
+      const { step, line } = duringTransfer()
+      step.resume(60_000)
+      line.isBusy = false
+      for (const ms of [100, 1999]) step.resume(ms)
+      expect(step.keys()).toBe('')
+      step.resume(1)
+      expect(step.keys()).toBe('a')
+    })
+
+    test('is applied after ten minutes if the line stays busy', () => {
+      const { step } = duringTransfer()
+      for (const ms of [599_999, 1]) step.resume(ms)
+      expect(step.keys()).toBe('')
+      step.resume(2000)
+      expect(step.keys()).toBe('a')
+    })
+  })
+
   test('that waits is dropped once another member has delivered its changes', () => {
     const step = server()
     all(ban, member())(step)
