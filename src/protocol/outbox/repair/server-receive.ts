@@ -122,8 +122,8 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
 }
 
 /**
- * Tries a waiting repair again. Its wait starts anew during a transfer, and otherwise gets shorter once
- * the other servers are in reach.
+ * Tries a waiting repair again. Its wait restarts during a transfer, and otherwise gets shorter once the other servers
+ * are in reach.
  */
 function resumeRepair(inbound: Inbound, deferred: DeferredRepair): void {
   const { context, from, of } = inbound
