@@ -18,8 +18,8 @@ const suite = process.env.MELDKIT_TESTS
 
 const cache = process.env.MELDKIT_CACHE
 
-/** This file starts first. If it started last, it would keep one core busy while the rest are idle. */
-const longest = 'test/system/outbox-model/model.test.ts'
+/** These files start first. If one started last, it would keep one core busy while the rest are idle. */
+const longest = ['test/system/outbox-model/model.test.ts', 'test/lab/laws/invariants/answers.test.ts']
 
 /** Files of one kind follow each other, since each change of the project or of the environment costs a new process. */
 class Grouped extends BaseSequencer {
@@ -28,7 +28,7 @@ class Grouped extends BaseSequencer {
       // `npm run mutate` and `npm run sweep` name the most promising files first.
       if (process.env.MELDKIT_MUTANT || process.env.MELDKIT_SWEEP) return process.argv.indexOf(moduleId)
       if (project.name !== 'usual') return 0
-      if (moduleId.endsWith(longest)) return 1
+      if (longest.some(path => moduleId.endsWith(path))) return 1
       return readFileSync(moduleId, 'utf8').startsWith('// @vitest-environment') ? 3 : 2
     }
     const sorted = (await super.sort(files)).map(file => ({ file, group: groupOf(file) }))
