@@ -9,6 +9,7 @@ import { advanceHolds, repeatHolds, requestHolds } from './peers/holds'
 import { takeFields } from './repair/neighbor-take-fields'
 import { awaitAuthor, mustAwaitAuthor, stopAwaitingAuthors } from './repair/server-await-author'
 import { fillEntries } from './repair/server-fill-entries'
+import { resumeKept, watchKept } from './repair/server-keep'
 import { receiveRepair, resumeRepairs } from './repair/server-receive'
 import { resumeAuthority } from './repair/server-resume'
 import { checkAtEdge } from './server/checks'
@@ -35,6 +36,8 @@ export const deciding: Deciding = {
   // Repairs
   receiveRepair,
   resumeRepairs,
+  watchKept,
+  resumeKept,
   resumeAuthority,
   takeFields,
   stopAwaitingAuthors,

@@ -126,6 +126,9 @@ function timerOut(context: StepContext, settings: OutboxSettings, name: TimerNam
     case 'repairs':
       settings.deciding().resumeRepairs(context, settings)
       break
+    case 'kept':
+      settings.deciding().resumeKept(context, settings)
+      break
     case 'authors':
       settings.deciding().stopAwaitingAuthors(context)
       break
@@ -148,6 +151,8 @@ function followUp(context: StepContext, settings: OutboxSettings): boolean {
     arrangeAll(context, settings)
     return true
   }
+  if (serversOf(context, 'eventual').kept || serversOf(context, 'causal').kept)
+    settings.deciding().watchKept(context, settings)
   return advanceHolds(context, settings, 'eventual') || advanceHolds(context, settings, 'causal')
 }
 

@@ -85,7 +85,17 @@ export interface Fence {
   readonly awaitsResult?: boolean
 }
 
-export type TimerName = 'submit' | 'upload' | 'saved' | 'stall' | 'role' | 'holds' | 'repairs' | 'authors' | 'tab'
+export type TimerName =
+  | 'submit'
+  | 'upload'
+  | 'saved'
+  | 'stall'
+  | 'role'
+  | 'holds'
+  | 'repairs'
+  | 'kept'
+  | 'authors'
+  | 'tab'
 
 export interface ClassOutbox {
   readonly ledger: Ledger
@@ -124,7 +134,21 @@ export interface ServerCoordination {
   readonly refusedRows?: CausalContext | undefined
   /** The record of `outbox/repair/server-row-versions.ts`. */
   readonly rowVersions?: Uint8Array | undefined
+  readonly kept?: KeptRepairs | undefined
 }
+
+/** The repairs that a server could not apply while it was cut off (`outbox/repair/server-keep.ts`). */
+export type KeptRepairs =
+  | {
+      readonly stage: 'kept'
+      readonly record: Uint8Array
+      /** The write of the record, unless it was loaded. */
+      readonly token?: number
+      /** Set while the other servers are in reach, and may still deliver the complete changes. */
+      readonly wait?: { readonly sinceMs: number; readonly untilMs: number } | undefined
+    }
+  /** The record stays on disk until the restored state is written. */
+  | { readonly stage: 'restored' }
 
 /** Entries that wait until all other authorities have granted a hold on their dots. */
 export interface HoldRound {

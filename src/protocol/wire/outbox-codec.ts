@@ -16,7 +16,7 @@ const text: Format<string> = {
   write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
   read: readText,
 }
-const ledger: Format<Ledger> = {
+export const ledger: Format<Ledger> = {
   write: (to, value) => writeLedger(to.head, value),
   read: from => readLedger(from.head),
 }
@@ -25,7 +25,7 @@ const perClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({
 const of = /* @__PURE__ */ oneOf(classes)
 const texts = /* @__PURE__ */ listOf(text)
 
-const lacks: Format<FieldSet> = {
+export const lacks: Format<FieldSet> = {
   write(to, { names, isInverse }) {
     texts.write(to, [...names])
     flag.write(to, isInverse)

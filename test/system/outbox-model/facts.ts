@@ -361,29 +361,11 @@ export class Facts {
   /** Returns true if the server must have the change in the end, unless it rejects it. */
   isDurable(change: Change): boolean {
     const holders = this.holdersOf(change)
-    if (this.lossesOf(change).length > 0)
-      return holders.some(user => this.mayRestore(change, user) && !this.isCopyRefused(change, user))
+    if (this.lossesOf(change).length > 0) return holders.some(user => this.mayRestore(change, user))
     return (
       holders.length > 0 ||
       change.instance.user === 'server' ||
       change.answers.some(({ isProvisional }) => !isProvisional)
-    )
-  }
-
-  /**
-   * The limit that a server "that is cut off from the other servers restores none of" the fields of a client with rows
-   * (docs/several-servers.md). The server must have waited 30 s and then refused this user's repair. A change that is
-   * still in an outbox must return anyway.
-   */
-  private isCopyRefused(change: Change, user: string): boolean {
-    const { instance, isSaved, shownBy } = change
-    const acceptedMs = acceptedMsOf(change) ?? Number.POSITIVE_INFINITY
-    // A tab that showed the change before the server accepted it has received the entry.
-    const isInOtherTab = [...shownBy].some(([tab, atMs]) => tab.user === user && tab.survives && atMs < acceptedMs)
-    const isInOutbox = user === instance.user && (isSaved || instance.survives || isInOtherTab)
-    if (!this.schedule.hasRows || isInOutbox) return false
-    return this.history.refusedRepairs.some(
-      refusal => refusal.user === user && this.lossesOf(change).some(({ atMs }) => atMs + 30_000 <= refusal.atMs),
     )
   }
 

@@ -183,8 +183,6 @@ export interface History {
   readonly pauses: { readonly user: string; readonly atMs: number }[]
   /** The lost rows that `onRejected` has received, as text. */
   readonly reports: { readonly user: string; readonly text: string }[]
-  /** Each time that a server has refused a user's incomplete repair while a server was cut off. */
-  readonly refusedRepairs: { readonly user: string; readonly atMs: number }[]
   readonly calls: Call[]
   readonly runs: ActionRun[]
   /** Each has deleted the data on a user's device. */
@@ -230,7 +228,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
     ...{ versions: [], keptRows: new Set(), judgments: [], childRows: new Map() },
-    ...{ acceptedLosses: [], pauses: [], reports: [], refusedRepairs: [], calls: [], runs: [], signOuts: [] },
+    ...{ acceptedLosses: [], pauses: [], reports: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, whole) {

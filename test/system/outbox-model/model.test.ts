@@ -54,6 +54,8 @@ const hardSeedsWithLines = [
   4_000_025, 4_000_026, 4_000_128, 4_000_288, 4_001_009, 4_001_077, 4_002_609, 4_002_142, 4_002_212, 4_002_213,
   4_003_249,
 ]
+/** A server that is cut off for 30 s gets the last copy of a change from a client with rows. */
+const seedWithKeptRepair = 3_000_042
 
 const commonKinds = Object.entries(kinds).filter(([name]) => !(name in windowKinds))
 
@@ -66,7 +68,7 @@ const occurrences = [
   ...['transaction', 'undo', 'redo', 'permit', 'read list', 'token in a frame under a read list', 'upgrade'],
   ...['client close', 'client leave', 'client crash', 'server close', 'server crash', 'cut', 'separate'],
   ...['throttle', 'break in a transfer', 'large value', 'small parts', 'small pieces'],
-  ...['restored backup', 'lost disk', feedFault],
+  ...['restored backup', 'lost disk', feedFault, 'repair kept by a cut-off server'],
   ...['rows on demand', 'new teams', 'users on one hub', 'rejected edit of a hidden row'],
   ...['other user refused', 'expired session refused', 'storage kept for its user', 'storage passed to another user'],
   ...['a frame', 'a record', 'an export', 'a value'].map(place => `row in ${place}`),
@@ -98,6 +100,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
         ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
         ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 1000)),
         ...hardSeedsWithLines,
+        seedWithKeptRepair,
       ])
     },
     12_000 * schedules + 30_000 * hardSeedsWithLines.length,

@@ -283,8 +283,7 @@ class Run {
     const text = this.texts.get(load)!.read(frame)
     this.rows?.scan(user, 'a frame', text)
     if (text.includes('has since decided differently')) history.count(otherVerdicts)
-    if (text.includes('only in all their fields') && [...this.cluster.servers.values()].some(({ isCut }) => isCut))
-      history.refusedRepairs.push({ user, atMs: world.now() })
+    if (text.includes('only once it reaches the other servers')) history.count('repair kept by a cut-off server')
     for (const [token] of text.matchAll(tokenPattern)) {
       const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
       if (token === initialToken || field === undefined) continue

@@ -50,8 +50,11 @@ export interface Inbound {
   readonly of: DataClass
 }
 
+/** The same for work that no peer has asked for. */
+export type ClassStep = Omit<Inbound, 'from'>
+
 /** The arguments for sending a peer the eventual or the causal entries. */
-export interface Outbound extends Omit<Inbound, 'from'> {
+export interface Outbound extends ClassStep {
   readonly to: string
 }
 
@@ -168,6 +171,10 @@ interface Repairs {
   receiveRepair(inbound: Inbound, repair: Repair): void
   /** Continues the repairs that were waiting. */
   readonly resumeRepairs: Step<[]>
+  /** Starts the timer for kept repairs, if the other servers are in reach. */
+  readonly watchKept: Step<[]>
+  /** Applies the kept repairs that have waited long enough. */
+  readonly resumeKept: Step<[]>
   /** Joins the state of the previous node instance with the stored one. */
   readonly resumeAuthority: Step<[of: DataClass, previous: NodeState]>
   /** Joins a neighbor's state field by field. Returns false if that would forget a removal, or exceed a limit. */

@@ -21,7 +21,7 @@ import { arrange } from '../client/roles'
 import { rebuildShown } from '../client/shown'
 import { haveSameMissing, listedFields, markedDots } from '../common/agreement'
 import type { Confirmed } from '../common/field-join'
-import type { Inbound } from '../common/settings'
+import type { ClassStep } from '../common/settings'
 import { restartAuthority } from '../peers/direct-peers'
 import { publishVoids } from '../server/answer-follow'
 
@@ -30,13 +30,13 @@ import { publishVoids } from '../server/answer-follow'
  * repeat their handshake.
  */
 export function adoptRepair(
-  inbound: Inbound,
+  step: ClassStep,
   before: Confirmed,
   after: Confirmed,
   delta?: Delta<AnyCrdt>,
   unverified = emptyContext(),
 ): void {
-  const { context, settings, of } = inbound
+  const { context, settings, of } = step
   const { replica, ledger } = after
   const { replica: old, ledger: oldLedger } = before
   const voids = voidsOnlyIn(ledger, oldLedger)
@@ -58,11 +58,11 @@ export function adoptRepair(
 
   if (isSame) {
     if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
-    addWholeChanges(inbound, old, replica, delta)
+    addWholeChanges(step, old, replica, delta)
   } else if (follower === undefined) restartAuthority(context, settings, of, replica)
   else {
     const taken = checksChanges ? subtractContexts(replica.seen, old.seen) : emptyContext()
-    restartFollower(inbound, replica, joinContexts(follower.unverified, taken))
+    restartFollower(step, replica, joinContexts(follower.unverified, taken))
   }
 
   // A client with a `read` list does not show which fields are incomplete. A later repair may.
@@ -80,7 +80,7 @@ function filledDots(before: Confirmed, after: Confirmed): CausalContext[] {
 }
 
 function addWholeChanges(
-  { context, settings, of }: Inbound,
+  { context, settings, of }: ClassStep,
   old: Replica<AnyCrdt>,
   repaired: Replica<AnyCrdt>,
   delta: Delta<AnyCrdt> | undefined,
@@ -93,7 +93,7 @@ function addWholeChanges(
 
 /** Replaces a follower's confirmed state. Its next handshake offers the result to its own server. */
 function restartFollower(
-  { context, settings, of }: Inbound,
+  { context, settings, of }: ClassStep,
   replica: Replica<AnyCrdt>,
   unverified: CausalContext,
 ): void {

@@ -14,7 +14,7 @@ import type { Reason } from '../../wire/outbox-messages'
 import { markedDots, markersFor, markersOf } from '../common/agreement'
 import { type Confirmed, contextIn, type Offer } from '../common/field-join'
 import { refuseForged, typeOf } from '../common/incoming'
-import type { Inbound } from '../common/settings'
+import type { ClassStep, Inbound } from '../common/settings'
 import { adoptRepair } from './install-state'
 import { type AllowedFields, otherVerdicts } from './server-allowed-fields'
 import type { ReceivedRepair } from './server-decode'
@@ -60,7 +60,11 @@ export function applyRepair(
  * Checks initial content only if all of it was taken. In fields hidden from the sender, the repair has the dots of that
  * content but not the content.
  */
-function refuseForgedFields(type: AnyCrdt, { before, offer }: ReceivedRepair, { next, refusals }: AllowedFields): void {
+export function refuseForgedFields(
+  type: AnyCrdt,
+  { before, offer }: ReceivedRepair,
+  { next, refusals }: AllowedFields,
+): void {
   const { delta } = offer
   const checked =
     refusals.length === 0
@@ -99,8 +103,8 @@ function hiddenRefusals(
  * Adds the rewrite markers (`outbox/common/agreement.ts`) for the changes that a repair has restored. Only a complete
  * repair keeps the sender's markers, because differently rebased entries may fill the rest of a partial one.
  */
-function withMarkers(
-  { settings }: Inbound,
+export function withMarkers(
+  { settings }: ClassStep,
   held: Confirmed,
   next: Confirmed,
   theirs: CausalContext,

@@ -18,7 +18,7 @@ import { haveSameVerdicts } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
 import { lacksFor } from '../common/hidden-fields'
 import { decodeDelta, permissionProblem, typeOf } from '../common/incoming'
-import type { Inbound } from '../common/settings'
+import type { ClassStep, Inbound } from '../common/settings'
 import { withValidStamps } from '../server/checks'
 import { withIncludedDots } from './server-row-versions'
 
@@ -48,10 +48,16 @@ export interface ReceivedRepair {
   readonly disputed: readonly string[] | undefined
 }
 
-/** Throws `DecodeError` if the bytes are malformed. */
-export function decodeRepair(inbound: Inbound, repair: Repair): ReceivedRepair {
+/**
+ * @param before the state to compare with.
+ * @throws DecodeError if the bytes are malformed.
+ */
+export function decodeRepair(
+  inbound: Inbound,
+  repair: Repair,
+  before = confirmedWithLedger(inbound.context, inbound.of),
+): ReceivedRepair {
   const { context, from, of } = inbound
-  const before = confirmedWithLedger(context, of)
   const { seen } = before.replica
   const sent = decodeDelta(inbound, repair.bytes)
   const unstamped = inEditionOf(seen, typeOf(inbound), sent)
@@ -97,8 +103,9 @@ function offerOf(
   return { delta, ledger, lacks, complete }
 }
 
-function disputedFields(
-  { context, of }: Inbound,
+/** Returns the fields of the offered changes that this server has voided. Undefined stands for all. */
+export function disputedFields(
+  { context, of }: ClassStep,
   { replica, ledger }: Confirmed,
   offer: Offer,
 ): readonly string[] | undefined {

@@ -25,6 +25,7 @@ import { answerFollow, awaitsRepair, canAnswer } from '../server/answer-follow'
 import type { AllowedFields } from './server-allowed-fields'
 import { applyRepair } from './server-apply'
 import { decodeRepair, type ReceivedRepair } from './server-decode'
+import { isKeptOnDisk, keepRepair } from './server-keep'
 import { verdictOn } from './server-verdict'
 import {
   deferRepair,
@@ -48,17 +49,20 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
 
   if (isDue) setServers(context, of, { overdue: received.news })
   switch (verdict.kind) {
-    case 'wait': {
-      const { sinceMs = nowMs(context), untilMs = sinceMs + verdict.waitMs } =
-        contactOf(context, from)[of].deferred ?? {}
-      deferRepair(inbound, { repair, news: received.news, sinceMs, untilMs })
+    case 'wait':
+      wait(inbound, received, verdict.waitMs)
       break
-    }
     case 'ignore':
       refusePassedOn(inbound, verdict.refusals)
       break
     case 'refuse':
       conclude(inbound, received, { ...verdict, next: received.held }, 'partial')
+      break
+    case 'keep':
+      keepRepair(inbound, repair)
+      // The refusal makes the sender erase its copy.
+      if (isKeptOnDisk(inbound)) conclude(inbound, received, { ...verdict, next: received.held }, 'partial')
+      else wait(inbound, received, pollMs)
       break
     case 'takeWhole':
       conclude(inbound, received, { next: verdict.next, refusals: [], reads: [] }, 'whole')
@@ -69,6 +73,13 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
     default:
       verdict satisfies never
   }
+}
+
+/** Defers a repair. One that is waiting already keeps its deadline. */
+function wait(inbound: Inbound, { repair, news }: ReceivedRepair, waitMs: number): void {
+  const { context, from, of } = inbound
+  const { sinceMs = nowMs(context), untilMs = sinceMs + waitMs } = contactOf(context, from)[of].deferred ?? {}
+  deferRepair(inbound, { repair, news, sinceMs, untilMs })
 }
 
 /** Applies a repair. It waits again if another client may still return the rows that its rules have missed. */

@@ -3,21 +3,19 @@
 import { contextLeq, contextsDisjoint } from '../../../clocks/causal-context'
 import { authoredDots } from '../../../clocks/initial-writer'
 import { hasDots, missingAnywhere } from '../../base/ledger'
-import { isConnected, isFollower, serversOf } from '../../kernel/outbox-context'
-import type { StepContext } from '../../kernel/part'
+import { serversOf } from '../../kernel/outbox-context'
 import type { Reason } from '../../wire/outbox-messages'
-import { isFollowing } from '../client/roles'
 import { haveSameMissing } from '../common/agreement'
 import { type Confirmed, gainsOf } from '../common/field-join'
 import { typeOf } from '../common/incoming'
-import { isTrusted, otherVoters } from '../common/other-servers'
-import type { Inbound, OutboxSettings } from '../common/settings'
+import type { Inbound } from '../common/settings'
 import { forgetsRemoval } from '../server/checks'
 import { type AllowedFields, allowedFields, refusalOfAll } from './server-allowed-fields'
 import type { ReceivedRepair } from './server-decode'
-import { pollMs, serversDelayMs } from './server-wait'
+import { pollMs, reachesAll, serversDelayMs } from './server-wait'
 
 export const onlyWhole = 'The server can take these changes only in all their fields.'
+const onlyLater = 'The server can restore these changes only once it reaches the other servers.'
 const tooEarly = "Their time is too far ahead of this server's clock."
 
 export type RepairVerdict =
@@ -27,6 +25,8 @@ export type RepairVerdict =
   | { readonly kind: 'ignore'; readonly refusals: readonly Reason[] }
   /** Not even the allowed fields can be taken. No dot is recorded as missing. */
   | { readonly kind: 'refuse'; readonly refusals: readonly Reason[]; readonly reads: readonly string[] }
+  /** The same, but the allowed fields are kept until the other servers are in reach. */
+  | { readonly kind: 'keep'; readonly refusals: readonly Reason[]; readonly reads: readonly string[] }
   /** All changes are taken, in all their fields. */
   | { readonly kind: 'takeWhole'; readonly next: Confirmed }
   /** The allowed fields are taken, which may be none. */
@@ -34,6 +34,7 @@ export type RepairVerdict =
 
 /** @param isDue true for a repair that has waited long enough. */
 export function verdictOn(inbound: Inbound, received: ReceivedRepair, isDue: boolean): RepairVerdict {
+  const { context, settings } = inbound
   const { repair, before, held, offer, news, isRestamped } = received
   const type = typeOf(inbound)
   const gains = gainsOf(type, held, offer)
@@ -47,8 +48,16 @@ export function verdictOn(inbound: Inbound, received: ReceivedRepair, isDue: boo
   const waitMs = waitMsOf(inbound, received, isWhole, isDue)
   if (waitMs > 0) return { kind: 'wait', waitMs }
 
-  if (!mayRecord(inbound, received, next, addsMissing) || forgetsRemoval(type, next, before.replica))
-    return { kind: 'refuse', refusals: refusalOfAll(refusals[0]?.reason ?? onlyWhole, gains), reads }
+  const ofAll = (reason: string): readonly Reason[] => refusalOfAll(refusals[0]?.reason ?? reason, gains)
+  const refuse = { kind: 'refuse', refusals: ofAll(onlyWhole), reads } as const
+  if (forgetsRemoval(type, next, before.replica)) return refuse
+  if (settings.options.isRelayed) {
+    // A relay's stream cannot record missing dots.
+    if (!haveSameMissing(next.ledger, held.ledger)) return refuse
+  } else if (addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)) {
+    // An unreachable server may still have the complete changes, unless they are an import.
+    return next.replica.state === held.replica.state ? refuse : { kind: 'keep', refusals: ofAll(onlyLater), reads }
+  }
   return isWhole ? { kind: 'takeWhole', next } : { kind: 'takeFields', next, refusals, reads }
 }
 
@@ -62,26 +71,4 @@ function waitMsOf(inbound: Inbound, received: ReceivedRepair, isWhole: boolean, 
   if (serversMs > 0) return serversMs
   // The sender must get these dots together with their voids, which stay secret until they are saved.
   return contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : pollMs
-}
-
-/** Returns true if this server may record the missing dots of `next`. */
-function mayRecord(
-  { context, settings }: Inbound,
-  { repair, held }: ReceivedRepair,
-  next: Confirmed,
-  addsMissing: boolean,
-): boolean {
-  // A relay's stream cannot record missing dots.
-  if (settings.options.isRelayed) return haveSameMissing(next.ledger, held.ledger)
-  // An unreachable server may still have the complete changes, unless they are an import.
-  return !addsMissing || hasDots(repair.unverified) || reachesAll(context, settings)
-}
-
-/**
- * Returns true if a server is connected to all members, or an edge follows its server. Each partial repair restarts the
- * sync.
- */
-function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
-  if (isFollower(context)) return isFollowing(context)
-  return otherVoters(context).every(name => isConnected(context, name) && isTrusted(context, settings, name))
 }

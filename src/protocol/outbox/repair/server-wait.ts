@@ -12,6 +12,7 @@ import { nowMs } from '../../kernel/effects'
 import {
   contactOf,
   findContact,
+  isConnected,
   isFollower,
   noteOnLink,
   serversOf,
@@ -25,8 +26,8 @@ import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Repair } from '../../wire/outbox-messages'
 import { isFollowing } from '../client/roles'
 import { typeOf } from '../common/incoming'
-import { hasEqualServers, otherVoters } from '../common/other-servers'
-import type { Inbound } from '../common/settings'
+import { hasEqualServers, isTrusted, otherVoters } from '../common/other-servers'
+import type { Inbound, OutboxSettings } from '../common/settings'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
 export const authorTimeoutMs = 30_000
@@ -55,6 +56,12 @@ export function serversDelayMs({ context, settings }: Inbound, { unverified }: R
   return syncsWithAll(context) ? shortWaitMs : longWaitMs
 }
 
+/** Returns true if a server is connected to all members, or an edge follows its server. */
+export function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
+  if (isFollower(context)) return isFollowing(context)
+  return otherVoters(context).every(name => isConnected(context, name) && isTrusted(context, settings, name))
+}
+
 /** Returns true if the other servers are known and sync with this one, so that their changes arrive soon. */
 export function syncsWithAll(context: StepContext): boolean {
   if (isFollower(context)) return isFollowing(context)
@@ -63,7 +70,7 @@ export function syncsWithAll(context: StepContext): boolean {
 }
 
 /** Returns true while a transfer with another server runs. On a slow line, its changes are then late and not lost. */
-export function waitsForTransfer(context: StepContext, { sinceMs }: DeferredRepair): boolean {
+export function waitsForTransfer(context: StepContext, { sinceMs }: Pick<DeferredRepair, 'sinceMs'>): boolean {
   const others = isFollower(context) ? [context.outbox.upstream] : otherVoters(context)
   return (
     nowMs(context) < sinceMs + transferWaitMsMax &&

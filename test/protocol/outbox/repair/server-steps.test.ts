@@ -18,6 +18,7 @@ import { markedDots } from '../../../../src/protocol/outbox/common/agreement'
 import type { Inbound } from '../../../../src/protocol/outbox/common/settings'
 import { awaitAuthor, mustAwaitAuthor } from '../../../../src/protocol/outbox/repair/server-await-author'
 import { fillEntries } from '../../../../src/protocol/outbox/repair/server-fill-entries'
+import { resumeKept, watchKept } from '../../../../src/protocol/outbox/repair/server-keep'
 import { receiveRepair, resumeRepairs } from '../../../../src/protocol/outbox/repair/server-receive'
 import { resumeAuthority } from '../../../../src/protocol/outbox/repair/server-resume'
 import { isWorthRetrying, waitForRows } from '../../../../src/protocol/outbox/repair/server-wait'
@@ -165,6 +166,12 @@ describe('a repair', () => {
     const step = server(options)
     all(ban, prepare)(step)
     step.receive(more, true)
+    const isKept = !isTaken && options !== relayed
+    expect([serversOf(step.context, of).kept?.stage, step.deferred() !== undefined]).toEqual(
+      isKept ? ['kept', true] : [undefined, false],
+    )
+    Object.assign(step.context, { saved: step.context.token })
+    step.resume(100)
     expect([step.keys(), step.missing(), step.refused()]).toEqual(
       isTaken ? ['a', both.seen, ['other']] : ['', none, ['cells', 'other']],
     )
@@ -282,6 +289,65 @@ describe('a repair', () => {
       expect(step.keys()).toBe('')
       step.resume(2000)
       expect(step.keys()).toBe('a')
+    })
+  })
+
+  describe('that a cut-off member has kept', () => {
+    function afterPartition() {
+      const step = server()
+      const { context, settings } = step.inbound
+      all(ban, member())(step)
+      step.receive({}, true)
+      const line = { isBusy: false }
+      Object.assign(context, { traffic: { ...context.traffic, isBusy: () => line.isBusy } })
+      function keysAfter(...waitsMs: number[]): string {
+        for (const ms of waitsMs) {
+          step.wait(ms)
+          resumeKept(context, settings)
+        }
+        return step.keys()
+      }
+      return { step, line, keysAfter }
+    }
+
+    test('needs no timer until the other members are back', () => {
+      const { step } = afterPartition()
+      const timers = [() => {}, member(false), member(true)].map(prepare => {
+        prepare(step)
+        watchKept(step.context, step.inbound.settings)
+        return step.context.outbox.timers.kept
+      })
+      expect(timers).toEqual([undefined, undefined, true])
+    })
+
+    test('is applied once they have synced for 2 s without a break', () => {
+      const { step, keysAfter } = afterPartition()
+      member(true)(step)
+      keysAfter(0)
+      member(false)(step)
+      keysAfter(60_000)
+      member(true)(step)
+      expect([keysAfter(0, 1999), keysAfter(1), step.missing()]).toEqual(['', 'a', both.seen])
+    })
+
+    test('waits for a transfer, for up to ten minutes', () => {
+      const { step, line, keysAfter } = afterPartition()
+      member(true)(step)
+      line.isBusy = true
+      expect([keysAfter(0, 599_999, 1), keysAfter(2000)]).toEqual(['', 'a'])
+    })
+
+    test('is applied once the unreachable member is removed', () => {
+      const { step, keysAfter } = afterPartition()
+      Object.assign(step.context, { members: { ...step.context.members, members: ['me'] } })
+      expect(keysAfter(0, 2000)).toBe('a')
+    })
+
+    test('is dropped with a warning if another member has rejected its change', () => {
+      const { step, keysAfter } = afterPartition()
+      member(true)(step)
+      setClass(step.context, of, { ledger: { ...emptyLedger, voids: both.seen } })
+      expect([keysAfter(0, 2000), step.effects('warning').length]).toEqual(['', 1])
     })
   })
 
