@@ -10,7 +10,7 @@ import { isMainThread, parentPort } from 'node:worker_threads'
 import { matrixText } from '../../../scripts/matrix-tables.mjs'
 import { share } from '../../support/workers'
 import { cellsWrong, emptyTally, type Matrix, matrixOf, type Tally } from './matrix'
-import { type Job, type Result, resultOf, runsFor, searched, searches } from './support/jobs'
+import { fullRun, type Job, type Result, resultOf, runsFor, searched, searches } from './support/jobs'
 import { allScenarios, rareNodeStates } from './support/scenarios'
 import { weaker } from './weaker'
 
@@ -75,7 +75,7 @@ async function found(jobs: Iterator<Job>, workers: number): Promise<readonly [re
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
-      schedules: { type: 'string', default: '60000' },
+      schedules: { type: 'string', default: String(fullRun) },
       minutes: { type: 'string' },
       only: { type: 'string' },
       from: { type: 'string', default: '1' },

@@ -89,6 +89,9 @@ export function* runsFor(schedules: number, first: number, isTimeUp: () => boole
 
 const countOf = (share: number) => Math.round(100 * share)
 
+/** The shares fill each cell of the matrix in ten rounds. So a new scenario makes this run longer. */
+export const fullRun = 10 * allScenarios.reduce((sum, { share }) => sum + countOf(share), 0)
+
 /** Returns the longest searches first. Repeating a search measures how rare its bug is. */
 export function searches(times: number, skipsMutants: boolean): Iterator<Job> {
   const order = [...(skipsMutants ? weaker : searched).keys()].sort((a, b) => searched[b]!.within - searched[a]!.within)

@@ -374,7 +374,7 @@ export type PermissionChecker = 'forbiddenAt' | 'lackingIn'
 /** The metadata of a scenario. */
 interface About {
   readonly name: string
-  /** Its approximate share of every 60 schedules. */
+  /** A full run has a thousand times as many of its schedules. */
   readonly share: number
   /** The guarantee under test, and its checkers from `meldkit/check`. */
   readonly judged?:
