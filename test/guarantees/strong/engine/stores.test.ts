@@ -3,7 +3,7 @@
 import { addWinsSet, register, strong } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { open } from 'meldkit/store'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { slow } from '../../../support/depth'
 
 const schema = {
@@ -116,6 +116,9 @@ describe('when the engine does not answer', () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     engine.cut()
+    // The reason names the time that was left when the call was queued, so the clock must not tick.
+    const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    onTestFinished(() => now.mockRestore())
     const outcome = await store.stock.update(n => n - 1, { deadline: 50 })
     expect(outcome).toMatchObject({ kind: 'failed', reason: 'The engine cannot be reached. Timed out after 50 ms.' })
     expect(await store.stock.read({ deadline: 20 })).toMatchObject({ kind: 'failed' })
