@@ -76,6 +76,7 @@ const protocolFolders: Stack = {
       'server-receive',
       'server-fill-entries',
       'server-await-author',
+      'server-keep',
       'server-resume',
       'client-repair',
       'client-reset',
