@@ -2,6 +2,7 @@ import { playwright } from '@vitest/browser-playwright'
 import { defineConfig } from 'vitest/config'
 import { launchOptions } from './scripts/chromium.mjs'
 import { firefox, firefoxOptions } from './scripts/firefox.mjs'
+import { shareOf } from './scripts/turns.mjs'
 import { alias } from './vitest.config.ts'
 
 // Tests that need a browser: IndexedDB, Web Locks and channels between tabs. Run `npm test -- --browser`.
@@ -30,7 +31,7 @@ export default defineConfig({
       api: { host: '127.0.0.1' },
       instances: [
         { browser: 'chromium' },
-        ...(firefox
+        ...(firefox && shareOf('further browsers', ['Firefox']).length > 0
           ? [{ browser: 'firefox' as const, provider: playwright({ launchOptions: firefoxOptions() }) }]
           : []),
       ],

@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { entries } from './scripts/entries.mjs'
 import { firefox } from './scripts/firefox.mjs'
+import { shareOf } from './scripts/turns.mjs'
 import { builtEntries, builtProject } from './test/support/built.ts'
 import { claims } from './test/support/claims.ts'
 import { depth, isDeep, isLong } from './test/support/depth.ts'
@@ -78,8 +79,13 @@ const projectOf = (name: string, options = {}) => ({
 })
 
 /** Each file of test/system/editors runs in both browsers, except those named `headless`. */
-const inFirefox = { name: 'firefox', env: { MELDKIT_BROWSER: 'firefox' }, exclude: ['**/*headless*'] }
-const editors = [projectOf('editors', { name: 'chromium' }), ...(firefox ? [projectOf('editors', inFirefox)] : [])]
+function editors() {
+  const inChromium = projectOf('editors', { name: 'chromium' })
+  if (!firefox) return [inChromium]
+  const names = readdirSync(here('./test/system/editors')).filter(name => /(?<!headless.*)\.test\.ts$/.test(name))
+  const include = shareOf('files in Firefox', names.sort()).map(name => `test/system/editors/${name}`)
+  return [inChromium, projectOf('editors', { name: 'firefox', env: { MELDKIT_BROWSER: 'firefox' }, include })]
+}
 
 const usual = projectOf('usual', {
   include: files.filter(path => !isCost(path)),
@@ -103,7 +109,7 @@ const costs = {
 function projects() {
   if (suite === undefined) return [usual, costs]
   if (suite === 'built') return [builtProject(usual.test.include)]
-  return suite === 'editors' ? editors : [projectOf(suite)]
+  return suite === 'editors' ? editors() : [projectOf(suite)]
 }
 
 export default defineConfig({
@@ -115,6 +121,7 @@ export default defineConfig({
     tags: [
       { name: 'slow', description: 'Skipped by `npm test`, and run by `npm test -- --slow`.' },
       { name: 'deep', description: 'Run by both, with larger inputs the second time.' },
+      { name: 'search', description: 'A long search. Those of one file take turns in CI.' },
       { name: 'internal', description: 'Reaches into src/, so `npm test -- --built` skips it.' },
     ],
     // The default leaves one of two cores idle. More workers than cores cost time, since each loads src/.

@@ -1,8 +1,8 @@
-// Counts the results in vitest's JSON reports. `node scripts/counts.mjs PASSED FAILED` prints those of the quick and
-// slow tests, with that many other checks added.
+// Counts the results in vitest's JSON reports. `node scripts/counts.mjs PASSED FAILED` ends a run of .ci/run with that
+// many stages: it names the tests that passed only on their retry, and counts the quick and slow tests.
 
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { root } from './ensure-install.mjs'
 
@@ -11,12 +11,13 @@ export const reportOf = name => join(root, '.reports', `vitest-${name}.json`)
 
 const filesIn = report => (existsSync(report) ? JSON.parse(readFileSync(report, 'utf8')).testResults : [])
 
-/** Returns the titles of flaky tests, which the minimal reporter does not show. */
-export const readRetried = report =>
-  filesIn(report)
-    .flatMap(file => file.assertionResults)
-    .filter(test => test.status === 'passed' && test.failureMessages.length > 0)
-    .map(test => test.fullName)
+/** Returns a line for each flaky test, which the minimal reporter does not show. */
+export const retriedLines = report =>
+  filesIn(report).flatMap(({ name, assertionResults }) =>
+    assertionResults
+      .filter(test => test.status === 'passed' && test.failureMessages.length > 0)
+      .map(test => `Passed only on its retry: ${relative(root, name)} > ${test.fullName}`),
+  )
 
 /** A test in several reports counts once. A missing report, or a file that fails outside its tests, is one failure. */
 export function readCounts(reports) {
@@ -41,6 +42,10 @@ export const countsLine = ({ passed, failed, skipped }) => `${passed} passed, ${
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [passed = 0, failed = 0] = process.argv.slice(2).map(Number)
-  const counts = readCounts([reportOf('quick'), ...['slow', 'all'].map(reportOf).filter(existsSync)])
-  console.log(countsLine({ ...counts, passed: counts.passed + passed, failed: counts.failed + failed }))
+  const names = readdirSync(join(root, '.reports')).flatMap(file => /^vitest-(.+)\.json$/.exec(file)?.[1] ?? [])
+  const retried = names.map(reportOf).flatMap(retriedLines)
+  console.log(retried.join('\n') || 'No test needed its retry.')
+  const counts = readCounts(['quick', 'slow', 'all'].filter(name => names.includes(name)).map(reportOf))
+  // A failing test also fails its stage.
+  console.log(countsLine({ ...counts, passed: counts.passed + passed, failed: Math.max(counts.failed, failed) }))
 }

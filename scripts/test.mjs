@@ -8,11 +8,12 @@ import { join } from 'node:path'
 import { ensureBuilt } from './build/build.mjs'
 import { chromium } from './chromium.mjs'
 import { writeConformance } from './conformance.mjs'
-import { countsLine, readCounts, readRetried, reportOf } from './counts.mjs'
+import { countsLine, readCounts, reportOf, retriedLines } from './counts.mjs'
 import { ensureInstall, root } from './ensure-install.mjs'
 import { firefox } from './firefox.mjs'
 import { installApart } from './install-apart.mjs'
 import { inOwnNetwork, whyNoOwnNetwork } from './own-network.mjs'
+import { shareOf, turn, turns } from './turns.mjs'
 
 ensureInstall()
 
@@ -40,7 +41,10 @@ env.MELDKIT_DEPTH = depth
 if (depth === 'quick') args.push('--tags-filter=!slow')
 if (depth === 'slow') args.push('--tags-filter=slow || deep')
 
+if (turn !== undefined) console.log(`Turn ${turn} of ${turns}: the searches of other turns are skipped.`)
+
 if (suite === 'react18') {
+  if (shareOf('old versions of React', ['18']).length === 0) process.exit(0)
   env.MELDKIT_REACT = installApart('react', ['react@18.3.1', 'react-dom@18.3.1'])
   if (env.MELDKIT_REACT === undefined) exit(1, 'React 18 could not be installed. Is the package registry reachable?')
   args.unshift('test/frameworks/react')
@@ -74,7 +78,7 @@ const command = suite === 'webrtc' ? inOwnNetwork([process.execPath, ...argv]) :
 const { status } = spawnSync(...command, { cwd: root, env, stdio: 'inherit' })
 
 if (writesConformance) await writeConformance(root, report)
-for (const title of readRetried(report)) console.log(`Passed on its second try: ${title}`)
+for (const line of retriedLines(report)) console.log(line)
 if (depth === 'quick') console.log('`npm test -- --slow` runs the long searches, mutants, cost tests and examples.')
 const counts = readCounts([report])
 // .ci/run prints the line itself, after all its stages.

@@ -3,13 +3,17 @@
 
 import { appendFileSync } from 'node:fs'
 import fc from 'fast-check'
-import { afterAll, expect, vi } from 'vitest'
+import { afterAll, beforeEach, expect, vi } from 'vitest'
+import { turn } from '../scripts/turns.mjs'
 import { byDepth } from './support/depth'
+import { skipUntilTurn } from './support/turns'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 if (!Number.isInteger(seed)) throw new Error(`MELDKIT_SEED must be an integer, got "${process.env.MELDKIT_SEED}".`)
 
 fc.configureGlobal({ seed, numRuns: byDepth(30, 100, 2000) })
+
+if (turn !== undefined) beforeEach(({ task, skip }) => skipUntilTurn(task, skip))
 
 // As for tests: machines are slow at times.
 vi.setConfig({ hookTimeout: 60_000 })

@@ -7,6 +7,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensureInstall, root } from '../ensure-install.mjs'
 import { installApart } from '../install-apart.mjs'
+import { shareOf } from '../turns.mjs'
 
 ensureInstall()
 
@@ -36,13 +37,12 @@ if (process.argv.includes('--update')) {
   console.log(`${hashes.length} hashes written.`)
 }
 compare(`Node ${process.version}`, hashes)
-for (const version of ['22', '24']) {
-  const path = nodeOf(version)
-  if (path !== undefined) compare(`Node ${version}`, onNode(path))
+for (const engine of shareOf('further engines', ['Node 22', 'Node 24', 'Chromium'])) {
+  const version = engine.split(' ')[1]
+  const path = version ? nodeOf(version) : (which('chromium') ?? which('chromium-browser'))
+  if (path !== undefined) compare(engine, version ? onNode(path) : onChromium(path))
+  else if (!version) console.log('Chromium: not installed, left out')
 }
-const chromium = which('chromium') ?? which('chromium-browser')
-if (chromium === undefined) console.log('Chromium: not installed, left out')
-else compare('Chromium', onChromium(chromium))
 
 /** Prints the seeds whose traces differ, and fails the run if there are any. */
 function compare(engine, found) {

@@ -11,11 +11,12 @@ import { checkJest } from '../hosts/jest.mjs'
 import { checkImportMap, checkVite } from '../hosts/pages.mjs'
 import { checkReactNative } from '../hosts/react-native.mjs'
 import { installApart } from '../install-apart.mjs'
+import { shareOf } from '../turns.mjs'
 import { packInto } from './pack.mjs'
 
 const usual = { jest: checkJest, bare: checkBare, vite: checkVite, 'import-map': checkImportMap }
 const checks = { ...usual, 'react-native': checkReactNative }
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(usual)
+const names = process.argv.length > 2 ? process.argv.slice(2) : shareOf('hosts', Object.keys(usual))
 for (const name of names)
   assert.ok(name in checks, `There is no check "${name}". Use ${Object.keys(checks).join(', ')}.`)
 

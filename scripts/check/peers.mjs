@@ -8,10 +8,12 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ensureBuilt } from '../build/build.mjs'
+import { reportOf } from '../counts.mjs'
 import { root, runNpm } from '../ensure-install.mjs'
 import { installApart } from '../install-apart.mjs'
 import { lexicals, oldest, others, refused } from '../peers.mjs'
 import { importTs } from '../run-ts.mjs'
+import { shareOf } from '../turns.mjs'
 
 /** Packages that an application installs in the same version as a peer. */
 const companions = { react: 'react-dom', '@tiptap/core': '@tiptap/pm', '@codemirror/view': '@codemirror/language' }
@@ -21,17 +23,19 @@ const isDeep = process.argv.includes('--deep')
 await ensureBuilt()
 checkInstall(['ioredis@5', '@tiptap/core@2', 'react@17'])
 
+const parts = shareOf('versions of peers', ['oldest', 'refused', 'Lexical'])
+const usesPeers = parts.some(part => part !== 'Lexical')
 const { startOneOfEach } = await importTs('scripts/servers/one-of-each.ts')
-const { addresses, missing, stop } = await startOneOfEach(isDeep ? [] : ['etcd'])
+const { addresses, missing, stop } = usesPeers ? await startOneOfEach(isDeep ? [] : ['etcd']) : {}
 try {
-  checkUses(small)
-  checkUses(refused, true)
+  if (parts.includes('oldest')) checkUses(small)
+  if (parts.includes('refused')) checkUses(refused, true)
   if (isDeep) for (const versions of [{ 'engine/etcd': etcd }, ...others]) checkUses(versions)
 } finally {
-  await stop()
+  await stop?.()
 }
 // The last one is the project's own, which `npm test -- --editors` runs.
-for (const version of lexicals.slice(0, isDeep ? -1 : 1)) checkLexical(version)
+if (parts.includes('Lexical')) for (const version of lexicals.slice(0, isDeep ? -1 : 1)) checkLexical(version)
 if (isDeep) checkMonaco()
 
 function report(what, problem) {
@@ -112,8 +116,9 @@ function checkEditor(name, peers, adapt = () => {}) {
     cpSync(join(root, path), join(cwd, path), { recursive: true })
   adapt(cwd)
   const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', `editors/${name}`]
+  args.push('--reporter=default', '--reporter=json', `--outputFile.json=${reportOf(specsOf(peers)[0])}`)
   // Vitest empties a module cache that it finds with other packages, while other stages still use it.
-  const env = { ...process.env, MELDKIT_TESTS: 'editors', MELDKIT_CACHE: undefined }
+  const env = { ...process.env, MELDKIT_TESTS: 'editors', MELDKIT_CACHE: undefined, MELDKIT_TURN: undefined }
   const { status } = spawnSync(process.execPath, args, { cwd, env, stdio: 'inherit' })
   report(`the tests of ${name} pass with ${specsOf(peers)[0]}`, status !== 0 && 'See above.')
 }

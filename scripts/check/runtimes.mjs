@@ -13,9 +13,19 @@ import { buildSync } from 'esbuild'
 import { WebSocket } from 'ws'
 import { root, runNpm } from '../ensure-install.mjs'
 import { installApart } from '../install-apart.mjs'
+import { shareOf } from '../turns.mjs'
 
 assert.ok(existsSync(join(root, 'dist')), 'Run "npm run build" first.')
-const packages = ['bun@1.5.0', 'deno@2.9.6', 'workerd@1.20261211.1', 'better-sqlite3@12.11.1']
+const packageOf = {
+  bun: 'bun@1.5.0',
+  deno: 'deno@2.9.6',
+  workerd: 'workerd@1.20261211.1',
+  node: 'better-sqlite3@12.11.1',
+}
+const names = process.argv.length > 2 ? process.argv.slice(2) : shareOf('runtimes', Object.keys(packageOf))
+for (const name of names)
+  assert.ok(Object.hasOwn(packageOf, name), `Expected one of ${Object.keys(packageOf).join(', ')}, got ${name}.`)
+const packages = names.map(name => packageOf[name])
 const modules = installApart('runtimes', packages)
 assert.ok(modules, `Cannot install ${packages.join(', ')}. Is the package registry reachable?`)
 
@@ -251,8 +261,7 @@ const checks = {
   },
 }
 
-for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)) {
-  assert.ok(name in checks, `Expected one of ${Object.keys(checks).join(', ')}, got ${name}.`)
+for (const name of names) {
   await checks[name]()
   console.log(`${name}: ok`)
 }

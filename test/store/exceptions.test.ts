@@ -1,5 +1,6 @@
 // An exception inside the library ends the calls that wait for it, and loses no work.
 // @module-tag slow
+// @module-tag search
 
 import { expect, test } from 'vitest'
 import { byDepth, internal, slow } from '../support/depth'

@@ -1,5 +1,6 @@
 // @vitest-environment dom
 // @module-tag slow
+// @module-tag search
 
 // Random commands in one editor, against typing in another and against undo.
 

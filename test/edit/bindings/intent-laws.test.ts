@@ -1,5 +1,6 @@
 // @vitest-environment dom
 // @module-tag slow
+// @module-tag search
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // @vitest-environment dom
 // @module-tag slow
+// @module-tag search
 
 import StarterKit from '@tiptap/starter-kit'
 import { Schema } from 'prosemirror-model'

@@ -1,4 +1,5 @@
 // Storing a repaired line feed must not change what an editor shows, also after an undo.
+// @module-tag search
 
 import { causal, richDocument } from 'meldkit'
 import { editable, richModel } from 'meldkit/edit'

@@ -1,5 +1,6 @@
 // Laws of the conversions, on generated documents. No test of this file has a DOM.
 // @module-tag slow
+// @module-tag search
 
 import fc from 'fast-check'
 import { getHtml, setHtml } from 'meldkit/document/html'

@@ -1,6 +1,7 @@
 // Clients race for seats in virtual time, while the server crashes, its disk stalls and fails, clients reload and links
 // are cut. Rushes overload the server.
 // @module-tag slow
+// @module-tag search
 
 import type { OperationId, Outcome } from 'meldkit'
 import { type Actions, action, actionsOf, callsOf, rulesOf } from 'meldkit/store'

@@ -1,5 +1,6 @@
 // Compares the predictions of `explain` with simulated quorums and nodes.
 // @module-tag slow
+// @module-tag search
 
 import {
   bounded,

@@ -1,5 +1,6 @@
 // Engines with one typical bug each. The matching law must catch it.
 // @module-tag slow
+// @module-tag search
 
 import { failed, ok } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'

@@ -1,5 +1,6 @@
 // Every type keeps every law. test/support/depth.ts sets the number of histories.
 // @module-tag deep
+// @module-tag search
 
 import { assertLaws, immutability, laws } from 'meldkit/laws'
 import { test } from 'vitest'

@@ -1,5 +1,6 @@
 // Every type can be added to a schema and removed from it, and `twoVersions` catches bugs in unknown fields.
 // @module-tag slow
+// @module-tag search
 
 import fc from 'fast-check'
 import { type AnyCrdt, lwwRegister, merge } from 'meldkit'

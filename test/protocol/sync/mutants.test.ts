@@ -1,5 +1,6 @@
 // Every injected bug is found within its budget of schedules.
 // @module-tag slow
+// @module-tag search
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, expect, test } from 'vitest'

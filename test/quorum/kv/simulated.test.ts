@@ -1,4 +1,5 @@
 // `quorumKv` in virtual time with seeded faults: linearizable histories, exact counters, and no starvation.
+// @module-tag search
 
 import { verdictText } from 'meldkit/check'
 import { type ListableQuorumKv, type QuorumKvOptions, quorumKv } from 'meldkit/quorum'

@@ -1,5 +1,6 @@
 // Random writes, room switches, reloads, crashes, cuts and sign-outs in several tabs lose and double nothing.
 // @module-tag slow
+// @module-tag search
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Devices of one user create, edit, delete and restore private rows at once. No other user ever gets a part of one.
 // @module-tag slow
+// @module-tag search
 
 import fc from 'fast-check'
 import { eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'

@@ -1,5 +1,6 @@
 // Members, edges, tabs and clients with hidden fields in one run, under crashes and broken connections.
 // @module-tag slow
+// @module-tag search
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../../src/protocol/node'

@@ -1,6 +1,7 @@
 // Whole nodes under faults: durability, convergence, causal order and linearizable strong data. This file runs a few
 // schedules. check-nodes.ts runs 60,000 (a tenth in CI), and searches for all injected bugs.
 // @module-tag slow
+// @module-tag search
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'

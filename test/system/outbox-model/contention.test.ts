@@ -2,6 +2,7 @@
 //
 // `MELDKIT_CONTENTION_SEED=7` prints the story of one seed.
 // @module-tag slow
+// @module-tag search
 
 import { expect, onTestFinished, test } from 'vitest'
 import * as settleStep from '../../../src/protocol/outbox/rejections/rebase-entry'

@@ -5,6 +5,7 @@
 // @module-tag slow
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { shareOf, turn } from '../../../scripts/turns.mjs'
 import * as pages from '../../../src/protocol/state/pages'
 import { byDepth, isLong } from '../../support/depth'
 import { feedFault } from './cluster'
@@ -92,16 +93,18 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
   let result: Search
   beforeAll(
     async () => {
-      result = await search([
-        ...seedsFrom(1, schedules),
-        ...seedsFrom(firstSeedWithFeed, schedules / 5),
-        ...seedsFrom(firstSeedOfSeveral, schedules),
-        ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
-        ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
-        ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 1000)),
-        ...hardSeedsWithLines,
-        seedWithKeptRepair,
-      ])
+      result = await search(
+        shareOf('seeds with all features', [
+          ...seedsFrom(1, schedules),
+          ...seedsFrom(firstSeedWithFeed, schedules / 5),
+          ...seedsFrom(firstSeedOfSeveral, schedules),
+          ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
+          ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
+          ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 1000)),
+          ...hardSeedsWithLines,
+          seedWithKeptRepair,
+        ]),
+      )
     },
     12_000 * schedules + 30_000 * hardSeedsWithLines.length,
   )
@@ -113,16 +116,21 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
   test('schedules that once found a bug satisfy the oracle', { timeout: 1_200_000 }, async () => {
     // All their users had the history.
     const features = allFeatures.filter(feature => feature !== 'no history')
-    expect(summaryOf(await search([...hardSeeds, ...hardSeedsOfSeveral], features))).toEqual([])
+    const seeds = shareOf('seeds that once found a bug', [...hardSeeds, ...hardSeedsOfSeveral])
+    expect(summaryOf(await search(seeds, features))).toEqual([])
   })
 
-  test('every feature, fault and edit occurs', () => {
+  // This needs the seeds of all turns.
+  test.skipIf(turn !== undefined)('every feature, fault and edit occurs', () => {
     expect(occurrences.filter(what => !result.statistics.has(what))).toEqual([])
     const counted = [...result.statistics.keys()]
     expect(edits.filter(edit => !counted.some(what => what.endsWith(edit)))).toEqual([])
   })
 
-  test('schedules satisfy the oracle when two offline changes make a page', { timeout: 6000 * schedules }, async () => {
+  test('schedules satisfy the oracle when two offline changes make a page', {
+    timeout: 6000 * schedules,
+    tags: ['search'],
+  }, async () => {
     onTestFinished(replacing(pages, 'earlyPageEntries', () => 2 as 64)())
     const paged = vi.spyOn(pages, 'paged')
     onTestFinished(() => paged.mockRestore())
@@ -204,7 +212,7 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
 
 test.skipIf(only !== undefined)(
   'schedules with undo in editors satisfy the oracle',
-  { timeout: 60_000 * byDepth(2, 14, 1000) },
+  { timeout: 60_000 * byDepth(2, 14, 1000), tags: ['search'] },
   async () => {
     const result = await search(seedsFrom(firstSeedWithEditors, byDepth(2, 14, 1000)))
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
@@ -212,7 +220,7 @@ test.skipIf(only !== undefined)(
   },
 )
 
-describe.skipIf(only !== undefined)('the model finds that', () => {
+describe.skipIf(only !== undefined)('the model finds that', { tags: ['search'] }, () => {
   /** The seeds that have passed without a mistake. Several mutants share one. */
   const passed = new Set<number>()
   test.each(mutants.map(mutant => [mutant.name, mutant] as const))(
@@ -223,6 +231,7 @@ describe.skipIf(only !== undefined)('the model finds that', () => {
         const restore = apply()
         const { findings } = await runSchedule(scheduleOf(seed), kind).finally(restore)
         if (!findings.some(finding => finding.kind === (kind ?? finding.kind))) continue
+        if (seed !== known) console.log(`The seed ${seed} stands in for ${known}. Put it into mutants.ts to save time.`)
         if (passed.has(seed)) return
         expect((await runSchedule(scheduleOf(seed))).findings, `seed ${seed} without the mistake`).toEqual([])
         passed.add(seed)

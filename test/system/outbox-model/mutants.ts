@@ -117,7 +117,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a change overtakes a queued call',
-    seed: 5_000_007,
+    seed: 5_000_010,
     kind: 'out of order',
     apply: replacing(callOrder, 'moveFence', () => () => {}),
   },
@@ -135,7 +135,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a tab syncs with the tab of another user',
-    seed: firstSeedWithSwitches,
+    seed: firstSeedWithSwitches + 2,
     kind: 'leak',
     apply: replacing(Ownership.prototype, 'meetNeighbor', () => () => true),
   },
@@ -225,7 +225,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a server rejects a change without asking the other servers',
-    seed: 1_000_112,
+    seed: 1_000_280,
     apply: replacing(otherServers, 'hasEqualServers', () => () => false),
   },
   {

@@ -1,4 +1,5 @@
 // The WebSocket that Node has from version 22 on. That of 22.20 fires no `close` after a failed attempt.
+// @module-tag search
 
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'

@@ -160,7 +160,7 @@ const deadline = '30s'
 
 const rounds = byDepth(40, 200, 2000)
 
-test(`no sale is taken back by ${rounds} bit flips and restores`, { timeout: 300_000 }, async () => {
+test(`no sale is taken back by ${rounds} bit flips and restores`, { timeout: 300_000, tags: ['search'] }, async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   const start = (replica: string, folder: string, options?: ClassicLevelOptions) =>
     open(schema, { replica, members, storage: classicLevelStorage(folder, options), peers: [hub.transport(replica)] })

@@ -1,5 +1,6 @@
 // Three processes with stores over WebSocket are killed and partitioned at random. Their histories must pass the
 // simulator's checks. `test/system/processes/support/soak.ts` runs the same for longer.
+// @module-tag search
 
 import { beforeAll, expect, test } from 'vitest'
 import { seed } from '../../lab/check/support/dice'

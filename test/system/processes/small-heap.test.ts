@@ -1,5 +1,6 @@
 // A room server with a 128 MB heap refuses or pauses, whatever it is sent. It never dies, and serves the next client.
 // `MELDKIT_SEED` draws other values.
+// @module-tag search
 
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
 // For one writer, settling gives the same view as running only the allowed changes.
+// @module-tag search
 
 import fc from 'fast-check'
 import type { AnyCrdt } from 'meldkit'

@@ -1,5 +1,6 @@
 // Random sales on a strong map, with cut links, crashes and lost writes. The results must be those of one copy.
 // @module-tag slow
+// @module-tag search
 
 import { lwwRegister, type OperationId, type Outcome, orMap, register, strong, struct } from 'meldkit'
 import type { Store } from 'meldkit/store'

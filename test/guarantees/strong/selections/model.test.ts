@@ -1,6 +1,7 @@
 // Random sales of private seats, with cut links, crashes, lost writes and new users. No frame or disk may hold another
 // user's row. A second model has windows, memberships and child rows.
 // @module-tag slow
+// @module-tag search
 
 import { lwwMap, type OperationId, type Outcome, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

@@ -1,5 +1,6 @@
 // `checkInvariant` on rules whose answers are known.
 // @module-tag slow
+// @module-tag search
 
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../../../support/depth'

@@ -1,5 +1,6 @@
 // The search alone, over many seeds. It stops at the first violation, so this is cheap.
 // @module-tag slow
+// @module-tag search
 
 import { expect, test } from 'vitest'
 import { inputsOf } from '../../../../src/lab/laws/invariants/inputs'

@@ -1,5 +1,6 @@
 // Every data type runs in the search, under each kind of delivery that it supports.
 // @module-tag slow
+// @module-tag search
 
 import { causal, eventual, pnCounter, quorum, strong } from 'meldkit'
 import { checkInvariant, plainOf } from 'meldkit/laws'

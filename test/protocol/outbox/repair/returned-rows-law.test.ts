@@ -1,6 +1,7 @@
 // The law of returned rows: once all clients are back, a server that has lost data has the same rows as one that has
 // not. The clients hold the rows in different versions, have pending edits, and return in any order.
 // @module-tag slow
+// @module-tag search
 
 import fc from 'fast-check'
 import {

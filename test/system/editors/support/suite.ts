@@ -18,8 +18,8 @@ export function editorSuite(driver: string, fields: readonly [Field, ...Field[]]
   }, 300_000)
   afterAll(() => stage?.close())
 
-  function scenario(name: string, run: Scenario, field = fields[0]): void {
-    test(name, { timeout: 600_000 }, async () => {
+  function scenario(name: string, run: Scenario, field = fields[0], tags: string[] = []): void {
+    test(name, { timeout: 600_000, tags }, async () => {
       const room = await stage.room(field)
       try {
         await run(room)
@@ -31,9 +31,11 @@ export function editorSuite(driver: string, fields: readonly [Field, ...Field[]]
   }
 
   for (const [name, run] of Object.entries(scenarios)) scenario(name, run)
+  // In Firefox, whole files take turns.
+  const tags = isFirefox ? [] : ['search']
   // The fields differ only in code that is the same in every browser.
   for (const field of isFirefox && byDepth(true, false, false) ? fields.slice(0, 1) : fields)
     for (const seed of seeds)
-      scenario(`fuzz ${seed}: random commands on the field ${field} end equal`, room => fuzz(room, seed), field)
+      scenario(`fuzz ${seed}: random commands on the field ${field} end equal`, room => fuzz(room, seed), field, tags)
   return scenario
 }
