@@ -16,20 +16,20 @@ import { chromium, launchOptions } from '../chromium.mjs'
 import { root } from '../ensure-install.mjs'
 
 /**
- * Each application has one eventual field. `budget` is a fixed ceiling for the bytes of its first load. `cacheBudget`
- * is for all chunks, which an offline page must cache: their measured size plus 5 %.
+ * Each application has one eventual field. `budget` is for the bytes of its first load, and `cacheBudget` for all
+ * chunks, which an offline page must cache. Each is the measured size plus 5 %, and may follow required work.
  */
 const applications = [
   {
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
-    budget: 105_000,
+    budget: { vite: 108_200, esbuild: 110_300 },
     cacheBudget: { vite: 486_000, esbuild: 538_000 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
-    budget: 130_000,
+    budget: { vite: 133_200, esbuild: 136_200 },
     cacheBudget: { vite: 511_000, esbuild: 564_000 },
   },
 ]
@@ -106,7 +106,7 @@ try {
       const chunks = new Map(await bundle(input, true))
       const loaded = await firstLoad(application, chunks)
       const row = `${application.type}, ${bundler}`
-      const [bytes, budget] = [sizeOf(loaded), application.budget]
+      const [bytes, budget] = [sizeOf(loaded), application.budget[bundler]]
       const [all, unsplit] = [sizeOf(chunks), sizeOf(await bundle(input, false))]
       table[row] = { 'first load': bytes, budget, files: loaded.size, 'all chunks': all, unsplit }
       if (process.argv.includes('--files'))

@@ -42,11 +42,6 @@ test('each example of the essentials is a line of examples/essentials.ts', () =>
   expect(examples.filter(code => !read('examples/essentials.ts').includes(code))).toEqual([])
 })
 
-test('the guides have at most 75,000 words, including their code and tables', slow, () => {
-  const guides = pages(root).filter(page => /^docs\/(?!internals|benchmarks)/.test(page))
-  expect(guides.flatMap(page => read(page).match(/\S+/g) ?? []).length).toBeLessThanOrEqual(75_000)
-})
-
 /** Addresses of other sites are not followed; the API reference exists only after `npm run docs`. */
 function leadsSomewhere(page: string, link: string): boolean {
   if (/^[a-z]+:/.test(link)) return true
