@@ -27,10 +27,15 @@ for (const { name: commit } of versions) {
   const folder = join(root, '.generated', 'released', commit)
   await extract(commit, folder)
   allowChanges(commit, folder)
-  const { paths, ...options } = ts.readConfigFile(join(folder, 'tsconfig.json'), ts.sys.readFile).config.compilerOptions
+  const { compilerOptions, exclude } = ts.readConfigFile(join(folder, 'tsconfig.json'), ts.sys.readFile).config
+  const { paths, ...options } = compilerOptions
   const names = writeNames(folder, paths)
   // Examples and stores wait much of the time, so they run beside the compiler.
-  const [examples] = await Promise.all([runExamples(folder), compile(folder, options), checkMix(folder, paths)])
+  const [examples] = await Promise.all([
+    runExamples(folder),
+    compile(folder, options, exclude),
+    checkMix(folder, paths),
+  ])
   console.log(
     `${commit}: its stores sync with today's, its ${names} names are exported, ` +
       `and its ${examples} examples compile and run.`,
@@ -90,8 +95,11 @@ function writeNames(folder, paths) {
   return lines.length
 }
 
-/** Compiles without the version's `paths`, so that its own src/ is not what `meldkit` means. */
-function compile(folder, options) {
+/**
+ * Compiles without the version's `paths`, so that its own src/ is not what `meldkit` means. `exclude` has the files
+ * that the version did not compile either, because they need the packages of the starter.
+ */
+function compile(folder, options, exclude) {
   const compilerOptions = {
     ...options,
     strict: true,
@@ -102,7 +110,7 @@ function compile(folder, options) {
   const project = join(folder, 'tsconfig.dist.json')
   // The Expo packages are not installed.
   const include = ['names.ts', 'examples', join(root, 'test', 'system', 'expo', 'modules.d.ts')]
-  writeFileSync(project, JSON.stringify({ compilerOptions, include }))
+  writeFileSync(project, JSON.stringify({ compilerOptions, include, exclude }))
   const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
   return run(process.execPath, [compiler, '-p', project], root, 'Released programs no longer compile.')
 }

@@ -1,8 +1,8 @@
 // Data written by released versions opens completely.
 //
 // Each format has a folder, named after its first commit. It holds the storages of three members, their values in
-// written.json, an export, and encoded replicas and deltas. shop.test.ts opens the rest of 0ea9a66, and
-// tracker.test.ts that of b8cbf21.
+// written.json, an export, and encoded replicas and deltas. shop.test.ts opens the rest of 0ea9a66.
+// tracker.test.ts and teams.test.ts open that of b8cbf21 and 7355b2a.
 //
 // Only 4cafbd4 has `visits`, the storage of a server with 300 page views, and stream.json. That has a snapshot of an
 // engine's stream and the later messages: the data of the export, then a change that gives a field another type.

@@ -1,6 +1,6 @@
-// A deployment of b8cbf21: a server of rooms with private rows, a strong map, a follow-up and a feed. Ann has cached
-// rows, three pending changes and a queued call. tracker.json has the values that b8cbf21 showed, the feed's copy, a
-// backup, and the records of a `quorumKv`.
+// A deployment of b8cbf21, and the same of 7355b2a: a server of rooms with private rows, a strong map, a follow-up and
+// a feed. Ann has cached rows, three pending changes and a queued call. tracker.json has the values that the release
+// showed, the feed's copy, a backup, and the records of a `quorumKv`.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +13,7 @@ import { rooms } from 'meldkit/rooms'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { action, actionsOf, callsOf, open, rulesOf, type Store } from 'meldkit/store'
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { deadline, socketTo, urlOf } from '../rooms/support'
 import { slow } from '../support/depth'
@@ -46,8 +46,6 @@ const actions = actionsOf(schema)({
   remind: action(z.object({}), ({ edit }) => edit.reminders.increment()),
 })
 
-const folder = join(root, 'test/released/b8cbf21')
-const written = JSON.parse(readFileSync(join(folder, 'tracker.json'), 'utf8'))
 const numbers = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`t${i}`, i + 1]))
 
 /** Returns all rows. Only the votes of the first one have changed since they were written. */
@@ -62,15 +60,7 @@ const tasksWith = (votes: number) =>
     return [`t${i}`, task] as const
   })
 
-// A queued call expires after 30 days, so the tests run ten minutes after the data was written.
-beforeEach(() => {
-  const now = Date.now
-  const shiftMs = written.writtenAt + 600_000 - now()
-  vi.spyOn(Date, 'now').mockImplementation(() => now() + shiftMs)
-})
-afterEach(() => vi.restoreAllMocks())
-
-function copyOfTracker(): string {
+function copyOfTracker(folder: string): string {
   const copy = mkdtempSync(join(tmpdir(), 'meldkit-released-'))
   onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
   cpSync(join(folder, 'tracker'), copy, { recursive: true })
@@ -89,7 +79,7 @@ async function client(copy: string, url?: string, rejections: string[] = []) {
   return store
 }
 
-async function serve(copy: string, fed = structuredClone(written.copy)) {
+async function serve(copy: string, fed: Record<string, { position: string; votes: Record<string, number> }>) {
   const db = new ClassicLevel(join(copy, 'server'))
   const server = await rooms(schema, {
     port: 0,
@@ -103,7 +93,7 @@ async function serve(copy: string, fed = structuredClone(written.copy)) {
         fields: ['tasks'],
         position: async room => fed[room]?.position,
         async apply({ room, to, isWhole, rows }) {
-          const votes = isWhole ? {} : fed[room].votes
+          const votes = isWhole ? {} : fed[room]!.votes
           for (const { key, value } of rows) votes[key as string] = (value as m.Value<typeof Task>).votes
           fed[room] = { position: to, votes }
         },
@@ -126,69 +116,82 @@ async function contentOf(room: Store<typeof schema>) {
   }
 }
 
-test('the client shows its cached rows, pending changes and queued call while offline', slow, async () => {
-  const ann = await client(copyOfTracker())
-  const cached = Object.fromEntries(tasksWith(111).filter((_, i) => i % 6 === 0))
-  expect(Object.fromEntries(ann.tasks.value)).toEqual({ ...cached, t6: { ...cached.t6, state: 'forbidden' } })
-  expect({ outline: plain(ann.outline.value), page: getMarkdown(ann.page) }).toEqual(written.shown)
-  await vi.waitFor(
-    () => expect(callsOf<typeof actions>(ann).pending).toMatchObject([{ args: { id: 'queued' } }]),
-    30_000,
-  )
-  expect([ann.status().damaged, ann.status().kept]).toEqual([[], []])
-})
+describe.each(['b8cbf21', '7355b2a'])('version %s', version => {
+  const folder = join(root, 'test/released', version)
+  const written = JSON.parse(readFileSync(join(folder, 'tracker.json'), 'utf8'))
 
-test('every change, call and follow-up counts once, also after a restart', { tags: 'slow' }, async () => {
-  const copy = copyOfTracker()
-  const fed = structuredClone(written.copy)
-  const rejections: string[] = []
-  const tasks = tasksWith(111)
-  for (const _ of ['update', 'restart']) {
-    const { server, close } = await serve(copy, fed)
-    const room = await server.open('team')
-    const ann = await client(copy, urlOf(server), rejections)
-    expect(await ann.synced(deadline)).toMatchObject({ kind: 'ok' })
-    await vi.waitFor(async () => {
-      expect(callsOf<typeof actions>(ann).pending).toEqual([])
-      expect(await contentOf(room)).toEqual({
-        ...written.shown,
-        tasks: Object.fromEntries(tasks),
-        reminders: 1,
-        numbers: { ...numbers, queued: 21 },
-      })
-      expect(fed.team.votes).toEqual(Object.fromEntries(tasks.map(([key, { votes }]) => [key, votes])))
-      expect(rejections).toEqual(['No such state'])
-    }, 30_000)
-    expect([room.status().damaged, room.status().recovering]).toEqual([[], {}])
-    await ann.close()
-    await close()
-  }
-})
-
-test('the backup restores completely', { tags: 'slow' }, async () => {
-  const { server } = await serve(copyOfTracker())
-  await server.restore('earlier', new Uint8Array(Buffer.from(written.backup, 'base64')))
-  expect(await contentOf(await server.open('earlier'))).toEqual({
-    ...written.shown,
-    tasks: Object.fromEntries(tasksWith(1)),
-    reminders: 0,
-    numbers,
+  // A queued call expires after 30 days, so the tests run ten minutes after the data was written.
+  beforeEach(() => {
+    const now = Date.now
+    const shiftMs = written.writtenAt + 600_000 - now()
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + shiftMs)
   })
-})
+  afterEach(() => vi.restoreAllMocks())
 
-test('quorumKv reads its value and its deletion', async () => {
-  function backendOf(name: string) {
-    const data = new Map<string, string>(Object.entries(written.servers[name]))
-    return {
-      get: async (key: string) => data.get(key),
-      async compareAndSet(key: string, expected: string | undefined, next: string) {
-        if (data.get(key) !== expected) return false
-        data.set(key, next)
-        return true
-      },
+  test('the client shows its cached rows, pending changes and queued call while offline', slow, async () => {
+    const ann = await client(copyOfTracker(folder))
+    const cached = Object.fromEntries(tasksWith(111).filter((_, i) => i % 6 === 0))
+    expect(Object.fromEntries(ann.tasks.value)).toEqual({ ...cached, t6: { ...cached.t6, state: 'forbidden' } })
+    expect({ outline: plain(ann.outline.value), page: getMarkdown(ann.page) }).toEqual(written.shown)
+    await vi.waitFor(
+      () => expect(callsOf<typeof actions>(ann).pending).toMatchObject([{ args: { id: 'queued' } }]),
+      30_000,
+    )
+    expect([ann.status().damaged, ann.status().kept]).toEqual([[], []])
+  })
+
+  test('every change, call and follow-up counts once, also after a restart', { tags: 'slow' }, async () => {
+    const copy = copyOfTracker(folder)
+    const fed = structuredClone(written.copy)
+    const rejections: string[] = []
+    const tasks = tasksWith(111)
+    for (const _ of ['update', 'restart']) {
+      const { server, close } = await serve(copy, fed)
+      const room = await server.open('team')
+      const ann = await client(copy, urlOf(server), rejections)
+      expect(await ann.synced(deadline)).toMatchObject({ kind: 'ok' })
+      await vi.waitFor(async () => {
+        expect(callsOf<typeof actions>(ann).pending).toEqual([])
+        expect(await contentOf(room)).toEqual({
+          ...written.shown,
+          tasks: Object.fromEntries(tasks),
+          reminders: 1,
+          numbers: { ...numbers, queued: 21 },
+        })
+        expect(fed.team.votes).toEqual(Object.fromEntries(tasks.map(([key, { votes }]) => [key, votes])))
+        expect(rejections).toEqual(['No such state'])
+      }, 30_000)
+      expect([room.status().damaged, room.status().recovering]).toEqual([[], {}])
+      await ann.close()
+      await close()
     }
-  }
-  const kv = quorumKv({ a: backendOf('a'), b: backendOf('b'), c: backendOf('c') })
-  expect(await kv.get('kept', deadline)).toMatchObject({ kind: 'ok', value: { at: new Date(5), count: 1 } })
-  expect(await kv.get('deleted', deadline)).toMatchObject({ kind: 'ok', value: undefined })
+  })
+
+  test('the backup restores completely', { tags: 'slow' }, async () => {
+    const { server } = await serve(copyOfTracker(folder), structuredClone(written.copy))
+    await server.restore('earlier', new Uint8Array(Buffer.from(written.backup, 'base64')))
+    expect(await contentOf(await server.open('earlier'))).toEqual({
+      ...written.shown,
+      tasks: Object.fromEntries(tasksWith(1)),
+      reminders: 0,
+      numbers,
+    })
+  })
+
+  test('quorumKv reads its value and its deletion', async () => {
+    function backendOf(name: string) {
+      const data = new Map<string, string>(Object.entries(written.servers[name]))
+      return {
+        get: async (key: string) => data.get(key),
+        async compareAndSet(key: string, expected: string | undefined, next: string) {
+          if (data.get(key) !== expected) return false
+          data.set(key, next)
+          return true
+        },
+      }
+    }
+    const kv = quorumKv({ a: backendOf('a'), b: backendOf('b'), c: backendOf('c') })
+    expect(await kv.get('kept', deadline)).toMatchObject({ kind: 'ok', value: { at: new Date(5), count: 1 } })
+    expect(await kv.get('deleted', deadline)).toMatchObject({ kind: 'ok', value: undefined })
+  })
 })

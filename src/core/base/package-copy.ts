@@ -8,7 +8,7 @@
 import { explained, InvariantError } from './error'
 
 /** Its description is the version in package.json. */
-const thisBuild = /* @__PURE__ */ Symbol('0.3.0')
+const thisBuild = /* @__PURE__ */ Symbol('0.4.0')
 
 /** All versions read this property of each other's objects, so its key and its form must never change. */
 const madeBy = /* @__PURE__ */ Symbol.for('meldkit.madeBy')
