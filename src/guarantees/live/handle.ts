@@ -195,9 +195,11 @@ function follow<V>(
 ): Follower<V> {
   const read: Read<V> = async options => {
     const receive = beginRead()
-    return mapOutcome(await readEntries(options), receive)
+    const outcome = await readEntries(options)
+    // Nothing would keep a value up to date that is saved after its last subscriber has left.
+    return isStopped(reads) ? failed(noSubscribers) : mapOutcome(outcome, receive)
   }
-  const reads = newReads(context, field, read, first.kind === 'pending' ? undefined : first)
+  const reads: Reads<V> = newReads(context, field, read, first.kind === 'pending' ? undefined : first)
   const followed: Followed = {
     field,
     value: shown,

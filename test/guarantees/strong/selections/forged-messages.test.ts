@@ -1,7 +1,7 @@
 // A member with read rules, against clients that forge their messages.
 
 import { DecodeError, type Edit, lwwMap, operationId, struct } from 'meldkit'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { livePart } from '../../../../src/guarantees/live/part'
 import { digestOfWhole, valueIn, withChange } from '../../../../src/guarantees/strong/register/field-data'
 import { cutEntry, type RegisterValue, selectionsPart } from '../../../../src/guarantees/strong/register/register-value'
@@ -11,11 +11,13 @@ import { selectionPart } from '../../../../src/guarantees/strong/selections/part
 import { selectionName } from '../../../../src/guarantees/strong/selections/selected-rows'
 import { strongCodec } from '../../../../src/guarantees/strong/wire/message-codec'
 import type { FieldUse, RowsAsk } from '../../../../src/guarantees/strong/wire/messages'
+import { send } from '../../../../src/protocol/kernel/effects'
 import type { Part } from '../../../../src/protocol/kernel/part'
 import { filterOf } from '../../../../src/protocol/selection/filter'
 import type { MessageCodec, NodeMessage } from '../../../../src/protocol/wire/node-message'
 import { decodeMessage, encodeMessage } from '../../../../src/protocol/wire/wire'
 import { ballotOf } from '../../../../src/quorum/protocols/acceptor'
+import { emptyCasState } from '../../../../src/quorum/protocols/cas-state'
 import { node } from '../../../protocol/support/full-node'
 import { slow } from '../../../support/depth'
 
@@ -48,26 +50,32 @@ function write(writer: string, seat: string, by: string | undefined, whole: Regi
 }
 
 /** A sole member with a secret in the seat A1. Eve may read only the seats that have her name. */
-function member(eve: object = { hasOutbox: true }) {
+function member(eve: object = { hasOutbox: true }, later?: Part) {
   const part = selectionPart([field])
   const machine = node({
     ...{ eventual: struct({}), causal: struct({}), strong: ['seats'], fields: [field] },
-    code: all => ({ ...all, parts: [...all.parts, live], findPart: name => (name === part.name ? part : undefined) }),
+    code: all => ({
+      ...all,
+      parts: [...all.parts, live],
+      findPart: name => [part, later].find(each => each?.name === name),
+    }),
   })({ id: 'a' })
   let state = machine.initial
-  function take(event: object): NodeMessage[] {
+  function take(event: object, whileSaving = () => {}): NodeMessage[] {
     const { effects, state: next } = machine.step(state, { wallMs: 1, monotonicMs: 1, random: 1, ...event } as never)
     state = next
     const token = effects.findLast(effect => effect.kind === 'persist')?.token
     const sent = effects.flatMap(effect => (effect.kind === 'send' && codecs(effect.message.to) ? effect.message : []))
+    if (token !== undefined) whileSaving()
     return token === undefined ? sent : [...sent, ...take({ kind: 'persisted', token })]
   }
   const ask = (message: NodeMessage, from = 'eve') => take({ kind: 'message', from, message })
   take({ kind: 'start', members: ['a'], epoch: 1, records: new Map(), damaged: [] })
   ask(write('bob:1', 'A1', 'secret'), 'bob')
   const readers = new Map([['seats', { field: 'seats', read: (_: string, row: unknown) => row === 'eve' }]])
-  take({ kind: 'connected', peer: 'eve', readers, ...eve })
-  return { ask, data: () => state.strong.acceptors.get('seats')!.value!.value! }
+  const connect = (event: object = {}) => take({ kind: 'connected', peer: 'eve', readers, ...event })
+  connect(eve)
+  return { ask, take, connect, data: () => state.strong.acceptors.get('seats')!.value!.value! }
 }
 
 test('a right guess of a hidden row is answered like a wrong one', () => {
@@ -91,6 +99,35 @@ test('a client of release 0.1 is asked to upgrade', () => {
       { kind: 'refusal' },
     ])
   }
+})
+
+describe('a whole state with private rows', () => {
+  const denial = { kind: 'denied', reason: expect.stringContaining('read rule') }
+
+  test('is withheld if it was asked for before the read rule applied', () => {
+    const message = { ...about, kind: 'proxy ask', epoch: 1, ask: { kind: 'prepare', ballot: ballotOf(9, 'eve') } }
+    const answersIf = (getsRule: boolean) => {
+      const { take, connect } = member({ readers: undefined })
+      return take({ kind: 'message', from: 'eve', message }, () => getsRule && connect())
+    }
+    expect(textOf(answersIf(false))).toContain('secret')
+    expect(answersIf(true)).toMatchObject([denial])
+  })
+
+  test('is withheld if a later part sends it at the end of a step', () => {
+    const value = { ...emptyCasState(), value: member().data() }
+    const promise = {
+      to: 'strong',
+      kind: 'answer',
+      name,
+      answer: { kind: 'promised', accepted: ballotOf(1, ''), value },
+    }
+    const afterEvent: Part['afterEvent'] = context => {
+      for (const peer of ['eve', 'bob']) send(context, peer, promise as never)
+    }
+    const { ask } = member({}, { name: 'later', afterEvent })
+    expect(ask({ to: 'later' } as NodeMessage)).toMatchObject([denial, promise])
+  })
 })
 
 test('an invalid filter does not affect the valid filters of its message', () => {

@@ -3,6 +3,7 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { LiveWindow } from 'meldkit/store'
 import { afterEach, describe, expect, expectTypeOf, test, vi } from 'vitest'
+import * as rounds from '../../../../src/guarantees/strong/handles/rounds'
 import { selectionsPart } from '../../../../src/guarantees/strong/register/register-value'
 import * as reuse from '../../../../src/guarantees/strong/selections/reuse'
 import * as selector from '../../../../src/protocol/selection/selector'
@@ -80,6 +81,50 @@ describe('a window', () => {
       expect([summary(list.value), ...totals]).toEqual(['current: i20 i18 of 12', 12])
     }),
   )
+
+  describe('that a longer one has replaced', () => {
+    const keeping = { ...onDemand, keepRows: '7d' } as const
+
+    test(
+      'is not saved by a read that ends later',
+      inHall(async world => {
+        const { openClient, watched, put } = await openTracker(world, 20)
+        const ann = await openClient('ann', keeping)
+        const stop = newest(ann, 2).subscribe(() => {})
+        await world.pass(300)
+        // The next read of the shorter window ends a second after its answer.
+        const { ask } = rounds
+        const delayed = vi.spyOn(rounds, 'ask').mockImplementation(async (...args) => {
+          const outcome = await ask(...args)
+          if (args[0].self() === 'ann') await new Promise(resolve => setTimeout(resolve, 1000))
+          return outcome
+        })
+        await put(20, 'ENG')
+        delayed.mockRestore()
+        stop()
+        await watched(newest(ann, 3))
+        await world.pass(2000)
+        await put(20, 'SEC')
+        expect(titlesIn(diskText(world, 'ann'))).toEqual(['<ENG 14>', '<ENG 16>', '<ENG 18>'])
+      }),
+    )
+
+    test(
+      'leaves the disk even if the connection broke in between',
+      inHall(async world => {
+        const { openClient, watched, put } = await openTracker(world, 20)
+        const ann = await openClient('ann', keeping)
+        const stop = newest(ann, 2).subscribe(() => {})
+        await watched(newest(ann, 3))
+        await world.part('cut', 'ann', ['a'])
+        stop()
+        await put(18, 'SEC')
+        await world.part('heal', 'ann', ['a'])
+        await world.pass(35_000)
+        expect(titlesIn(diskText(world, 'ann'))).toEqual(['<ENG 12>', '<ENG 14>', '<ENG 16>'])
+      }),
+    )
+  })
 
   test(
     'asks an earlier release only for the conditions that it knows, until that is updated',
