@@ -41,7 +41,7 @@ export default {
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
     ...['AnyQuery', 'AnyRow', 'Equalities', 'IfOrdered', 'SortPath', 'ValueOfRow', 'Where'],
-    ...['IfAmong', 'KeyPath', 'MapNames', 'RuleFilter', 'StrongNames', 'WithValue'],
+    ...['IfAmong', 'KeyPath', 'MapNames', 'RuleFilter', 'RuleWithValue', 'StrongNames', 'WithValue'],
     'NodeDataChannel',
     'Usable',
     'Types',

@@ -75,3 +75,13 @@ export function containsType({ tag, children }: AnyCrdt, wanted: string): boolea
 
 export const fieldByLabel = ({ fields }: Plan, label: string): Field | undefined =>
   fields.find(field => field.label === label)
+
+/**
+ * Returns a field's type as the application sees it. A migrated eventual or causal field is still stored with its
+ * original type.
+ */
+export function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
+  const of = local.find(each => each === field)?.of
+  const record = of && (shown[of].lens?.shape ?? shown[of])
+  return record?.children.find(([label]) => label === field.label)?.[1] ?? field.type
+}

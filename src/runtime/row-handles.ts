@@ -26,7 +26,7 @@ import { hasSomeRows } from '../protocol/state/partial-state'
 import { behindView } from '../types/champ-view'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StoreContext } from './context'
-import { type Field, type LocalField, type Plan, shownFields } from './plan'
+import { type Field, type LocalField, type Plan, shownFields, shownTypeOf } from './plan'
 import { soon } from './platform'
 import type { Subscribe } from './watchers'
 
@@ -217,16 +217,6 @@ function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
     )
     return field as Field
   })
-}
-
-/**
- * Returns a field's type as the application sees it. A migrated eventual or causal field is still stored with its
- * original type.
- */
-function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
-  const of = local.find(each => each === field)?.of
-  const record = of && (shown[of].lens?.shape ?? shown[of])
-  return record?.children.find(([label]) => label === field.label)?.[1] ?? field.type
 }
 
 /** The options of a store that its node needs for rows. */

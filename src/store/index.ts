@@ -127,6 +127,7 @@ export type {
   FieldRules,
   RoomRowRules,
   RoomRules,
+  RoomWeakRules,
   RowChange,
   RowRead,
   RowRules,
@@ -134,6 +135,7 @@ export type {
   SchemaRules,
   WeakRead,
   WeakRules,
+  WeakRuleValue,
 } from './rule-types'
 export { type PendingChange, pendingChanges } from './status-report'
 export type {

@@ -62,9 +62,21 @@ export type RuleValue<S, Name extends keyof S> = Pick<
 >
 
 interface WithValue<Value> {
-  /** The fields that commit together with this one. A write rule sees them as they were before the change. */
+  /** The other fields that this rule can read. A write rule sees them as they were before the change. */
   readonly value: Value
 }
+
+/**
+ * A rule that receives `value`. A unit test can call it without `value`, if the rule does not read that.
+ *
+ * `Role` is only a switch. Inside a rule it counts as its constraint, and in a call as its default.
+ */
+type RuleWithValue<Argument, Value, Answer> = <Role extends 'rule' = never>(
+  argument: {
+    readonly rule: Argument & WithValue<Value>
+    readonly [call: string]: Argument & Partial<WithValue<Value>>
+  }[Role],
+) => Answer
 
 type RuleFilter<Row> = RowQuery<Row> & { readonly sortBy?: never; readonly descending?: never; readonly limit?: never }
 
@@ -96,7 +108,7 @@ export interface RoomRowRules<Row, User, Value> extends Pick<RowRules<Row, User>
   /** Makes a row readable only while its parent is. `by` is the path of the parent's key. Default: the same key. */
   readonly parent?: { readonly map: MapNames<Value>; readonly by?: KeyPath<Row> }
   /** Returns `true` to allow a change of a row, or the reason to reject it. An existing row must also be readable. */
-  readonly write?: (change: RowChange<Row, User> & WithValue<Value>) => boolean | string
+  readonly write?: RuleWithValue<RowChange<Row, User>, Value, boolean | string>
 }
 
 /** The argument of a weak field's read rule. */
@@ -127,14 +139,31 @@ export interface WeakRules<Value, User> {
   }) => boolean | string
 }
 
+/**
+ * The `value` in the read rule of a weak field: all eventual and causal fields.
+ *
+ * @see docs/guarantees/weak.md#follow-memberships
+ */
+export type WeakRuleValue<S> = Pick<Required<ChangedValues<S>>, keyof S & NamesOf<S, 'eventual' | 'causal'>>
+
+/**
+ * The rules of a weak field, whose `read` may depend on other fields of the room.
+ *
+ * @see docs/guarantees/weak.md#follow-memberships
+ */
+export interface RoomWeakRules<Entry, User, Value> extends Pick<WeakRules<Entry, User>, 'write'> {
+  /** Returns true if a user may see an entry. It runs again when a field of `value` that it has read changes. */
+  readonly read?: RuleWithValue<WeakRead<Entry, User>, Value, boolean>
+}
+
 /** The argument of `rulesOf`: {@link SchemaRules} with `readRows`, `parent`, `value` and rules for weak fields. */
 export type RoomRules<S, User> = {
   readonly [Name in keyof S]?:
-    | ((
-        change: RuledChange<Required<ChangedValues<S>>[Name], User> & WithValue<RuleValue<S, Name>>,
-      ) => boolean | string)
+    | RuleWithValue<RuledChange<Required<ChangedValues<S>>[Name], User>, RuleValue<S, Name>, boolean | string>
     | (Required<ChangedValues<S>>[Name] extends ReadonlyMap<string, infer Row>
         ? RoomRowRules<Row, User, RuleValue<S, Name>>
         : never)
-    | (S[Name] extends { readonly guarantee: 'weak' } ? WeakRules<Required<ChangedValues<S>>[Name], User> : never)
+    | (S[Name] extends { readonly guarantee: 'weak' }
+        ? RoomWeakRules<Required<ChangedValues<S>>[Name], User, WeakRuleValue<S>>
+        : never)
 }

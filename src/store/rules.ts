@@ -35,12 +35,13 @@ import type { StoreOptions } from '../runtime/options'
 import type { Disk } from '../runtime/persistence/disk'
 import { type Field, fieldByLabel, type Plan } from '../runtime/plan'
 import type { Clock } from '../runtime/platform'
-import { type Guard, ruleProblem, validatorProblem } from './guards/content-checks'
+import { type Guard, hasRule, ruleProblem, validatorProblem } from './guards/content-checks'
 import { checkedGrant, checkedRefusal, serversOwn } from './guards/permissions'
-import { type Report, type RuleOf, type RuleSource, readRulesOf, reporterOf, weakRulesOf } from './guards/read-rules'
+import { type Report, type RuleOf, type RuleSource, readRulesOf, reporterOf } from './guards/read-rules'
 import { notTogether, UnavailableField } from './guards/room-value'
 import { holdsWhole, indexesIn } from './guards/room-versions'
-import { inFields, migrated } from './guards/shown-change'
+import { inFields, migrated, withValuesAsStored } from './guards/shown-change'
+import { weakRulesOf } from './guards/weak-rules'
 import {
   isPublished,
   logPublished,
@@ -319,9 +320,16 @@ export class RuledAccess implements Access {
     const broken = this.#contentProblem(change, peer, isTrusted)
     if (broken !== undefined || allows === undefined) return broken
     const writers = [...new Set([...change.writers, change.from])]
-    const reason = allows(isTrusted ? change : { ...change, writers })
+    const named = isTrusted ? change : { ...change, writers }
+    const reason = allows(named)
     if (reason !== undefined && peer?.role === 'server') this.#reportStall(migrated(change, plan))
-    return reason
+    const stored = reason === undefined && !this.#isFinal(change, peer) && withValuesAsStored(named, plan)
+    return stored ? allows(stored) : reason
+  }
+
+  /** The changes of a server are final, and it may have a newer validator. */
+  #isFinal({ from }: FilteredChange, peer: KnownPeer | undefined): boolean {
+    return peer?.role === 'server' || this.#isMember(from)
   }
 
   /** Checks what a change stores. A check that throws rejects it. */
@@ -329,11 +337,9 @@ export class RuledAccess implements Access {
     const { options, plan, onError } = this.#parts
     // Other servers have applied the rules to the changes of their clients.
     const rules = isTrusted || options.authorize === undefined ? undefined : options.rules
-    // The changes of a server are final, and it may have a newer validator.
-    const isFiltered = options.canApply !== undefined && peer?.role !== 'server' && !this.#isMember(change.from)
+    const isFiltered = options.canApply !== undefined && !this.#isFinal(change, peer)
     const isWithholding = this.#withheld.length > 0 && !(peer && this.#holdsAllRows({ ...peer, name: change.from }))
-    const isChecked = (label: string): boolean =>
-      isFiltered || (rules !== undefined && (rules.byField?.has(label) ?? true))
+    const isChecked = (label: string): boolean => isFiltered || (rules !== undefined && hasRule(rules, label))
     try {
       return (
         (isWithholding ? withheldProblem(change, this.#withheld) : undefined) ??

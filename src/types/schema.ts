@@ -60,6 +60,8 @@ export interface ValueRule<T> {
 
 interface Write {
   readonly value: unknown
+  /** True if readers get the value as it is. Only the states that a server makes for its rules have such writes. */
+  readonly isFinal?: boolean
 }
 
 /** Without a schema, every storable value is valid. */
@@ -73,7 +75,8 @@ const ruleOf = /* @__PURE__ */ memoByIdentity((schema: StandardSchema): ValueRul
   // An object can outlive its write, as in an undo.
   const ofObject = memoByIdentity((value: object) => visibleForm(schema, value))
   const ofScalar = memoByIdentity((entry: Write) => visibleForm(schema, entry.value))
-  const formOf = (entry: Write): unknown => (isObject(entry.value) ? ofObject(entry.value) : ofScalar(entry))
+  const formOf = (entry: Write): unknown =>
+    entry.isFinal ? entry.value : isObject(entry.value) ? ofObject(entry.value) : ofScalar(entry)
   return {
     store(value) {
       const stored = checkValue(accepted(schema, value))
@@ -111,10 +114,8 @@ function visibleForm(schema: StandardSchema, stored: unknown): unknown {
 /** Returns a frozen copy of an output, without its undefined properties. Throws if it could not be stored. */
 const storable = (output: unknown): unknown => checkValue(mutableCopy(output, true))
 
-/** Returns the stored value that a validator has turned into `output`, if there is one. */
-export const storedFormOf = (output: object): unknown => storedForms.get(output)
-
-const storedForms = /* @__PURE__ */ new WeakMap<object, unknown>()
+/** The stored values that validators have changed, by their outputs. */
+export const storedForms: WeakMap<object, unknown> = /* @__PURE__ */ new WeakMap()
 
 /** Copies the plain parts of a value. Some validators edit their input, and stored values must not change. */
 function mutableCopy(value: unknown, dropsUndefined = false, copies?: Map<object, unknown>): unknown {

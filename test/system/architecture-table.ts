@@ -245,7 +245,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'the assembly of a store from the shell and the guarantees',
     mayImport: [...toStore, 'development', 'types/settle/structure'],
     impure: true,
-    classes: ['open-store', 'ownership', 'rules', 'status-report', 'supervisor'],
+    classes: ['open-store', 'ownership', 'rules', 'status-report', 'supervisor', 'weak-rules'],
   },
   'adapters/transport': {
     holds: 'adapters to networks',

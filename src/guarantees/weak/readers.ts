@@ -5,11 +5,11 @@
  * stops being readable, the receiver gets a private tombstone of the same version.
  */
 
-import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import { getOrAdd } from '../../core/base/objects'
 import { champEach, champGet, champSet } from '../../core/collections/champ'
 import type { WeakReadRule } from '../../protocol/base/peer-event'
+import type { NodeState } from '../../protocol/state/node-state'
 import { connectionOf } from '../membership/operations'
 import { hasPrivate, type WeakNews, type WireSlot } from './codec'
 import {
@@ -84,14 +84,30 @@ export function resetReader(context: WeakContext, peer: string): readonly string
   return hasLanes(context, peer) ? ruled : []
 }
 
-function canRead(rule: WeakReadRule, { own }: ReaderView, writer: string, content: Json | undefined): boolean {
-  if (content !== undefined) for (const value of own) if (rule(value, content, writer)) return true
+function canRead(
+  context: WeakContext,
+  rule: WeakReadRule,
+  { own }: ReaderView,
+  { writer, content }: Pick<WireSlot, 'writer' | 'content'>,
+): boolean {
+  if (content !== undefined) for (const value of own) if (rule(value, content, writer, context)) return true
   return false
+}
+
+/** Returns the writers whose entries a peer shows and may not read, or may read and does not show. O(writers). */
+function flippedWriters(context: WeakContext, peer: string, field: string, rule: WeakReadRule): Set<string> {
+  const view = viewOf(context, peer, field)
+  const flipped = new Set<string>()
+  champEach(fieldAt(context, indexOf(context, field)).slots, ({ content }, writer) => {
+    if (canRead(context, rule, view, { writer, content }) !== view.shown.has(writer) && writer !== peer)
+      flipped.add(writer)
+  })
+  return flipped
 }
 
 /**
  * Returns the updates that concern a peer. If its own value has changed, they include all entries that appear or
- * disappear for it. That takes O(writers).
+ * disappear for it.
  */
 export function updatesFor(context: WeakContext, peer: string, updates: readonly Update[]): readonly Update[] {
   const rules = connectionOf(context, peer)?.weakRules
@@ -102,22 +118,27 @@ export function updatesFor(context: WeakContext, peer: string, updates: readonly
     if (at < 0) continue
     const hasMoved = refreshOwn(context, peer, field, at)
     const view = viewOf(context, peer, field)
-    const flips = (writer: string, content: Json | undefined): boolean =>
-      canRead(rule, view, writer, content) !== view.shown.has(writer)
-    const flipped = new Set<string>()
-    if (hasMoved)
-      champEach(fieldAt(context, at).slots, ({ content }, writer) => {
-        if (flips(writer, content) && writer !== peer) flipped.add(writer)
-      })
+    const flipped = hasMoved ? flippedWriters(context, peer, field, rule) : new Set<string>()
     for (const update of updates) {
-      const { writer, content } = update.slot
+      const { writer } = update.slot
       if (update.datum !== field || writer === peer) continue
-      if (!hasMoved && flips(writer, content)) flipped.add(writer)
+      if (!hasMoved && canRead(context, rule, view, update.slot) !== view.shown.has(writer)) flipped.add(writer)
       if (view.shown.has(writer) && !flipped.has(writer)) found.push(update)
     }
     for (const writer of flipped) found.push(...updateOf(context, at, writer, context.moment.monotonicMs))
   }
   return found
+}
+
+/** Returns the entries that appear or disappear for a peer, because this step has changed a field that a rule reads. */
+export function updatesAfter(context: WeakContext, peer: string, before: NodeState): readonly Update[] {
+  return [...(connectionOf(context, peer)?.weakRules ?? [])].flatMap(([field, rule]) =>
+    rule.isAffected?.(before, context)
+      ? [...flippedWriters(context, peer, field, rule)].flatMap(writer =>
+          updateOf(context, indexOf(context, field), writer, context.moment.monotonicMs),
+        )
+      : [],
+  )
 }
 
 /** Returns the slots as a peer may see them, and records which entries it then shows. Every message passes here. */
@@ -143,8 +164,9 @@ function applyRule(
   const view = viewOf(context, peer, field)
   const allowed: WireSlot[] = []
   let shown: Set<string> | undefined
-  for (const { writer, stamp, beat, ageMs, content } of slots) {
-    const isReadable = canRead(rule, view, writer, content)
+  for (const slot of slots) {
+    const { writer, stamp, beat, ageMs, content } = slot
+    const isReadable = canRead(context, rule, view, slot)
     const isShown = (shown ?? view.shown).has(writer)
     // A writer must learn the last version under its name, but the value may be that of another user.
     if (isReadable || isShown || writer === peer)

@@ -9,14 +9,17 @@
 import { hlcAhead, hlcTick, type Stamp } from '../../clocks/hlc'
 import { type Json, valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import { classes } from '../../protocol/base/data-class'
 import { isHidden } from '../../protocol/base/field-set'
 import { stampTime } from '../../protocol/base/steady-clock'
 import { nowMs, send, setTimer } from '../../protocol/kernel/effects'
+import { confirmedOf } from '../../protocol/kernel/outbox-context'
 import type { Mutable } from '../../protocol/kernel/part'
+import type { NodeState } from '../../protocol/state/node-state'
 import { hiddenFor, syncWith } from '../../protocol/state/partial-state'
 import { contentBytes, type WeakMessage, type WeakNews, type WireSlot } from './codec'
 import { markDatagrams, pack, takeRested } from './datagrams'
-import { disclose, updatesFor } from './readers'
+import { disclose, updatesAfter, updatesFor } from './readers'
 import {
   fieldAt,
   indexOf,
@@ -277,11 +280,27 @@ export function sendRested(context: WeakContext, untilMs: number): void {
   })
 }
 
+/** Applies the read rules again if a step has changed the fields that they may read. */
+export function followRoom(context: WeakContext, before: NodeState): void {
+  const { views } = context.weak
+  if (views.size === 0) return
+  const isSame = classes.every(of => confirmedOf(context, of).state === confirmedOf(before, of).state)
+  if (isSame && context.partial.lacks === before.partial.lacks) return
+  champEach(views, (_, name) => {
+    const peer = peerOf(context, name)
+    const share = peer ? updatesAfter(context, name, before).filter(update => isNeeded(name, peer, update)) : []
+    if (peer && share.length > 0) write(context, name, peer, { news: newsOf(share) })
+  })
+}
+
+const isNeeded = (name: string, { spared }: WeakPeer, { slot, from }: Update): boolean =>
+  from !== name && !spared.has(slot.writer)
+
 /** Returns the updates for a peer, except those that it sent itself or receives directly from their writer. */
-function shareOf(context: WeakContext, name: string, { spared }: WeakPeer, all: readonly Update[]): readonly Update[] {
+function shareOf(context: WeakContext, name: string, peer: WeakPeer, all: readonly Update[]): readonly Update[] {
   const updates = updatesFor(context, name, all)
   const others = updates.filter(({ slot }) => slot.writer !== name)
-  const left = others.filter(({ slot, from }) => from !== name && !spared.has(slot.writer))
+  const left = others.filter(update => isNeeded(name, peer, update))
   // In a large batch, echoing a peer's own updates lets all peers share one list, which is encoded once.
   const isAll = left.length === others.length && left.length >= ownShareMin * (updates.length - others.length)
   return isAll ? updates : left

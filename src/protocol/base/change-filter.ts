@@ -61,6 +61,8 @@ export interface StoredChange {
   readonly after: unknown
   /** True if equal parts need not be identical, because the two states may have been decoded separately. */
   readonly mayBeCopies?: boolean
+  /** True if rules see the old value even if it is invalid, as that of a strong register. */
+  readonly showsInvalid?: boolean
 }
 
 /** The reason to reject a change that would leave only a part of a private row. */

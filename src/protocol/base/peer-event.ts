@@ -5,8 +5,13 @@ import type { Json } from '../../codec/value'
 import type { ReadRules } from '../selection/rights'
 import type { PeerRole } from '../sync/core/sync'
 
-/** Returns true if a peer with the value `own` may read another writer's value. It never throws. */
-export type WeakReadRule = (own: Json | undefined, other: Json, writer: string) => boolean
+/** The read rule of a weak field, for one peer. It reads other fields from `node`, a state or step context. */
+export interface WeakReadRule {
+  /** Returns true if a peer with the value `own` may read another writer's value. It never throws. */
+  (own: Json | undefined, other: Json, writer: string, node: object): boolean
+  /** Returns true if a field that the rule has read differs between two states of a node. */
+  readonly isAffected?: (before: object, node: object) => boolean
+}
 
 /** A connection opened, closed, or changed its backpressure. */
 export type PeerEvent =

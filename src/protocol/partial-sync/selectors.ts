@@ -31,7 +31,7 @@ export function versionOf(
     field(name) {
       if (!fields.has(name)) {
         const declared = hasField(withMarkedMaps(lacks, of), name) ? undefined : declaredField(type, name)
-        fields.set(name, declared && { value: fieldView(type, state, declared.at) })
+        fields.set(name, declared && { value: fieldView(type, state, declared.at), state: state[declared.at] })
       }
       return fields.get(name)
     },

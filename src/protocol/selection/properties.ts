@@ -4,7 +4,7 @@ import { isDate } from '../../codec/value'
 import { isObject } from '../../core/base/objects'
 import type { Scalar } from '../../core/collections/key'
 import type { AnyCrdt } from '../../types/contract'
-import { storedFormOf } from '../../types/schema'
+import { storedForms } from '../../types/schema'
 
 /** The names that lead from a row to one of its properties. */
 export type Path = readonly string[]
@@ -21,7 +21,7 @@ export function scalarAt(row: unknown, path: Path, depth = 0): Scalar | undefine
   if (!isObject(row)) return undefined
   const shown = scalarAt(Reflect.get(row, path[depth] as string), path, depth + 1)
   if (shown !== undefined) return shown
-  const stored = valueAt(storedFormOf(row), path, depth)
+  const stored = valueAt(storedForms.get(row), path, depth)
   return isScalar(stored) ? stored : undefined
 }
 

@@ -5,7 +5,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import { champGet } from '../../core/collections/champ'
 import { type Filter, matches } from './filter'
 import { type Path, scalarAt } from './properties'
-import { liveRow, type Version } from './version'
+import { type FieldValue, isSameValue, liveRow, type Version } from './version'
 
 /** The read rules of one map for one user. All of them must allow a row. None of its functions throws. */
 export interface ReadRule {
@@ -23,6 +23,11 @@ export interface ReadRule {
   readonly parent?: { readonly rule: ReadRule; readonly by: Path | undefined } | undefined
   /** Returns false if a top-level property shows a default instead of lost or hidden content. */
   readonly isKnown?: ((cell: unknown, property: string) => boolean) | undefined
+  /**
+   * Returns a row with the properties that a validator has dropped or replaced, or undefined if there are none. The
+   * rules must allow that one too.
+   */
+  readonly asStored?: ((cell: unknown, key: string) => unknown) | undefined
 }
 
 /** By the stored name of a map. */
@@ -38,24 +43,21 @@ export interface Rights {
 interface Evaluation {
   rights?: Rights
   /** The fields that the rule has read, with their values. */
-  used: readonly (readonly [name: string, value: unknown])[]
+  used: readonly (readonly [name: string, value: FieldValue | undefined])[]
 }
 
 const lastEvaluation = /* @__PURE__ */ memoByIdentity((_: ReadRule): Evaluation => ({ used: [] }))
-
-const absent = /* @__PURE__ */ Symbol('absent')
-const valueOrAbsent = (field: ReturnType<Version['field']>): unknown => (field ? field.value : absent)
 
 /** Returns the rights in a version. That is the object of the last call if they have stayed the same. */
 export function rightsIn(version: Version, rule: ReadRule): Rights {
   const last = lastEvaluation(rule)
   const parent = rule.parent && rightsIn(version, rule.parent.rule)
   let filters = last.rights?.filters
-  if (!last.rights || last.used.some(([name, value]) => !Object.is(valueOrAbsent(version.field(name)), value))) {
-    const used = new Map<string, unknown>()
+  if (!last.rights || last.used.some(([name, value]) => !isSameValue(version.field(name), value))) {
+    const used = new Map<string, FieldValue | undefined>()
     const next = rule.filters?.(name => {
       const field = version.field(name)
-      used.set(name, valueOrAbsent(field))
+      used.set(name, field)
       return field
     })
     last.used = [...used]
@@ -83,13 +85,17 @@ export const areSameRights = (a: Rights, b: Rights): boolean =>
 
 /** The only function that decides who reads a row. Indexes merely propose rows. */
 export function mayRead(version: Version, rights: Rights, key: string, row: unknown, cell: unknown): boolean {
-  const { rule, filters, parent } = rights
-  if (filters !== undefined && !matchesAny(rule, filters, key, row, cell)) return false
-  if (rule.read?.(key, row, cell) === false) return false
+  const { rule, parent } = rights
+  if (!allowsRow(rights, key, row, cell)) return false
+  const stored = rule.asStored?.(cell, key)
+  if (stored !== undefined && !allowsRow(rights, key, stored, cell)) return false
   if (parent === undefined) return true
   const parentKey = parentKeyOf(rule, key, row, cell)
   return parentKey !== undefined && isReadable(version, parent, parentKey)
 }
+
+const allowsRow = ({ rule, filters }: Rights, key: string, row: unknown, cell: unknown): boolean =>
+  (filters === undefined || matchesAny(rule, filters, key, row, cell)) && rule.read?.(key, row, cell) !== false
 
 function matchesAny(rule: ReadRule, filters: readonly Filter[], key: string, row: unknown, cell: unknown): boolean {
   const { isKnown } = rule
@@ -99,12 +105,14 @@ function matchesAny(rule: ReadRule, filters: readonly Filter[], key: string, row
   return false
 }
 
-/** Returns the key of a row's parent, or undefined if it names none. */
+/** Returns the key of a row's parent, or undefined if it names none. A key that a validator has replaced names none. */
 export function parentKeyOf(rule: ReadRule, key: string, row: unknown, cell: unknown): string | undefined {
   const by = rule.parent?.by
   if (by === undefined) return key
   const named = Array.isArray(row) ? undefined : scalarAt(row, by)
-  return typeof named === 'string' && rule.isKnown?.(cell, by[0] as string) !== false ? named : undefined
+  if (typeof named !== 'string' || rule.isKnown?.(cell, by[0] as string) === false) return undefined
+  const stored = rule.asStored?.(cell, key)
+  return stored === undefined || scalarAt(stored, by) === named ? named : undefined
 }
 
 /** Returns true if a row exists, is not deleted, and may be read. */

@@ -19,10 +19,19 @@ export interface MapInfo {
   readonly rowIn: (cell: unknown, key: string) => unknown
 }
 
+export interface FieldValue {
+  readonly value: unknown
+  /** The state behind it, which may hold more than a validator shows. It may be absent if there is no validator. */
+  readonly state?: unknown
+}
+
+export const isSameValue = (a: FieldValue | undefined, b: FieldValue | undefined): boolean =>
+  a && b ? Object.is(a.value, b.value) && a.state === b.state : a === b
+
 /** One version of the fields that commit together: all eventual ones, all causal ones, or a strong group. */
 export interface Version {
   /** Returns the value under a stored name. Undefined if that is not one of these fields, or is not held whole. */
-  readonly field: (name: string) => { readonly value: unknown } | undefined
+  readonly field: (name: string) => FieldValue | undefined
   readonly infoOf: (map: string) => MapInfo
   readonly cellsOf: (map: string) => Cells
 }

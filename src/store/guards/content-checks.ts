@@ -4,14 +4,14 @@ import { show } from '../../core/base/error'
 import { once } from '../../core/base/memo'
 import { checkSinglyReason, type FilteredChange, splitRowReason } from '../../protocol/base/change-filter'
 import { type RuledChange, type Rules, ruledChange, unreadableRowReason } from '../../runtime/access/rule-check'
-import { type Field, fieldByLabel, type Plan } from '../../runtime/plan'
+import { type Field, fieldByLabel, type Plan, shownTypeOf } from '../../runtime/plan'
 import type { Clock } from '../../runtime/platform'
 import { answerOfRead, isRemnant, splitsRow } from './incomplete-rows'
 import { hasValidator, invalidValueIn } from './invalid-values'
 import { type RowGuard, relatedRowProblem } from './related-rows'
-import { withRoomValue } from './room-value'
+import { type Room, roomOf } from './room-value'
 import { type RoomVersions, versionsAround } from './room-versions'
-import { migrated, storedIn } from './shown-change'
+import { migrated, storedIn, type Values, valuesAsStored } from './shown-change'
 import { changedRows, isChanged, type StoredRow } from './stored-rows'
 
 /** Rejects a change that involves an invalid value in a checked field. The reason never quotes the value. */
@@ -64,6 +64,11 @@ export function ruleProblem(change: FilteredChange, guard: Guard): string | unde
   return reason ?? (change.growth && guard.rules.checkGrowth?.(change.growth()))
 }
 
+export const hasRule = ({ byField }: Rules, label: string): boolean => byField?.has(label) ?? true
+
+/** A rule for the whole field is a function. */
+const hasRowRules = ({ byField }: Rules, label: string): boolean => typeof byField?.get(label) === 'object'
+
 /** A rule may throw because an earlier version lacks a row. Its first answer then stands. */
 function isAllowed(problemOf: () => string | undefined): boolean {
   try {
@@ -95,20 +100,26 @@ function problemIn(
   for (const { label, field, rows } of changed) {
     // Removing one's weak value is always allowed.
     if (of === 'weak' && value[label] === undefined) continue
-    const check = (room: () => object): string | undefined => {
+    const check = (values: Values, room: Room | undefined): string | undefined => {
       const argument = ruledChange(
         () => user,
-        () => before(label),
-        () => value[label],
+        values.before,
+        values.after,
         () => clock.wallMs(),
-        { storedKeys: () => rows().map(({ key }) => key), value: room },
+        { storedKeys: () => rows().map(({ key }) => key), value: room?.value ?? (() => ({})) },
       )
-      return (
+      const reason =
         rules.check(label, argument) ??
-        (field && of !== 'strong' ? remnantProblem(rules, field, argument, rows) : undefined)
-      )
+        (field && of !== 'strong' ? remnantProblem(plan, rules, field, argument, rows) : undefined)
+      return room ? room.checked(reason) : reason
     }
-    const reason = field ? withRoomValue(plan, field, name => versions().before.field(name), check) : check(() => ({}))
+    const shown = { before: () => before(label), after: () => value[label] }
+    const room = field && roomOf(plan, field, name => versions().before.field(name))
+    let reason = check(shown, room)
+    if (reason === undefined && room && hasRule(rules, label)) {
+      const stored = valuesAsStored(change, plan, field, hasRowRules(rules, label))
+      if (stored || room.isAltered()) reason = check(stored ?? shown, room.asStored())
+    }
     if (reason !== undefined) return reason
     onPassed?.()
   }
@@ -117,13 +128,15 @@ function problemIn(
 
 /** Rejects a change that would leave a part of a private row, or would reveal such a part by creating its key. */
 function remnantProblem(
+  plan: Plan,
   { readers }: Rules,
-  { label, type }: Field,
+  field: Field,
   change: RuledChange<unknown, unknown>,
   rows: () => readonly StoredRow[],
 ): string | undefined {
-  if (!readers?.has(label)) return undefined
-  const read = readers.get(label)?.read
+  if (!readers?.has(field.label)) return undefined
+  const read = readers.get(field.label)?.read
+  const type = shownTypeOf(plan, field)
   const isUnreadable = ({ key, before: cell }: StoredRow): boolean => {
     const row = isRemnant(type, cell) ? (change.before as ReadonlyMap<string, unknown>).get(key) : undefined
     return row !== undefined && answerOfRead(read as never, { user: change.user, key, row }, type, cell) !== true

@@ -48,9 +48,11 @@ const hidesValue = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 const isIncomplete = (map: AnyCrdt, type: AnyCrdt, cell: unknown): boolean =>
   isRemnant(map, cell) || (hasValidator(type) && hidesValue(type)(cell as Row))
 
-/** Returns true if a property of an incomplete row shows what was written. */
+/** Returns true if a property of an incomplete row shows what was written. A migration may have renamed it. */
 function hasContent(map: AnyCrdt, type: AnyCrdt, cell: unknown, name: string): boolean {
-  const field = isStruct(type) ? declaredField(type, name) : undefined
+  const slots = type.lens?.slots
+  const stored = slots ? slots.find(({ label, isRemoved }) => label === name && !isRemoved)?.name : name
+  const field = isStruct(type) && stored !== undefined ? declaredField(type, stored) : undefined
   if (field === undefined) return false
   const state = ((cell as Row)[1] as ProductState)[field.at]
   const isWhole = !isRemnant(map, cell) || (isDotStore(field.type) && field.type.alive(state))

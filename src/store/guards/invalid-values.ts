@@ -3,7 +3,6 @@
  * so it cannot decide about a change that involves one.
  */
 
-import { dotText } from '../../clocks/dot'
 import { valuesEqual } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { StoredChange } from '../../protocol/base/change-filter'
@@ -11,11 +10,9 @@ import type { AnyCrdt } from '../../types/contract'
 import { type DotFun, emptyDotFun, liveEntries } from '../../types/dot-fun'
 import type { ProductState } from '../../types/product'
 import { type StandardSchema, valueRule } from '../../types/schema'
-import type { Node } from '../../types/sequences/span-tree'
-import type { SequenceState } from '../../types/sequences/state'
 import { cellOf, isSequence, itemTypeOf, partsOf } from '../../types/settle/structure'
 import { isStruct } from '../../types/shape'
-import { changedRows, isChanged } from './stored-rows'
+import { changedItems, changedRows } from './stored-rows'
 
 export interface InvalidValue {
   /** True if the change writes it. Otherwise the change replaces it, or edits the record that holds it. */
@@ -24,7 +21,7 @@ export interface InvalidValue {
   readonly path: readonly string[]
 }
 
-type Validated = AnyCrdt & { readonly schema?: StandardSchema | undefined }
+export type Validated = AnyCrdt & { readonly schema?: StandardSchema | undefined }
 
 /** Returns true if a type has a validator at any depth. */
 export const hasValidator: (type: Validated) => boolean = /* @__PURE__ */ memoByIdentity((type: Validated) => {
@@ -67,13 +64,13 @@ function innerChanges(change: StoredChange): readonly InnerChange[] | undefined 
   ])
 }
 
-function invalidWriteIn({ type, before, after }: StoredChange): InvalidValue | undefined {
+function invalidWriteIn({ type, before, after, showsInvalid }: StoredChange): InvalidValue | undefined {
   const { schema } = type as Validated
   // A custom container may have children with validators, but a state that cannot be walked.
   if (schema === undefined || type.bottom !== emptyDotFun()) return undefined
   const { shows } = valueRule(schema)
   const isInvalid = (write: DotFun<unknown>[number]): boolean => write.value !== undefined && !shows(write)
-  const old = liveEntries(before as DotFun<unknown>)
+  const old = showsInvalid ? [] : liveEntries(before as DotFun<unknown>)
   // An invalid write that has lost to a later one would not show anyway.
   if (old.some(write => isInvalid(write) && old.every(({ stamp }) => stamp <= write.stamp)))
     return { isNew: false, path: [] }
@@ -81,38 +78,4 @@ function invalidWriteIn({ type, before, after }: StoredChange): InvalidValue | u
     old.some(write => write.stamp === stamp && valuesEqual(write.value, value))
   const hasNew = liveEntries(after as DotFun<unknown>).some(write => isInvalid(write) && !isOld(write))
   return hasNew ? { isNew: true, path: [] } : undefined
-}
-
-type ListNode = Node<readonly unknown[]>
-
-function changedItems(list: StoredChange): readonly StoredChange[] {
-  const type = itemTypeOf(list.type) as AnyCrdt
-  const rootOf = (state: unknown): ListNode => (state as SequenceState<readonly unknown[]>).root
-  const [oldLeaves, newLeaves] = unsharedLeaves([rootOf(list.before)], [rootOf(list.after)])
-  const before = itemsIn(oldLeaves)
-  const after = itemsIn(newLeaves)
-  return [...new Set([...before.keys(), ...after.keys()])]
-    .map(id => ({ ...list, type, before: before.get(id) ?? type.bottom, after: after.get(id) ?? type.bottom }))
-    .filter(isChanged)
-}
-
-/** Descends two trees by levels, and leaves out the nodes that both have. */
-function unsharedLeaves(a: readonly ListNode[], b: readonly ListNode[]): [readonly ListNode[], readonly ListNode[]] {
-  const ours = without(a, new Set(b))
-  const theirs = without(b, new Set(a))
-  const height = Math.max(ours[0]?.height ?? 0, theirs[0]?.height ?? 0)
-  const below = (node: ListNode): readonly ListNode[] => (node.height === height ? node.kids : [node])
-  return height === 0 ? [ours, theirs] : unsharedLeaves(ours.flatMap(below), theirs.flatMap(below))
-}
-
-const without = (nodes: readonly ListNode[], others: ReadonlySet<ListNode>): readonly ListNode[] =>
-  nodes.filter(node => !others.has(node))
-
-/** Returns the states of the visible items by their ids. */
-function itemsIn(leaves: readonly ListNode[]): ReadonlyMap<string, unknown> {
-  const items = new Map<string, unknown>()
-  for (const { run, offset, content } of leaves.flatMap(({ spans }) => spans.filter(span => span.isLive)))
-    for (const [at, state] of content?.entries() ?? [])
-      items.set(dotText({ id: run.id, counter: run.start + offset + at }), state)
-  return items
 }

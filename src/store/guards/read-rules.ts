@@ -1,11 +1,9 @@
-/** Binds `read`, `readRows` and `parent` to one user. A rule that fails hides its rows or values. */
+/** Binds `read`, `readRows` and `parent` to one user. A rule that fails hides its rows. */
 
-import { forReaders } from '../../codec/read-only'
-import { isPlainObject, type Json } from '../../codec/value'
+import { isPlainObject } from '../../codec/value'
 import { InvariantError, invariant, show } from '../../core/base/error'
 import { getOrAdd } from '../../core/base/objects'
 import { isError } from '../../core/base/realms'
-import type { WeakReadRule } from '../../protocol/base/peer-event'
 import { type Filter, filterOf } from '../../protocol/selection/filter'
 import { isDeclared } from '../../protocol/selection/properties'
 import { type ReadRule, rightsIn } from '../../protocol/selection/rights'
@@ -13,9 +11,14 @@ import type { Version } from '../../protocol/selection/version'
 import type { DeclaredReader, Rules } from '../../runtime/access/rule-check'
 import { type Grant, includes } from '../../runtime/connections/handshake'
 import { refusePromise } from '../../runtime/context'
-import { type Field, fieldByLabel, fieldsWith, type Plan } from '../../runtime/plan'
+import { type Field, fieldByLabel, type Plan, shownTypeOf } from '../../runtime/plan'
+import { behindView } from '../../types/champ-view'
+import type { AnyCrdt } from '../../types/contract'
+import { cellOf } from '../../types/settle/structure'
+import { asStored } from './as-stored'
 import { answerOfRead, knownTestOf } from './incomplete-rows'
-import { notWhole, UnavailableField, withRoomValue } from './room-value'
+import { hasValidator } from './invalid-values'
+import { notWhole, type Room, roomOf, UnavailableField } from './room-value'
 import type { WithheldMap } from './withheld-maps'
 
 /** Reports an error, unless one with the same cause was reported. The default cause is its message. */
@@ -49,12 +52,14 @@ export function readRulesOf(source: RuleSource, { user, read: readable }: Grant)
   const ruleOf: RuleOf = map => getOrAdd(known, map, () => newRule(map))
   function newRule(map: Field): ReadRule {
     const { read, readRows, parent } = readers?.get(map.label) ?? {}
+    const type = shownTypeOf(plan, map)
     const own: ReadRule = {
       field: map.name,
       user,
-      read: read && rowTestOf(source, map, read, user),
+      read: read && rowTestOf(source, { ...map, type }, read, user),
       filters: readRows && filtersOf(source, map, readRows, user),
-      isKnown: readRows || parent?.by ? knownTestOf(map.type) : undefined,
+      isKnown: readRows || parent?.by ? knownTestOf(type) : undefined,
+      asStored: read || readRows || parent?.by ? rowsAsStored(type) : undefined,
     }
     if (parent === undefined) return own
     const above = fieldByLabel(plan, parent.map) as Field
@@ -78,6 +83,16 @@ export function readRulesOf(source: RuleSource, { user, read: readable }: Grant)
 
 const hiddenParent = 'which a client may not read, so it gets no rows. List both maps in its permission read.'
 
+function rowsAsStored(map: AnyCrdt): ReadRule['asStored'] {
+  const type = cellOf(map)
+  const show = hasValidator(map) ? behindView(Object(map.view(map.bottom)))?.show : undefined
+  if (type === undefined || show === undefined) return undefined
+  return (cell, key) => {
+    const stored = asStored(type, cell)
+    return stored === cell ? undefined : show.value(stored, key)
+  }
+}
+
 function rowTestOf(
   { report }: RuleSource,
   { label, type }: Field,
@@ -94,40 +109,9 @@ function rowTestOf(
   }
 }
 
-function allows(answer: unknown, label: string): boolean {
+export function allows(answer: unknown, label: string): boolean {
   if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
   return answer === true
-}
-
-/** Returns one user's rules for weak fields, or undefined if there are none. */
-export function weakRulesOf(source: RuleSource, user: unknown): ReadonlyMap<string, WeakReadRule> | undefined {
-  const rules = new Map<string, WeakReadRule>()
-  for (const { of, name } of source.withheld) if (of === 'weak') rules.set(name, () => false)
-  for (const field of fieldsWith(source.plan, 'weak')) {
-    const rule = source.readers?.get(field.label)?.read
-    if (rule !== undefined) rules.set(field.name, weakTestOf(source, field, rule, user))
-  }
-  return rules.size > 0 ? rules : undefined
-}
-
-function weakTestOf(
-  { report }: RuleSource,
-  { label, type }: Field,
-  rule: NonNullable<DeclaredReader['read']>,
-  user: unknown,
-): WeakReadRule {
-  const migration = type.lens?.values
-  const shown = (value: Json | undefined): unknown =>
-    forReaders(migration && value !== undefined ? migration.to(value) : value)
-  return (own, value, writer) => {
-    try {
-      const other = shown(value)
-      return other !== undefined && allows(rule({ user, own: shown(own), other, writer } as never), label)
-    } catch (error) {
-      report(error, `read ${label}`)
-      return false
-    }
-  }
 }
 
 function filtersOf(
@@ -143,19 +127,36 @@ function filtersOf(
     invariant(!order, 'argument', () => `${caller} cannot have ${order}. Return only keys, prefix and where.`)
     const filter = filterOf(map.name, given, caller)
     // The condition stays, and matches no row.
-    const stray = filter.where.find(({ path }) => !isDeclared(map.type, path))?.path.join('.')
+    const stray = filter.where.find(({ path }) => !isDeclared(shownTypeOf(plan, map), path))?.path.join('.')
     if (stray) report(new InvariantError('argument', `${caller} tests ${show(stray)}, which its rows do not have.`))
     return filter
   }
+  function filtersIn(room: Room): readonly Filter[] {
+    const answer = room.checked(rule({ user, value: room.value() } as never))
+    return Array.isArray(answer) ? Array.from(answer, checked) : [checked(answer)]
+  }
   return field => {
     try {
-      return withRoomValue(plan, map, field, value => {
-        const answer = rule({ user, value: value() } as never)
-        return Array.isArray(answer) ? Array.from(answer, checked) : [checked(answer)]
-      })
+      const room = roomOf(plan, map, field)
+      const filters = filtersIn(room)
+      return room.isAltered() ? intersection(filters, filtersIn(room.asStored())) : filters
     } catch (error) {
       report(error)
       return []
     }
   }
+}
+
+/** Returns alternatives for the rows that two lists of alternatives both select. */
+function intersection(ours: readonly Filter[], theirs: readonly Filter[]): readonly Filter[] {
+  const [ourIds, theirIds] = [ours, theirs].map(list => new Set(list.map(({ id }) => id)))
+  const others = theirs.filter(({ id }) => !ourIds?.has(id))
+  return ours.flatMap(filter => (theirIds?.has(filter.id) ? filter : others.flatMap(other => both(filter, other))))
+}
+
+function both(a: Filter, b: Filter): readonly Filter[] {
+  const prefix = a.prefix.length > b.prefix.length ? a.prefix : b.prefix
+  const keys = a.keys && b.keys ? new Set([...a.keys].filter(key => b.keys?.has(key))) : (a.keys ?? b.keys)
+  if (!prefix.startsWith(a.prefix) || !prefix.startsWith(b.prefix) || keys?.size === 0) return []
+  return [{ ...a, id: `[${a.id},${b.id}]`, keys, prefix, where: [...a.where, ...b.where] }]
 }

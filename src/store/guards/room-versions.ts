@@ -13,6 +13,7 @@ import type { NodeState } from '../../protocol/state/node-state'
 import { lacksOf } from '../../protocol/state/partial-state'
 import type { Field, LocalField, Plan } from '../../runtime/plan'
 import { behindView } from '../../types/champ-view'
+import { hasValidator } from './invalid-values'
 
 /** Returns true if a node holds all of a field. */
 export function holdsWhole(node: NodeState, plan: Plan, field: Field): boolean {
@@ -45,7 +46,11 @@ export function versionsAround(
 ): RoomVersions {
   const declared = (name: string): Field => plan.fields.find(each => each.name === name) as Field
   const sourceOf = (name: string): FilteredChange => (change.data.includes(name) ? change : earlier)
-  const lookUp = cached(name => (isWhole(declared(name)) ? { value: sourceOf(name).before?.(name) } : undefined))
+  const lookUp = cached(name => {
+    if (!isWhole(declared(name))) return undefined
+    const { before, stored } = sourceOf(name)
+    return { value: before?.(name), state: hasValidator(declared(name).type) ? stored?.(name)[0]?.before : undefined }
+  })
   const field: Version['field'] = name => {
     onRead(name)
     return lookUp(name)

@@ -4,7 +4,9 @@ import type { Json } from '../../codec/value'
 import { decoded, type OtherVersions, valueIn } from '../../guarantees/strong/register/field-data'
 import { entryIn, isPlainType, plainWrite, type RegisterValue } from '../../guarantees/strong/register/register-value'
 import { type FilteredChange, type StoredChange, shownBy } from '../../protocol/base/change-filter'
-import { type Field, fieldByLabel, labelOf, type Plan } from '../../runtime/plan'
+import { type Field, fieldByLabel, labelOf, type Plan, shownTypeOf } from '../../runtime/plan'
+import { changeAsStored } from './as-stored'
+import { hasValidator } from './invalid-values'
 
 /** Splits a strong change into its fields. A group changes as one register, under the group's name. */
 export function inFields(
@@ -52,4 +54,36 @@ export function migrated(change: FilteredChange, plan: Plan): FilteredChange {
   }
   const value = shownBy(data, label => look(label, name => change.value[name]))
   return { ...change, data, value, before: label => look(label, change.before) }
+}
+
+/** The values of a field before and after a change, computed when a rule reads them. */
+export interface Values {
+  readonly before: () => unknown
+  readonly after: () => unknown
+}
+
+/**
+ * Returns the values of a field as stored (`altered-values.ts`), or undefined if they are the shown ones. Rules always
+ * get a weak value as it was sent.
+ */
+export function valuesAsStored(change: FilteredChange, plan: Plan, field: Field, isPerRow = false): Values | undefined {
+  const { name, type } = field
+  const [states] = change.of !== 'weak' && hasValidator(type) ? storedIn(change, field) : []
+  if (states === undefined) return undefined
+  const { before, after } = changeAsStored(states, isPerRow)
+  if (before === states.before && after === states.after) return undefined
+  const shown = shownTypeOf(plan, field)
+  return {
+    before: () => (before === states.before ? change.before?.(name) : shown.view(before)),
+    after: () => (after === states.after ? change.value[name] : shown.view(after)),
+  }
+}
+
+/** Returns a change whose `value` has the fields as stored, or undefined if they are the shown ones. */
+export function withValuesAsStored(change: FilteredChange, plan: Plan): FilteredChange | undefined {
+  const fields = plan.fields.filter(({ name }) => change.data.includes(name))
+  const stored = new Map(fields.map(field => [field.name, valuesAsStored(change, plan, field)]))
+  if (![...stored.values()].some(Boolean)) return undefined
+  const look = (name: string): unknown => (stored.get(name) ? stored.get(name)?.after() : change.value[name])
+  return { ...change, value: shownBy(change.data, look) }
 }

@@ -114,6 +114,16 @@ test('a value that passes the handshake of its session stays', () => {
   expect(known()?.content).toBe(1)
 })
 
+test('a value stays if a message of an earlier session arrives after it', () => {
+  const { part, contacts, context, runUntil, known } = node()
+  contacts.set('b', { event: { level: 6 } })
+  const message = { to: 'weak', by: 1, spare: [], need: [] } as const
+  part.message!(context, 'b', { ...message, session: 2, number: 5, news: [{ datum: 'here', slots: [slot()] }] })
+  part.message!(context, 'b', { ...message, session: 1, number: 4, news: [] })
+  runUntil(10_000)
+  expect(known()?.content).toBe(1)
+})
+
 describe('a received value', () => {
   test('expires by its age, and its tombstone one period later', () => {
     const { receive, runUntil, known, context } = node()

@@ -3,7 +3,7 @@
 
 import { eventual, lwwRegister, pnCounter, presence, weak } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { rulesOf, type Store, type StoreOptions, type Transport, type WeakRules } from 'meldkit/store'
+import { type RoomWeakRules, rulesOf, type Store, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { messagePort } from 'meldkit/transport/message-port'
 import { describe, expect, test } from 'vitest'
@@ -23,12 +23,19 @@ const schema = {
   score,
 }
 type Client = Store<typeof schema>
-type Rule = WeakRules<Viewing, User>
+type Rule = RoomWeakRules<Viewing, User, { readonly score: number }>
 
 const byUser: Rule = { read: ({ user, other }) => user.issues.includes(other.issue) }
 const sameIssue: Rule = {
   read: ({ own, other }) => own?.issue === other.issue,
   write: ({ user, after }) => user.issues.includes(after.issue),
+}
+
+/** Cy sees no entry while the score is odd. */
+const isSuspended = (id: string, score: number) => id === 'cy' && score % 2 === 1
+const unlessSuspended: Rule = {
+  ...sameIssue,
+  read: ({ user, own, other, value }) => own?.issue === other.issue && !isSuspended(user.id, value.score),
 }
 
 const names = ({ viewing }: Client) => [...viewing.value.keys()].join(' ')
@@ -240,10 +247,14 @@ test('a weak field has no readRows', () => {
   expect(() => rulesOf(schema, { viewing: { readRows: () => ({}) } as never })).toThrow('cannot have these row rules')
 })
 
-test.each(Array.from({ length: byDepth(2, 12, 200) }, (_, at) => at + 1))(
+/** As many further seeds have a rule that reads the room. */
+const seedCount = byDepth(2, 12, 200)
+
+test.each(Array.from({ length: 2 * seedCount }, (_, at) => at + 1))(
   'readers see exactly their entries after lost datagrams, reloads, tabs, restarts and new permissions: seed %i',
   inVirtualTime(async (time, seed: number) => {
-    const world = await office(time, sameIssue, seed)
+    const readsRoom = seed > seedCount
+    const world = await office(time, readsRoom ? unlessSuspended : sameIssue, seed)
     const { below, hub, issues } = world
     const tabs = ports()
     const port = ports()
@@ -274,7 +285,8 @@ test.each(Array.from({ length: byDepth(2, 12, 200) }, (_, at) => at + 1))(
       else if (dice === 8 && server.status().peers.bob?.isConnected) {
         issues.bob = ['open', `new-${at}`]
         server.permit('bob', world.grant('bob'))
-      } else store.viewing.change(me => me.set({ issue: user !== 'bob' && below(3) === 0 ? 'SECRET' : 'open', at }))
+      } else if (readsRoom && dice < 20) (dice < 12 ? store : server).score.change(score => score.increment())
+      else store.viewing.change(me => me.set({ issue: user !== 'bob' && below(3) === 0 ? 'SECRET' : 'open', at }))
       await time.pass(below(40))
     }
     for (const { line } of devices) hub.heal(line, 'server')
@@ -289,7 +301,10 @@ test.each(Array.from({ length: byDepth(2, 12, 200) }, (_, at) => at + 1))(
         const readable = values.flatMap((value, writer) => {
           // Tabs that have synced with each other also exchange their own values directly.
           const isDirect = devices[writer]!.user === devices[reader]!.user && viewing.value.has(replicas[writer]!)
-          return value && (isDirect || value.issue === values[reader]?.issue) ? [[replicas[writer], value]] : []
+          const isHidden = writer !== reader && isSuspended(devices[reader]!.user, server.score.value)
+          return value && !isHidden && (isDirect || value.issue === values[reader]?.issue)
+            ? [[replicas[writer], value]]
+            : []
         })
         const found = expect(Object.fromEntries(viewing.value), `${replicas[reader]} after ${ms} ms`)
         if (hasDeparted) found.toMatchObject(Object.fromEntries(readable))
@@ -297,7 +312,8 @@ test.each(Array.from({ length: byDepth(2, 12, 200) }, (_, at) => at + 1))(
       }
     }
     expect(world.received.bob).not.toContain('SECRET')
-    expect(world.errors).toEqual([])
+    // A store without a storage reports the points that it had not sent when it closed.
+    expect(world.errors.filter(error => !/was closed before .* in "score"/.test(String(error)))).toEqual([])
   }),
 )
 

@@ -6,7 +6,8 @@ import { expect, test, vi } from 'vitest'
 import { everything } from '../../../src/runtime/connections/handshake'
 import { contextBehind } from '../../../src/runtime/context'
 import { fieldByLabel } from '../../../src/runtime/plan'
-import { readRulesOf, reporterOf, weakRulesOf } from '../../../src/store/guards/read-rules'
+import { readRulesOf, reporterOf } from '../../../src/store/guards/read-rules'
+import { weakRulesOf } from '../../../src/store/guards/weak-rules'
 import { naming } from '../../support/naming'
 
 const schema = { issues: eventual(lwwMap()), comments: eventual(lwwMap()), here: weak(presence<number>()) }
@@ -65,8 +66,8 @@ test('a withheld weak field is readable by nobody', async () => {
     await bound({}, [{ of: 'eventual', name: 'issues' }]),
     await bound({}, [{ of: 'weak', name: 'here' }]),
   ]
-  expect([weakRulesOf(plain.source, 'ann'), weakRulesOf(withheld.source, 'ann')?.get('here')?.(1, 2, 'bob')]).toEqual([
-    undefined,
-    false,
-  ])
+  expect([
+    weakRulesOf(plain.source, 'ann'),
+    weakRulesOf(withheld.source, 'ann')?.get('here')?.(1, 2, 'bob', {}),
+  ]).toEqual([undefined, false])
 })

@@ -21,7 +21,7 @@ import { z } from 'zod'
 import type { AnyEdit, Story } from '../../protocol/outbox/stories'
 import type { OpenOptions } from '../../support/world/world'
 
-const guarantees = {
+export const guarantees = {
   eventual,
   causal,
   session,
@@ -92,7 +92,13 @@ function guardOf({ kind }: Cell, schema: Schema): OpenOptions {
 
 export type Stage = ReturnType<typeof stageOf>
 
-export function stageOf(w: Story, cell: Cell) {
+/** The schema of each version, and the guard of the server. */
+export interface Program {
+  readonly schemaOf: typeof schemaOf
+  readonly guardOf: typeof guardOf
+}
+
+export function stageOf(w: Story, cell: Cell, program: Program = { schemaOf, guardOf }) {
   const disk = w.disk()
   let server: AnyEdit
   let devices = 0
@@ -103,18 +109,18 @@ export function stageOf(w: Story, cell: Cell) {
     /** Starts a server on the same disk, in place of the running one. `empty` has none of the fields. */
     async serve(version: Version | 'empty' = 'equal', options: OpenOptions = {}): Promise<AnyEdit> {
       if (server) await w.close(server)
-      const schema = version === 'empty' ? {} : schemaOf(cell, version)
+      const schema = version === 'empty' ? {} : program.schemaOf(cell, version)
       server = await w.serve(schema, {
         disk,
         authorize: (_, { credentials: id }) => ({ user: { id }, write: true, strong: true }),
-        ...guardOf(cell, schema),
+        ...program.guardOf(cell, schema),
         ...options,
       })
       return server
     },
     async join(id: string, options: OpenOptions = {}): Promise<AnyEdit> {
       const usual = { replica: `${id}:${++devices}`, credentials: id, members: ['server'], peers: [w.at.line()] }
-      const store = await w.open(schemaOf(cell, cell.client), { ...usual, ...options })
+      const store = await w.open(program.schemaOf(cell, cell.client), { ...usual, ...options })
       await w.pass(500)
       return store
     },

@@ -22,21 +22,27 @@ import { valueRule } from '../../../types/schema'
 import { decodedMemory } from '../../row-log/patch'
 import { logOf, RowLog } from '../../row-log/row-log'
 
-function stateOf(type: AnyCrdt, stored: Json | undefined): unknown {
+/** Returns the state of a register that holds a plain value. */
+export function plainState(type: AnyCrdt, stored: Json | undefined): unknown {
   return stored === undefined ? type.bottom : [dotEntry(replicaId('before'), 1, 0, stored)]
 }
 
 /** Returns what the application sees of a stored value. */
 export function plainView(type: AnyCrdt, stored: Json | undefined): unknown {
-  if (stored === undefined || type.lens !== undefined) return type.view(stateOf(type, stored))
+  if (stored === undefined || type.lens !== undefined) return type.view(plainState(type, stored))
   // An invalid value is not hidden: showing the initial value instead would sell the same stock again.
   return valueRule((type as Register<unknown>).schema).read({ value: stored })
 }
 
-/** Describes the write of a plain value for the change filter. The old value is left out if rules can see it. */
+/** Describes the write of a plain value for the change filter. */
 export function plainWrite(type: AnyCrdt, before: Json | undefined, after: Json | undefined): StoredChange {
-  if (valuesEqual(before, after)) return { type, before: type.bottom, after: type.bottom }
-  return { type, before: stateOf(type, type.lens && before), after: stateOf(type, after) }
+  const old = plainState(type, before)
+  return {
+    type,
+    before: old,
+    after: valuesEqual(before, after) ? old : plainState(type, after),
+    showsInvalid: !type.lens,
+  }
 }
 
 /** Returns the value to store after a recipe; undefined if it wrote nothing. */
@@ -47,7 +53,7 @@ export function plainChange(
 ): Json | undefined {
   const before = replicaOf<AnyCrdt>(
     replicaId('plain'),
-    { ...emptyDelta(type), state: stateOf(type, stored) },
+    { ...emptyDelta(type), state: plainState(type, stored) },
     emptyDeltaLog(),
   )
   const [after] = change(type, before, edit => recipe(edit as never))

@@ -1,17 +1,18 @@
 /** Presents the value of a strong register to `protocol/selection/`. */
 
 import { DecodeError } from '../../../codec/format'
+import type { Json } from '../../../codec/value'
 import { InvariantError } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
 import { getOrAdd, isObject } from '../../../core/base/objects'
 import { emptyChamp } from '../../../core/collections/champ'
-import { liveRow, type MapInfo, type Version } from '../../../protocol/selection/version'
+import { type FieldValue, liveRow, type MapInfo, type Version } from '../../../protocol/selection/version'
 import { behindView } from '../../../types/champ-view'
 import type { TypedField } from '../../membership/field-types'
 import type { Rows } from '../../row-log/patch'
 import { hasRows } from '../../row-log/used-keys'
 import { decoded, type OtherVersions, valueIn } from '../register/field-data'
-import { entryIn, type RegisterValue } from '../register/register-value'
+import { entryIn, isPlainType, plainState, type RegisterValue } from '../register/register-value'
 import type { StrongSettings } from '../state/strong-state'
 
 type Fields = StrongSettings['fields']
@@ -50,6 +51,13 @@ function unlessUnreadable<Result>(read: () => Result): Result | undefined {
 /** An unchanged entry keeps its value, so the rules that have read it need not run again. */
 const valuesOf = /* @__PURE__ */ memoByIdentity((_: object) => new Map<TypedField, ReturnType<Version['field']>>())
 
+function fieldValueIn(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): FieldValue {
+  const { type, name } = field
+  const value = valueIn(field, data, versions)
+  if (!isPlainType(type)) return { value, state: decoded(field, data, versions).state }
+  return 'schema' in type ? { value, state: plainState(type, entryIn(data, name) as Json | undefined) } : { value }
+}
+
 /** Decodes each field when it is first used. A map that cannot be decoded has no rows, so its children are hidden. */
 export function registerVersion(
   fields: Fields,
@@ -78,7 +86,7 @@ export function registerVersion(
       const field = fields.find(each => each.name === name && each.key === key)
       if (field === undefined) return undefined
       const entry = entryIn(data, name)
-      const read = () => unlessUnreadable(() => ({ value: valueIn(field, data, versions) }))
+      const read = () => unlessUnreadable(() => fieldValueIn(field, data, versions))
       return getOrAdd(valuesOf(isObject(entry) ? entry : data), field, read)
     },
   }
