@@ -64,10 +64,19 @@ function hasTestsToRun(path: string): boolean {
 }
 
 const isInSuite = (path: string) => suites.some(name => path.startsWith(`test/system/${name}/`))
-const files = readdirSync(here('./test'), { recursive: true, encoding: 'utf8' })
+const allFiles = readdirSync(here('./test'), { recursive: true, encoding: 'utf8' })
   .map(name => `test/${name.replaceAll('\\', '/')}`)
   .filter(path => /\.test\.tsx?$/.test(path) && !isInSuite(path) && hasTestsToRun(path))
 const isCost = (path: string) => path.endsWith('.cost.test.ts')
+
+/** Leaves out the long files that wait for their turn. Their quick tests always run. */
+function inTurn(paths: readonly string[]): readonly string[] {
+  const long = paths.filter(path => isCost(path) || readFileSync(here(path), 'utf8').includes('@module-tag long'))
+  const share = shareOf('long files', long.sort())
+  return paths.filter(path => !long.includes(path) || share.includes(path))
+}
+
+const files = depth === 'slow' ? inTurn(allFiles) : allFiles
 
 /** Not for the cost tests, whose counts include the getters that `plainExports` removes. */
 const plugins = [sampledMutants(), plainExports(here('./src/'))]
@@ -122,6 +131,7 @@ export default defineConfig({
       { name: 'slow', description: 'Skipped by `npm test`, and run by `npm test -- --slow`.' },
       { name: 'deep', description: 'Run by both, with larger inputs the second time.' },
       { name: 'search', description: 'A long search. Those of one file take turns in CI.' },
+      { name: 'long', description: 'A file of long simulations or measurements. Its slow tests share a turn in CI.' },
       { name: 'internal', description: 'Reaches into src/, so `npm test -- --built` skips it.' },
     ],
     // The default leaves one of two cores idle. More workers than cores cost time, since each loads src/.

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
-export const turns = 4
+export const turns = 6
 
 const given = process.env.MELDKIT_TURN || undefined
 

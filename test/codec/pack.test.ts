@@ -1,5 +1,6 @@
 // Compression round-trips, is deterministic, and safely refuses hostile input.
 // @module-tag deep
+// @module-tag long
 
 import { deflateRawSync } from 'node:zlib'
 import fc from 'fast-check'

@@ -1,4 +1,5 @@
 // For all types: a store that reloads undoes as one that keeps its history in memory.
+// @module-tag long
 
 import fc from 'fast-check'
 import { type AnyCrdt, causal, eventual } from 'meldkit'

@@ -1,4 +1,5 @@
 // Strong and quorum fields under more calls than they can serve.
+// @module-tag long
 
 import { lwwMap, pnCounter, quorum, register, strong } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'

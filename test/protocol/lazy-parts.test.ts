@@ -1,6 +1,7 @@
 // A node that gets its optional code on first use behaves like one that has all of it. Changes and writes to disk never
 // wait for code.
 // @module-tag slow
+// @module-tag long
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../src/protocol/node'

@@ -1,5 +1,6 @@
 // A first sync costs few bytes per past writer: each id travels once.
 // @module-tag slow
+// @module-tag long
 
 import { eventual, pnCounter, text } from 'meldkit'
 import { open, type Store } from 'meldkit/store'

@@ -1,5 +1,6 @@
 // A new version runs the user's callbacks only for changed entries, however large the map is.
 // @module-tag deep
+// @module-tag long
 
 import { describe, expect, test } from 'vitest'
 import {

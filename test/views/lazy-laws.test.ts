@@ -1,4 +1,5 @@
 // Laws of chained views over two maps, when each version is read only in part.
+// @module-tag long
 
 import fc from 'fast-check'
 import {

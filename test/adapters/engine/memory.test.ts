@@ -1,4 +1,5 @@
 // The in-memory engine satisfies the engine laws.
+// @module-tag long
 
 import { ok } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'

@@ -1,5 +1,6 @@
 // The engines on PGlite. test/system/servers has the tests on a real server, with faults.
 // @module-tag slow
+// @module-tag long
 
 import { PGlite } from '@electric-sql/pglite'
 import { eventual, pnCounter, register, strong } from 'meldkit'

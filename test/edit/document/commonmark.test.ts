@@ -1,5 +1,6 @@
 // The examples of the CommonMark specification, by John MacFarlane (CC BY-SA 4.0), from the package commonmark-spec.
 // @module-tag slow
+// @module-tag long
 
 // @ts-expect-error The package has no types.
 import spec from 'commonmark-spec'

@@ -1,5 +1,6 @@
 // Actions on a storage or an engine of finite speed, in virtual time.
 // @module-tag slow
+// @module-tag long
 
 import { failed, type Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'

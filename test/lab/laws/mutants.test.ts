@@ -1,5 +1,6 @@
 // The laws catch every deliberately broken type or operation, and each law catches at least one.
 // @module-tag slow
+// @module-tag long
 
 import { checkLaws, laws as defaultLaws, immutability, type Law } from 'meldkit/laws'
 import { afterAll, describe, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Coordinates and labels in the pages and texts of sample runs, with every kind of fault.
+// @module-tag long
 
 import { Window } from 'happy-dom'
 import { checkLinearizable, historyHtml, registerModel } from 'meldkit/check'

@@ -1,5 +1,6 @@
 // Every built-in type converges under every kind of fault. A long run prints how often each kind took effect.
 // @module-tag deep
+// @module-tag long
 
 import { change, emptyContext, replica } from 'meldkit'
 import type { AnySubject } from 'meldkit/laws'

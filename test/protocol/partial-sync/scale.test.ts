@@ -1,5 +1,6 @@
 // The cost of rows in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and
 // memory.
+// @module-tag long
 
 import { eventual, lwwMap, pnCounter, strong, text } from 'meldkit'
 import { action, actionsOf, type Connection, callsOf, rulesOf, type Transport } from 'meldkit/store'

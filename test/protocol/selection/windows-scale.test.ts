@@ -1,4 +1,5 @@
 // The cost of windows in large rooms, counted in bytes and tested rows. `npm run bench -- windows.bench` measures time.
+// @module-tag long
 
 import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'

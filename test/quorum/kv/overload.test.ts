@@ -1,4 +1,5 @@
 // `quorumKv` on servers of finite capacity, in simulated time: rushes, bursts, pauses, and slow or lost requests.
+// @module-tag long
 
 import { verdictText } from 'meldkit/check'
 import { memoryBackend } from 'meldkit/quorum'

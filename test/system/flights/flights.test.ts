@@ -1,5 +1,6 @@
 // The flights example end to end on a part of the records, and that its check can fail.
 // @module-tag slow
+// @module-tag long
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../../examples/flights/airports'

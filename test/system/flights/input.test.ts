@@ -1,4 +1,5 @@
 // Bad input and bad options of the flights example: one clear line, and exit code 2 through the real start script.
+// @module-tag long
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

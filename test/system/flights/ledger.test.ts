@@ -1,6 +1,7 @@
 // The ledger of gate fees: each payment is made once, whatever the engine does, and the report finds an engine that
 // loses some.
 // @module-tag slow
+// @module-tag long
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { StrongEngine } from 'meldkit/store'

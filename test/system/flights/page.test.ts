@@ -1,5 +1,6 @@
 // The model of the flights page, without a browser: three running stores, their status texts, and the map.
 // @module-tag slow
+// @module-tag long
 
 import { failed, type Outcome, ok, operationId, unknown } from 'meldkit'
 import { afterEach, describe, expect, test, vi } from 'vitest'

@@ -1,6 +1,7 @@
 // Every guarantee of the flights example is visible in what it prints: in the short run of `npm start`, and in the full
 // run.
 // @module-tag slow
+// @module-tag long
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../../examples/flights/airports'

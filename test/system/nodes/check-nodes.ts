@@ -3,11 +3,13 @@
 // It passes only if no schedule fails, each cell of the guarantee matrix is covered, each rare state is reached, and
 // each injected bug is found within its budget. `--write` saves the matrix as test/system/nodes/matrix.json, from which
 // its docs page is generated. `--only TEXT` runs just the scenarios with that text in their names, without coverage.
+// A turn of CI runs a share of each scenario's seeds, also without coverage.
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort } from 'node:worker_threads'
 import { matrixText } from '../../../scripts/matrix-tables.mjs'
+import { hasTurn, turn, turns } from '../../../scripts/turns.mjs'
 import { share } from '../../support/workers'
 import { cellsWrong, emptyTally, type Matrix, matrixOf, type Tally } from './matrix'
 import { fullRun, type Job, type Result, resultOf, runsFor, searched, searches } from './support/jobs'
@@ -88,14 +90,13 @@ async function main(): Promise<void> {
   const until = minutes === undefined ? Number.POSITIVE_INFINITY : Date.now() + Number(minutes) * 60_000
   const schedules = minutes === undefined ? Number(values.schedules) : Number.MAX_SAFE_INTEGER / 2
   const workers = Number(values.workers)
-  const [tallies, wrong] = await tried(
-    runsFor(schedules, Number(values.from), () => Date.now() > until, only),
-    workers,
-    only === undefined ? rareNodeStates : [],
-  )
+  const jobs = runsFor(schedules, Number(values.from), () => Date.now() > until, only)
+  const isPart = only !== undefined || turn !== undefined
+  const [tallies, wrong] = await tried(turn === undefined ? jobs : inTurn(jobs), workers, isPart ? [] : rareNodeStates)
   if (only !== undefined) return report(wrong)
   const sought = searches(values.write ? 3 : 1, values['skip-mutants'])
   const [means, missed] = wrong.length === 0 ? await found(sought, workers) : [[], []]
+  if (isPart) return report([...wrong, ...missed])
   const matrix = matrixOf(
     tallies,
     weaker.map((_, i) => means[i] ?? 0),
@@ -108,6 +109,16 @@ async function main(): Promise<void> {
   ]
   report(all)
   if (all.length === 0 && values.write) write(matrix)
+}
+
+/** Splits the seeds of each job into one range per turn, and keeps that of this turn. */
+function* inTurn(jobs: Iterable<Job>): Generator<Job> {
+  console.log(`Turn ${turn} of ${turns}: that share of each scenario's seeds.`)
+  for (const job of jobs)
+    for (let at = 0; job.kind === 'run' && at < turns; at++) {
+      const [start, end] = [at, at + 1].map(each => Math.floor((job.count * each) / turns)) as [number, number]
+      if (hasTurn(at)) yield { ...job, from: job.from + start, count: end - start }
+    }
 }
 
 function report(failures: readonly string[]): void {

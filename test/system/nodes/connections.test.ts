@@ -1,4 +1,5 @@
 // Servers, clients and tabs write while their connections break. They must converge, and then stop sending.
+// @module-tag long
 
 import { expect, test } from 'vitest'
 import { asClient, type NodeOptions } from '../../protocol/support/full-node'

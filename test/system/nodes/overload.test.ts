@@ -1,5 +1,6 @@
 // The checks of the overloaded node scenarios must find injected bugs.
 // @module-tag slow
+// @module-tag long
 
 import { failed } from 'meldkit'
 import { simulate } from 'meldkit/simulate'

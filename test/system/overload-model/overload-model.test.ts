@@ -1,5 +1,6 @@
 // Random overload of real stores with finite capacity, with faults and retries.
 // `SEEDS=1-100` runs other seeds. With `RUSH_MS=10000`, a register has more writers than it remembers.
+// @module-tag long
 
 import { failed } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
 // Shows that the checks of `rounds.test.ts` can fail.
+// @module-tag search
 
 import { expect, test } from 'vitest'
 import { seed } from '../../lab/check/support/dice'

@@ -1,4 +1,5 @@
 // The race for seats on one process with LevelDB. `test/system/servers/rooms-race.test.ts` has two over PostgreSQL.
+// @module-tag search
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
 // `npm start -- --engines` on fewer flights, and that its checks find an engine that is broken.
+// @module-tag search
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -31,6 +31,7 @@ async function database() {
 
 test.skipIf(!haveServers('postgres'))(
   'the table equals the room after kills of the server and the database',
+  { tags: ['search'] },
   async () => {
     const { postgres, pool, copy } = await database()
     const file = await program('feed-server')

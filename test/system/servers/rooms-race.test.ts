@@ -1,4 +1,5 @@
 // The race for seats on two processes over PostgreSQL.
+// @module-tag search
 
 import { test } from 'vitest'
 import { haveServers } from '../../../scripts/servers/programs'

@@ -1,5 +1,6 @@
 // Downloads on a line that breaks after a fixed number of bytes, while the room keeps changing.
 // @module-tag slow
+// @module-tag long
 
 import { causal, lwwMap, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

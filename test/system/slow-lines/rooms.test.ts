@@ -1,5 +1,6 @@
 // Transfers between a client and a room server, as a page sees them. Each needs 50 s on its line.
 // @module-tag slow
+// @module-tag long
 
 import { randomBytes } from 'node:crypto'
 import { eventual, lwwMap } from 'meldkit'

@@ -1,5 +1,6 @@
 // Partly loaded maps on lines that are slow or break.
 // @module-tag slow
+// @module-tag long
 
 import { causal, lwwMap, lwwRegister, orMap, struct, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

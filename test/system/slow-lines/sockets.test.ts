@@ -1,5 +1,6 @@
 // Transfers over real WebSockets, through a proxy that throttles and buffers.
 // @module-tag slow
+// @module-tag long
 
 import { randomBytes } from 'node:crypto'
 import { eventual, lwwMap } from 'meldkit'

@@ -1,4 +1,5 @@
 // After an undo, a sequence is what it would be if that change had never been made and everyone else's had.
+// @module-tag long
 
 import { type AnyCrdt, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'

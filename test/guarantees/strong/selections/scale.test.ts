@@ -1,5 +1,6 @@
 // The cost of rules and filters in a large strong map with many clients, in bytes and in rule calls.
 // @module-tag slow
+// @module-tag long
 
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'

@@ -1,4 +1,5 @@
 // The fast paths of a text must not be observable: a text without them has the same bytes.
+// @module-tag long
 
 import {
   type AnyCrdt,
