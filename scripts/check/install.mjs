@@ -78,7 +78,22 @@ async function examplesIn(installed) {
   const guides = Array.from(section.matchAll(/^\| \[.*?\]\((.*?)\)/gm), match => match[1])
   if (guides.length !== 5) throw new Error(`README.md must link five primitives, and links ${guides.length}.`)
   for (const guide of guides) files[`${guide.replaceAll(/\W/g, '-')}.mts`] = programsOf(guide)[0]
-  return files
+  return { ...files, 'exported-rules.mts': exportedRules() }
+}
+
+/** The declarations of a library that exports its rules must need no private name of Meldkit. */
+function exportedRules() {
+  return `
+import { eventual, pnCounter, presence, weak } from 'meldkit'
+import type { RoomRules } from 'meldkit/store'
+
+export const schema = { likes: eventual(pnCounter()), here: weak(presence<string>()) }
+export const rules = {
+  likes: ({ after, value }) => after > value.likes,
+  here: { read: ({ user, other }) => user === other },
+} satisfies RoomRules<typeof schema, string>
+console.log(rules.here.read({ user: 'ann', own: undefined, other: 'ann', writer: 'ann' }))
+`
 }
 
 /** Runs each program in the project. */
@@ -97,6 +112,7 @@ function checkTypes(projects, programs) {
     module: 'nodenext',
     target: 'es2022',
     noEmit: true,
+    declaration: true,
     types: ['node'],
     typeRoots: [join(root, 'node_modules', '@types')],
   }

@@ -61,7 +61,8 @@ export type RuleValue<S, Name extends keyof S> = Pick<
     (IfAmong<Name, NamesOf<S, 'eventual'>> | IfAmong<Name, NamesOf<S, 'causal'>> | IfAmong<Name, StrongNames<S>>)
 >
 
-interface WithValue<Value> {
+/** An alias, so that the declarations of an application's rules can spell it out. */
+type WithValue<Value> = {
   /** The other fields that this rule can read. A write rule sees them as they were before the change. */
   readonly value: Value
 }
