@@ -13,6 +13,8 @@ export const preload = (...more: readonly Loadable[]): Promise<unknown> =>
       ...Object.values(runtimes).map(({ code }) => code),
       ...more,
     ]),
+    // Strong data leaves this for later if its code was first loaded in a test with a DOM.
+    import('../../src/guarantees/strong/handle').then(({ rowsCode }) => rowsCode.load()),
     import('../../src/types/facets'),
     import('../../src/edit/undo-storage'),
   ])

@@ -18,7 +18,6 @@ import { type WeakMessage, type WeakRequest, weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
 import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
 import {
-  followRoom,
   liveNews,
   publish,
   repeat,
@@ -66,14 +65,12 @@ export function weakPart(
     initial: { weak: emptyWeak(data) },
     codec: weakCodec,
     beforeEvent: countSleep,
-    afterEvent: followRoom,
     request: (context, { operation, request }) => requestWeak(context, changeFilter, operation, request),
     message(context, from, message) {
       if (isIdle(context))
         for (const peer of new Set([from, ...peersOf(context, 'eventual').keys()])) meetSynced(context, peer)
-      // A datagram, or a message that a newer connection has overtaken, may be from an earlier session.
-      const isLate = message.isDatagram || message.number <= (peerOf(context, from)?.heard ?? 0)
-      if (!isLate && hasLanes(context, from)) meet(context, from, message.session)
+      // A late datagram may be from an earlier session.
+      if (!message.isDatagram && hasLanes(context, from)) meet(context, from, message.session)
       receiveWeak(context, changeFilter, from, message)
       wake(context)
     },
