@@ -18,6 +18,7 @@ import { type WeakMessage, type WeakRequest, weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
 import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
 import {
+  followRoom,
   liveNews,
   publish,
   repeat,
@@ -65,6 +66,7 @@ export function weakPart(
     initial: { weak: emptyWeak(data) },
     codec: weakCodec,
     beforeEvent: countSleep,
+    afterEvent: followRoom,
     request: (context, { operation, request }) => requestWeak(context, changeFilter, operation, request),
     message(context, from, message) {
       if (isIdle(context))
@@ -176,8 +178,9 @@ function meet(context: WeakContext, name: string, session: SyncSession): void {
     ? { ...known, own }
     : { life: session, synced: known?.synced, own, heard: 0, spared: new Set(), muted: new Set() }
   updatePeer(context, name, peer, { isDownstream: isDownstream(context, name) })
-  // A restarted peer does not renew or remove the values of its previous instance.
-  if (!isSame) loseWriter(context, name)
+  // A restarted peer does not renew or remove the values of its previous instance. With lanes, a restart also
+  // reconnects. Another session then proves nothing, since a message of the previous connection may arrive late.
+  if (known === undefined || (!isSame && !hasLanes(context, name))) loseWriter(context, name)
   foundBy(context, name)
   const { number } = context.weak
   write(context, name, peer, { resets: resetReader(context, name), news: liveNews(context, nowMs(context)) })

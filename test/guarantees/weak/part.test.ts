@@ -118,8 +118,8 @@ test('a value stays if a message of an earlier session arrives after it', () => 
   const { part, contacts, context, runUntil, known } = node()
   contacts.set('b', { event: { level: 6 } })
   const message = { to: 'weak', by: 1, spare: [], need: [] } as const
-  part.message!(context, 'b', { ...message, session: 2, number: 5, news: [{ datum: 'here', slots: [slot()] }] })
-  part.message!(context, 'b', { ...message, session: 1, number: 4, news: [] })
+  part.message!(context, 'b', { ...message, session: 1, number: 5, news: [{ datum: 'here', slots: [slot()] }] })
+  part.message!(context, 'b', { ...message, session: 9, number: 4, news: [] })
   runUntil(10_000)
   expect(known()?.content).toBe(1)
 })
