@@ -19,6 +19,7 @@ const checks = { ...usual, 'react-native': checkReactNative }
 const names = process.argv.length > 2 ? process.argv.slice(2) : shareOf('hosts', Object.keys(usual))
 for (const name of names)
   assert.ok(name in checks, `There is no check "${name}". Use ${Object.keys(checks).join(', ')}.`)
+if (names.length === 0) process.exit(0)
 
 const packages = [
   'jest@30.5.2',

@@ -25,6 +25,7 @@ const packageOf = {
 const names = process.argv.length > 2 ? process.argv.slice(2) : shareOf('runtimes', Object.keys(packageOf))
 for (const name of names)
   assert.ok(Object.hasOwn(packageOf, name), `Expected one of ${Object.keys(packageOf).join(', ')}, got ${name}.`)
+if (names.length === 0) process.exit(0)
 const packages = names.map(name => packageOf[name])
 const modules = installApart('runtimes', packages)
 assert.ok(modules, `Cannot install ${packages.join(', ')}. Is the package registry reachable?`)
