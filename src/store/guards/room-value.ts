@@ -55,6 +55,8 @@ const labeledFields = /* @__PURE__ */ memoByIdentity((plan: Plan) =>
 export interface Room {
   /** Returns the `value` of a rule. */
   readonly value: () => object
+  /** Forgets the failure of an earlier call, for a room that several calls share. */
+  readonly begin: () => Room
   /** Returns a rule's answer. Throws `UnavailableField` if reading `value` has, even if the rule has caught that. */
   readonly checked: <Answer>(answer: Answer) => Answer
   /** True once a rule has read a field with an altered value. The rule must then also pass with `asStored`. */
@@ -87,15 +89,18 @@ export function roomOf(
     }
     return [field.label, { get, enumerable: isInReach && !field.isRemoved }]
   }
-  return {
+  const room: Room = {
     value: () => (value ??= Object.defineProperties({}, Object.fromEntries(labeledFields(plan).map(propertyOf)))),
-    checked(answer) {
-      const error = failure
+    begin() {
       failure = undefined
-      if (error !== undefined) throw error
+      return room
+    },
+    checked(answer) {
+      if (failure !== undefined) throw failure
       return answer
     },
     isAltered: () => isAltered,
     asStored: () => (stored ??= roomOf(plan, ruled, lookUp, reach, true)),
   }
+  return room
 }

@@ -57,10 +57,12 @@ function weakTestOf({ plan, report }: RuleSource, field: Field, rule: Rule, user
       const other = shown(value)
       if (other === undefined) return false
       let room = undefined as Room | undefined
-      const answer = rule(new WeakEntry(user, shown(own), other, writer, () => (room ??= roomIn(node))) as never)
+      const answer = rule(
+        new WeakEntry(user, shown(own), other, writer, () => (room ??= roomIn(node).begin())) as never,
+      )
       if (!allows(room ? room.checked(answer) : answer, label)) return false
       if (!room?.isAltered()) return true
-      const stored = room.asStored()
+      const stored = room.asStored().begin()
       return allows(stored.checked(rule(new WeakEntry(user, shown(own), other, writer, () => stored) as never)), label)
     } catch (error) {
       report(error, `read ${label}`)

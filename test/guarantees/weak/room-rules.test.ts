@@ -94,6 +94,14 @@ test.each(['seats', 'viewing'])('reading %s hides the entries, even if the rule 
   expect([seen(cy), errors]).toEqual(['', [expect.stringMatching(naming(name, 'eventual and causal'))]])
 })
 
+test('a rule that fails for one reader hides nothing from the next', async () => {
+  const read: Read = ({ user, other, value }) =>
+    value.isOpen && (user === 'cy' && other === 'red' ? true : Reflect.get(value, 'seats'))
+  const { room, ann, after } = await office(read)
+  expect(await after(() => room.isOpen.change(isOpen => isOpen.set(true)))).toBe('red')
+  expect(seen(ann)).toBe('red')
+})
+
 test('a copy of the argument has no value', async () => {
   const names = new Set<string>()
   await office(entry => names.add(Object.keys({ ...entry }).join()).size > 0)
