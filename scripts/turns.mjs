@@ -35,9 +35,9 @@ export const offsetOf = name => [...name].reduce((sum, character) => sum + chara
  * @param {Iterable<Item>} items
  * @returns {Item[]}
  */
-export function shareOf(what, items, current = turn) {
-  const share = [...items].filter((_, at) => hasTurn(offsetOf(what) + at, current))
-  if (turn !== undefined) console.log(`Turn ${current} of ${turns}, ${what}: ${share.join(', ') || 'none'}`)
+export function shareOf(what, items) {
+  const share = [...items].filter((_, at) => hasTurn(offsetOf(what) + at))
+  if (turn !== undefined) console.log(`Turn ${turn} of ${turns}, ${what}: ${share.join(', ') || 'none'}`)
   return share
 }
 

@@ -8,13 +8,13 @@
 import { forReaders } from '../../codec/read-only'
 import { memoByIdentity } from '../../core/base/memo'
 import { isObject } from '../../core/base/objects'
-import { sameItems } from '../../core/collections/arrays'
 import { type AnyChamp, champNode, champSet, dataLength } from '../../core/collections/champ'
 import type { StoredChange } from '../../protocol/base/change-filter'
 import type { AnyCrdt } from '../../types/contract'
 import { type DotEntry, type DotFun, emptyDotFun } from '../../types/dot-fun'
 import type { ProductState } from '../../types/product'
 import { storedForms, type ValueRule, valueRule } from '../../types/schema'
+import { mapItems } from '../../types/sequences/arrays'
 import type { SequenceState } from '../../types/sequences/state'
 import { cellOf, isSequence, itemTypeOf, partsOf } from '../../types/settle/structure'
 import { valueAsStored } from './altered-values'
@@ -39,7 +39,7 @@ const statesOf = /* @__PURE__ */ memoByIdentity((type: Validated): ((state: obje
   // A custom container may have children with validators, but a state that cannot be walked.
   if (type.schema === undefined || type.bottom !== emptyDotFun()) return state => state
   const rule = valueRule(type.schema)
-  return memoByIdentity(writes => mapped(writes as DotFun<unknown>, write => writeAsStored(rule, write)))
+  return memoByIdentity(writes => mapItems(writes as DotFun<unknown>, write => writeAsStored(rule, write)))
 })
 
 function writeAsStored(rule: ValueRule<unknown>, write: DotEntry<unknown>): DotEntry<unknown> {
@@ -53,24 +53,18 @@ function writeAsStored(rule: ValueRule<unknown>, write: DotEntry<unknown>): DotE
   return final
 }
 
-/** Like `map`, but returns the same array if no item changes. */
-function mapped<Item>(items: readonly Item[], change: (item: Item, at: number) => Item): readonly Item[] {
-  const next = items.map(change)
-  return sameItems(next, items) ? items : next
-}
-
 /** The fields of other schema versions follow the declared parts, and stay as they are. */
 function withParts(
   parts: readonly AnyCrdt[],
   state: unknown,
   change: (type: AnyCrdt, part: unknown, at: number) => unknown,
 ): ProductState {
-  return mapped(state as ProductState, (part, at) => (parts[at] ? change(parts[at], part, at) : part))
+  return mapItems(state as ProductState, (part, at) => (parts[at] ? change(parts[at], part, at) : part))
 }
 
 function mapAsStored(map: AnyCrdt, cell: AnyCrdt, node: AnyChamp): AnyChamp {
   const data = dataLength(node)
-  const slots = mapped(node.slots, (slot, at) => {
+  const slots = mapItems(node.slots, (slot, at) => {
     if (at >= data) return asStored(map, slot)
     return at % 2 === 0 ? slot : asStored(cell, slot)
   })
@@ -79,9 +73,9 @@ function mapAsStored(map: AnyCrdt, cell: AnyCrdt, node: AnyChamp): AnyChamp {
 
 function listMapper(change: (item: unknown) => unknown): (root: ListNode) => ListNode {
   const mapNode: (node: ListNode) => ListNode = memoByIdentity((node: ListNode) => {
-    const children = mapped(node.kids, mapNode)
-    const spans = mapped(node.spans, span => {
-      const content = span.isLive && span.content ? mapped(span.content, change) : span.content
+    const children = mapItems(node.kids, mapNode)
+    const spans = mapItems(node.spans, span => {
+      const content = span.isLive && span.content ? mapItems(span.content, change) : span.content
       return content === span.content ? span : { ...span, content }
     })
     return children === node.kids && spans === node.spans ? node : { ...node, kids: children, spans }

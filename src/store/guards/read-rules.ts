@@ -121,13 +121,14 @@ function filtersOf(
   user: unknown,
 ): ReadRule['filters'] {
   const caller = `The rule readRows of ${map.label}`
+  const type = shownTypeOf(plan, map)
   function checked(given: unknown): Filter {
     refusePromise(given, `${caller} returned a promise. Rules must be synchronous.`)
     const order = isPlainObject(given) && ['sortBy', 'descending', 'limit'].find(name => name in (given as object))
     invariant(!order, 'argument', () => `${caller} cannot have ${order}. Return only keys, prefix and where.`)
     const filter = filterOf(map.name, given, caller)
     // The condition stays, and matches no row.
-    const stray = filter.where.find(({ path }) => !isDeclared(shownTypeOf(plan, map), path))?.path.join('.')
+    const stray = filter.where.find(({ path }) => !isDeclared(type, path))?.path.join('.')
     if (stray) report(new InvariantError('argument', `${caller} tests ${show(stray)}, which its rows do not have.`))
     return filter
   }

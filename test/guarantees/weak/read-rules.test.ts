@@ -313,7 +313,8 @@ test.each(Array.from({ length: 2 * seedCount }, (_, at) => at + 1))(
     }
     expect(world.received.bob).not.toContain('SECRET')
     // A store without a storage reports the points that it had not sent when it closed.
-    expect(world.errors.filter(error => !/was closed before .* in "score"/.test(String(error)))).toEqual([])
+    const isUnsent = (error: unknown) => readsRoom && /was closed before .* in "score"/.test(String(error))
+    expect(world.errors.filter(error => !isUnsent(error))).toEqual([])
   }),
 )
 
