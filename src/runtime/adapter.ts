@@ -112,6 +112,12 @@ export interface TransportHost {
   readonly subscribeNetwork?: (listener: (event: NetworkEvent) => void) => () => void
 }
 
+/** The host of a transport between tabs. @internal */
+export interface TabHost extends TransportHost {
+  /** Registers a function that announces this store again, for a tab that has missed it. It ends with the transport. */
+  readonly onAnnounce?: (announce: () => void) => void
+}
+
 /**
  * A source of connections to peers, for the `peers` option. It reconnects until it is stopped.
  *
@@ -207,6 +213,38 @@ export interface Storage {
   readonly delete?: () => Promise<void>
   /** Returns how long an operation would wait for the writes of other rooms. @internal */
   readonly queueMs?: () => number | undefined
+}
+
+/** A session that can delete its database. It keeps the lock until `close`. @internal */
+export interface ErasableSession extends StorageSession {
+  /** Rejects once the session is closed. */
+  readonly erase: () => Promise<void>
+}
+
+/** A database of a browser, whose lock a suspended tab may keep for days. @internal */
+export interface Lockable {
+  readonly label: string
+  /** @throws StorageError `locked` if the lock is held. */
+  readonly open: () => Promise<ErasableSession>
+  /** Opens the database without its lock. Resolves to undefined if it does not exist. */
+  readonly openUnlocked: () => Promise<StorageSession | undefined>
+}
+
+/** The extra databases of a storage, in which tabs save while its holder is suspended. @internal */
+export interface Spares {
+  /** The `open` of that storage. */
+  readonly belongTo: Storage['open']
+  readonly main: Lockable
+  readonly list: () => Promise<readonly Lockable[]>
+  /** Returns a spare with a new random id. Opening it creates it. */
+  readonly add: (id: string) => Lockable
+  /** The labels of the spares that could not be merged. Each is reported once. */
+  readonly unusable: Set<string>
+}
+
+/** A storage that may have spares. @internal */
+export interface StorageWithSpares extends Storage {
+  readonly spares?: Spares | undefined
 }
 
 /** A pending request for a storage that another tab or process holds. */

@@ -175,6 +175,12 @@ export class Shell {
     return this.parts().flatMap(part => part.resume?.(this.state) ?? [])
   }
 
+  /** Runs the effects of another node's step that concern the application. */
+  report(effects: readonly NodeEffect[]): void {
+    this.#waiting.push(...effects.filter(({ kind }) => kind === 'rejected' || kind === 'warning' || kind === 'error'))
+    this.#schedule()
+  }
+
   /** Reports that all writes up to the sequence number `token` are durable. */
   saved(token: number): void {
     this.#dispatch({ kind: 'persisted', token }, savedKey)

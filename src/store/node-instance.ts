@@ -13,10 +13,12 @@ import {
 } from '../clocks/causal-context'
 import { explained, invariant, show } from '../core/base/error'
 import { classes } from '../protocol/base/data-class'
+import type { NodeRequest } from '../protocol/kernel/node-event'
 import { byClass, savedOf, shownOf } from '../protocol/kernel/outbox-context'
 import type { Slicer } from '../protocol/kernel/slicer'
 import type { OwnPart } from '../protocol/node'
 import { awaitsServer, heldElsewhere } from '../protocol/outbox/client/queries'
+import type { NodeState } from '../protocol/state/node-state'
 import { namesHeld } from '../protocol/sync/core/leaf-fields'
 import { connectionCodec, lastShort } from '../protocol/wire/connection-codec'
 import type { Codecs } from '../protocol/wire/wire'
@@ -114,7 +116,11 @@ function reasonOf(storage: StorageStatus): string {
     : `the storage ${storage.label} did not answer in time`
 }
 
-/** Starts a node with the records of a storage, or with none. Its connections begin with `peers.start`. */
+/**
+ * Starts a node with the records of a storage, or with none. Its connections begin with `peers.start`.
+ *
+ * @param previous the state that it merges, by default that of the instance which it replaces.
+ */
 export function startInstance(
   host: StoreHost,
   name: string,
@@ -122,12 +128,12 @@ export function startInstance(
   supervisor: DiskHost & OwnRoom,
   replaced?: NodeInstance,
   slicer?: Slicer,
+  previous: NodeState | undefined = replaced?.shell.state,
 ): NodeInstance {
   const { options, plan } = host
   const shell = new Shell(host)
   const peers = new Peers(host, shell)
   const disk = new Disk(session, shell, supervisor)
-  const previous = replaced?.shell.state
   const earlier = replaced?.peers.access
   if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0)
     peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan), shell)
@@ -140,6 +146,20 @@ export function startInstance(
   const lastSaved =
     options.storage && !session ? byClass(of => (replaced ? onDisk(replaced, of) : emptyContext())) : undefined
   return { name, shell, peers, disk, lastSaved }
+}
+
+/** Stops an instance, and returns the requests that pass its in-memory state to the next one. */
+export function retire({ name, shell, peers }: NodeInstance, nextName: string, nowMs: number): readonly NodeRequest[] {
+  const withdrawn = shell.resumeRequests()
+  // Removes the old name's presence, or the user would appear twice. The next instance sends both updates in one
+  // message.
+  if (name !== nextName) {
+    peers.mute()
+    shell.quit()
+  }
+  const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
+  shell.stop()
+  return [...known, ...withdrawn]
 }
 
 /**
@@ -204,3 +224,7 @@ export async function saved({ shell, disk }: NodeInstance): Promise<void> {
   // Queued messages may reach the node during a write, so it is flushed after each one.
   for (shell.write(); !disk.isIdle(); shell.write()) await disk.writing
 }
+
+/** Returns true if an instance has a database, and its writes still go there. */
+export const isSaving = ({ disk }: NodeInstance): boolean =>
+  disk.found !== undefined && disk.failure === undefined && !disk.isReleased

@@ -141,6 +141,7 @@ export class OpenStore implements StoreContext, ReportSource {
   settled(): void {
     try {
       this.engines?.look()
+      this.supervisor.spares?.look()
       this.firstSync()
       this.#report?.settle()
     } catch (error) {

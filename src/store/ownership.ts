@@ -32,11 +32,10 @@ import {
 import type { StorageSession } from '../runtime/adapter'
 import type { Grant } from '../runtime/connections/handshake'
 import type { StoreContext } from '../runtime/context'
-import { recordsOf } from '../runtime/persistence/disk'
 import { storedName } from '../runtime/persistence/identity'
 import { logWarning } from '../runtime/platform'
 import type { UserMismatch } from '../runtime/status'
-import { nodeMaker } from './make-node'
+import { loadState } from './stored-state'
 
 /** The user of a room client. The server may know that user under another id, which the store then learns. */
 export interface ClientUser {
@@ -51,6 +50,8 @@ export interface ClientUser {
 export interface Claim {
   /** It appears empty if it has only another user's copy of the server's data. */
   readonly session: StorageSession
+  /** The owner of the store once it has the storage's data. */
+  readonly owner: Owner
   /** Records the owner. Call it once the node has started under this name, before any other write. */
   readonly commit: (name: string) => void
 }
@@ -124,11 +125,15 @@ export class Ownership implements OwnerGuard {
     })
   }
 
-  /** Decides whether the store may use a storage. It writes nothing. Throws `OtherUserError`. */
-  claim(found: StorageSession): Claim {
+  /**
+   * Decides whether the store may use a storage. It writes nothing. Throws `OtherUserError`.
+   *
+   * @param from the owner after the earlier claims of the same start.
+   */
+  claim(found: StorageSession, from: Owner = this.owner): Claim {
     const { user, replica, storage } = this.#store.options
     const stored = storedOwner(found)
-    let { owner } = this
+    let owner = from
     let session = found
     if (owner.source !== 'guest' && isOtherUser(stored, owner)) {
       const state = this.#stateIn(found)
@@ -150,9 +155,9 @@ export class Ownership implements OwnerGuard {
       session = without(session, 'live/')
     return {
       session,
+      owner,
       commit: name => {
-        this.owner = owner
-        this.#admitted = undefined
+        this.adopt(owner)
         const deletions = session === found ? [] : deletionsOf(found).filter(({ key }) => !session.records.has(key))
         const changes = new Map(deletions.map(change => [change.key, change]))
         const record = ownerRecord(owner)
@@ -161,6 +166,12 @@ export class Ownership implements OwnerGuard {
         if (changes.size > 0) found.write([...changes.values()]).catch(() => {})
       },
     }
+  }
+
+  /** Sets the owner for a new node, which has not met its server yet. */
+  adopt(owner: Owner): void {
+    this.owner = owner
+    this.#admitted = undefined
   }
 
   /** Makes another user the owner. The connections start over, so that each is checked again. */
@@ -227,13 +238,8 @@ export class Ownership implements OwnerGuard {
     return source === 'option' && !isCopy(state)
   }
 
-  /** Returns the state that a node would load from a storage. The step is pure, and its effects are dropped. */
   #stateIn(session: StorageSession): NodeState {
-    const { plan, options, clock } = this.#store
-    const node = nodeMaker(plan, options, false, undefined).node({ id: storedName(session) ?? 'unnamed' })
-    const moment = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs(), random: 0 }
-    const members = options.members ?? []
-    return node.step(node.initial, { kind: 'start', members, epoch: 0, ...recordsOf(session), ...moment }).state
+    return loadState(this.#store, storedName(session) ?? 'unnamed', session).state
   }
 
   #set(owner: Owner): void {

@@ -2,9 +2,10 @@
 
 import { invariant, show } from '../core/base/error'
 import { deletionsOf, ownerRecord, storedOwner } from '../runtime/access/owner'
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../runtime/adapter'
+import { type Storage, StorageError } from '../runtime/adapter'
 import { contextBehind } from '../runtime/context'
 import { checkUser } from '../runtime/options'
+import { withAllSessions } from '../runtime/persistence/spares'
 import type { StoreStatus } from '../runtime/status'
 import type { OpenStore } from './open-store'
 
@@ -40,7 +41,9 @@ export async function handOverWork(
   checkUser(user)
   const store = contextBehind(from) as OpenStore | undefined
   if (store === undefined)
-    return rewrite('handOverWork', from as Storage, () => [ownerRecord({ source: 'option', id: user })])
+    return withAllSessions(checked('handOverWork', from as Storage), async (main, spares) => {
+      for (const session of [...spares, main]) await session.write([ownerRecord({ source: 'option', id: user })])
+    })
   store.assertOpen()
   invariant(store.ownership !== undefined, 'argument', () => 'handOverWork: a server has no user. Pass a client.')
   store.ownership.handOver(user)
@@ -73,28 +76,20 @@ export async function handOverWork(
  *
  * @see docs/users.md#hand-work-over-or-discard-it
  */
-export function discardWork(storage: Storage): Promise<void> {
-  return rewrite('discardWork', storage, session => {
-    invariant(session.records.size === 0 || storedOwner(session).id !== undefined, 'argument', () => {
+export async function discardWork(storage: Storage): Promise<void> {
+  return withAllSessions(checked('discardWork', storage), async (main, spares) => {
+    const used = [main, ...spares].filter(({ records }) => records.size > 0)
+    invariant(used.length === 0 || used.some(session => storedOwner(session).id !== undefined), 'argument', () => {
       return `discardWork: the storage ${storage.label} has no user, and may be a server's. Nothing was deleted.`
     })
-    return deletionsOf(session)
+    for (const spare of spares) await spare.erase()
+    await main.write(deletionsOf(main))
   })
 }
 
-async function rewrite(
-  call: string,
-  storage: Storage,
-  changesOf: (session: StorageSession) => readonly RecordChange[],
-): Promise<void> {
+function checked(call: string, storage: Storage): Storage {
   invariant(typeof storage?.open === 'function', 'argument', () => {
     return `${call}: expected a storage, such as indexedDbStorage(name), got ${show(storage)}.`
   })
-  // Without a callback, a storage does not wait for its lock.
-  const session = (await storage.open()) as StorageSession
-  try {
-    await session.write(changesOf(session))
-  } finally {
-    await session.close()
-  }
+  return storage
 }

@@ -3,7 +3,8 @@
  * recovers.
  *
  * While another store holds the storage, this one works in memory under a temporary name, because two nodes must never
- * share one. Each new instance merges the previous instance's state with the stored data.
+ * share one. It saves to a spare if that store does not save for it. Each new instance merges the previous instance's
+ * state with the stored data.
  */
 
 import { type CausalContext, emptyContext } from '../clocks/causal-context'
@@ -17,9 +18,8 @@ import { heldElsewhere } from '../protocol/outbox/client/queries'
 import type { WithTabs } from '../protocol/state/tab-state'
 import { StorageError, type StorageSession, type WaitingForLock } from '../runtime/adapter'
 import type { NodeInstance } from '../runtime/context'
-import type { StoreHost } from '../runtime/host'
 import { withCode } from '../runtime/lazy'
-import { isVote, trialKey } from '../runtime/persistence/disk'
+import { isVote, tryWriting } from '../runtime/persistence/disk'
 import {
   checkMembership,
   earlyRoom,
@@ -38,10 +38,10 @@ import { afterTurn, type PageEvent, quietly, soon } from '../runtime/platform'
 import type { StorageStatus } from '../runtime/status'
 import { faultReason } from '../runtime/waiters'
 import { features } from './features'
-import { saved, startInstance, unsavedError } from './node-instance'
-import type { Ownership } from './ownership'
-
-type Host = StoreHost & { readonly ownership: Ownership | undefined }
+import { isSaving, retire, saved, startInstance, unsavedError } from './node-instance'
+import { closeAll, closeQuietly, type Found } from './spare-finder'
+import { type SpareKeeper, spareKeeper } from './spare-keeper'
+import { mergeDatabases, type SupervisedHost } from './stored-state'
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000
@@ -74,8 +74,8 @@ export class Supervisor implements OwnRoom {
   #failure: string | undefined
   /** The session of a trial write that is running or has failed. */
   #trial: StorageSession | undefined
-  #cancelRetry = nothing
-  #cancelConnect = nothing
+  #cancelRetry: () => void = nothing
+  #cancelConnect: () => void = nothing
   #isEnding = false
   #isOver = false
   /** True if the storage has data of release 0.1. Such data can belong only to a room that was never deleted. */
@@ -83,10 +83,18 @@ export class Supervisor implements OwnRoom {
   /** The reason why the storage could not be used after it became free, or could not be reopened. */
   #refused: string | undefined
   readonly #unsubscribe: () => void
-  readonly #host: Host
+  readonly #host: SupervisedHost
+  /** Undefined if the storage has no spares, or this store may not use them. */
+  readonly spares: SpareKeeper | undefined
 
-  constructor(host: Host) {
+  constructor(host: SupervisedHost) {
     this.#host = host
+    this.spares = spareKeeper(host, this, {
+      enqueue: run => this.#enqueue(async () => (this.#isResting() ? undefined : run())),
+      isWaiting: () => this.#waiting !== undefined,
+      replace: found => this.#replace(undefined, found),
+      regain: () => this.#regain(true),
+    })
     this.#own = host.options.replica
     this.#unsubscribe = host.page.subscribe(event => this.#followPage(event))
   }
@@ -101,7 +109,8 @@ export class Supervisor implements OwnRoom {
     const begun = this.#changing.then(async () => {
       // Only the first instance loads in slices. Nothing can use or close the store meanwhile.
       const slicer = features.slices.isLoaded() ? features.slices.get().slicerOf(this.#host.clock) : undefined
-      await this.#startOrClose(await this.#take(), slicer)
+      const session = await this.#take()
+      await this.#startOrClose(session, this.spares && (await this.spares.find(session)), slicer)
       await this.instance.peers.start()
     })
     this.#changing = begun.catch(nothing)
@@ -123,6 +132,7 @@ export class Supervisor implements OwnRoom {
     this.#waiting?.cancel()
     // A storage that is opened again may never answer.
     await this.#atMost(this.#changing)
+    const lacksCalls = this.spares?.stop()
     if (this.instance === undefined) return
     const { peers, shell } = this.instance
     shell.quit()
@@ -141,15 +151,16 @@ export class Supervisor implements OwnRoom {
     }, onError)()
     await peers.stop('closed').catch(onError)
     await this.#atMost(saved(this.instance))
-    if (this.storage().kind === 'failing' || this.#waiting !== undefined) {
-      await this.#atMost(this.#lastTry().catch(nothing))
+    const unsavedNow = () => unsavedError(plan, this.instance, this.storage(), elsewhere, isOverdue)
+    if (this.#waiting === undefined ? this.storage().kind === 'failing' : !isSaving(this.instance)) {
+      await this.#atMost(this.#lastTry(() => lacksCalls || unsavedNow() !== undefined).catch(nothing))
       await this.#atMost(saved(this.instance))
     }
+    if (this.spares) await this.#atMost(this.spares.release())
     this.#isOver = true
-    const last = this.instance
-    last.shell.stop()
+    this.instance.shell.stop()
     quietly(() => {
-      const unsaved = unsavedError(plan, last, this.storage(), elsewhere, isOverdue)
+      const unsaved = unsavedNow()
       if (unsaved !== undefined) onError(unsaved)
     }, onError)()
     await this.#atMost(this.#unlock())
@@ -157,8 +168,7 @@ export class Supervisor implements OwnRoom {
 
   /** Restarts the transports, after the offline switch has replaced them. */
   reconnect(): Promise<void> {
-    this.#enqueue(() => this.#connect(this.instance, retryMsMin))
-    return this.#changing
+    return this.#enqueue(() => this.#connect(this.instance, retryMsMin))
   }
 
   storage(): StorageStatus {
@@ -167,7 +177,8 @@ export class Supervisor implements OwnRoom {
     const { label } = storage
     if (this.#waiting !== undefined) return { kind: 'waiting', label }
     const reason = this.#refused ?? this.instance?.disk.failure ?? this.#failure
-    return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
+    if (reason !== undefined) return { kind: 'failing', label, reason }
+    return { kind: this.spares?.isInUse() ? 'waiting' : 'open', label }
   }
 
   /** Called when a write has failed. The instance continues in memory until the storage works again. */
@@ -199,8 +210,9 @@ export class Supervisor implements OwnRoom {
     return this.#host.options.peers?.some(({ role }) => role === 'client')
   }
 
-  #enqueue(run: () => Promise<void>): void {
+  #enqueue(run: () => Promise<void>): Promise<void> {
     this.#changing = this.#changing.then(run).catch(error => this.#host.fault(error))
+    return this.#changing
   }
 
   /**
@@ -219,7 +231,7 @@ export class Supervisor implements OwnRoom {
       void peers?.pause()
       // The final write is only assumed to succeed, so it must not be acknowledged to peers.
       peers?.mute()
-      this.#enqueue(() => this.#release())
+      void this.#enqueue(() => this.#release())
     }
     if (isLeaving || (event === 'freeze' && this.#isAway)) {
       // This may be the last code to run. Unwritten data would be lost, and the frozen page would keep the lock.
@@ -230,8 +242,8 @@ export class Supervisor implements OwnRoom {
     } else if (event === 'show' && this.#isAway) {
       this.#isAway = false
       for (const request of this.#withdrawn ?? []) shell?.request(request)
-      this.#enqueue(() => this.#resume())
-    }
+      void this.#enqueue(() => this.#resume())
+    } else if (event === 'visible') void this.spares?.catchUp()
   }
 
   /** Closes whatever could not be closed synchronously when the page was left. */
@@ -241,6 +253,7 @@ export class Supervisor implements OwnRoom {
     this.#stopWaiting()
     await instance.peers.pause()
     await saved(instance)
+    await this.spares?.release()
     if (this.#isAway) await this.#unlock()
   }
 
@@ -265,8 +278,8 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Limits the wait for a disk that does not respond. */
-  #atMost(work: Promise<void> | undefined): Promise<void> {
-    let cancel = nothing
+  #atMost(work: Promise<unknown> | undefined): Promise<unknown> {
+    let cancel: () => void = nothing
     const late = new Promise<void>(resolve => {
       cancel = this.#host.clock.after(diskMsMax, resolve, true)
     })
@@ -281,8 +294,8 @@ export class Supervisor implements OwnRoom {
   /** Returns the name of the next instance, which is temporary while another store holds the storage. */
   #nameOf(session: StorageSession | undefined): string {
     const { plan, options, random } = this.#host
-    const { replica, members = [] } = options
-    if (this.#waiting !== undefined) return this.#own === undefined ? newName(random) : nameBeside(this.#own, random)
+    const { replica, members = [], storage } = options
+    if (storage && !session) return this.#own === undefined ? newName(random) : nameBeside(this.#own, random)
     const stored = session && (storedName(session) ?? this.#own ?? memberName(session, members))
     this.#own = replica ?? stored ?? this.#own ?? newName(random)
     checkMembership(plan, options, this.#own)
@@ -290,60 +303,54 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Starts an instance, which replaces the current one. */
-  #start(found: StorageSession | undefined, slicer?: Slicer): void {
+  #start(held: StorageSession | undefined, found: Found | undefined, slicer?: Slicer): void {
     const { instance } = this
     const host = this.#host
-    const stored = found && storedRoom(found, this.room, host.options)
-    const claim = found && host.ownership?.claim(found)
-    const session = claim?.session ?? found
-    const name = this.#nameOf(session)
-    const next = startInstance(host, name, session, this, instance, slicer)
+    const from = { state: instance?.shell.state, room: this.room }
+    const merged = found && mergeDatabases(host, this.#nameOf(undefined), found, from)
+    const target = held ?? found?.own?.session
+    const stored = target && storedRoom(target, merged?.room ?? this.room, host.options)
+    const claim = target && host.ownership?.claim(target, merged?.owner)
+    const session = claim?.session ?? target
+    const name = this.#nameOf(held && session)
+    const next = startInstance(host, name, session, this, instance, slicer, merged?.state)
     // This comes after the start, so that a storage with an incompatible schema stays untouched.
-    claim?.commit(name)
+    if (claim) claim.commit(name)
+    else if (merged) host.ownership?.adopt(merged.owner)
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined
     if (session !== undefined) this.#failure = undefined
-    this.room ??= stored
-    this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
+    this.room ??= merged?.room ?? stored
+    const main = held ? session : found?.main
+    this.#isEarly ||= Boolean(main && this.#dials() && isEarly(main))
     const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
-    if (room !== undefined && (stored === undefined || session !== found)) {
+    if (room !== undefined && (stored === undefined || session !== target)) {
       // Bypasses the write queue, so that a new room's first changes do not wait for this write, which the room's
       // `save` option delays.
       if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)
       else next.disk.keep(roomRecord(room))
     }
-    if (instance === undefined) this.instance = next
-    else this.#handOver(instance, next)
-  }
-
-  /** Stops an instance, and passes its in-memory state to the next one. */
-  #handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
-    const withdrawn = shell.resumeRequests()
-    // Removes the old name's presence, or the user would appear twice. The next instance sends both updates in one
-    // message.
-    if (name !== next.name) {
-      peers.mute()
-      shell.quit()
-    }
-    const nowMs = this.#host.clock.monotonicMs()
-    const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
-    shell.stop()
+    const copied = [...(merged?.requests ?? [])].flatMap(([source, requests]) => (source === target ? [] : requests))
+    const kept = instance ? retire(instance, name, host.clock.monotonicMs()) : []
     this.instance = next
-    for (const [i, request] of [...known, ...withdrawn].entries()) next.shell.insist(`handover ${i}`, request)
-    this.#host.questions?.ended('The store restarted. Retry with the same operation id.')
+    for (const [i, request] of [...copied, ...kept].entries()) next.shell.insist(`handover ${i}`, request)
+    if (merged) next.shell.report(merged.effects)
+    this.spares?.started(found, merged)
+    host.questions?.ended('The store restarted. Retry with the same operation id.')
   }
 
   /** Releases the storage if the instance cannot start. */
-  async #startOrClose(session: StorageSession | undefined, slicer?: Slicer): Promise<void> {
+  async #startOrClose(session: StorageSession | undefined, found?: Found, slicer?: Slicer): Promise<void> {
     try {
       await withCode(() => {
         // The store may have been closed while code was loaded for these records.
         invariant(!this.#isOver, 'closed', () => 'The store was closed before it could use its storage.')
-        this.#start(session, slicer)
+        this.#start(session, found, slicer)
       })
     } catch (error) {
       if (!(error instanceof InvariantError || error instanceof StorageError))
         this.#host.waiters.limit(faultReason(error))
+      await closeAll(found?.spares.concat(found.own ?? []) ?? [])
       await closeQuietly(session)
       throw error
     }
@@ -354,13 +361,15 @@ export class Supervisor implements OwnRoom {
     await this.#atMost(disk.writing)
   }
 
-  async #replace(session: StorageSession | undefined): Promise<void> {
+  async #replace(session: StorageSession | undefined, given?: Found): Promise<void> {
     const before = this.instance
+    const found = given ?? (this.spares && (await this.spares.find(session)))
     this.#replacedMs = this.#host.clock.monotonicMs()
     this.#retryMs = this.#firstRetryMs
     // Each new instance reconnects, so this backoff grows faster than that of trial writes.
-    if (session && this.#failure !== undefined) this.#firstRetryMs = Math.min(this.#retryMs * 16, retryMsMax)
-    await this.#startOrClose(session)
+    if ((session ?? found?.own) && this.#failure !== undefined)
+      this.#firstRetryMs = Math.min(this.#retryMs * 16, retryMsMax)
+    await this.#startOrClose(session, found)
     await before.peers.stop('restarting')
     await this.#connect(this.instance, retryMsMin)
   }
@@ -382,6 +391,7 @@ export class Supervisor implements OwnRoom {
 
   /** Opens the storage, or queues for its lock and returns undefined. */
   async #take(): Promise<StorageSession | undefined> {
+    this.#stopWaiting()
     const opened = await this.#host.options.storage?.open(session => this.#enqueue(() => this.#freed(session)))
     if (opened === undefined || 'records' in opened) return opened
     this.#waiting = opened
@@ -390,7 +400,7 @@ export class Supervisor implements OwnRoom {
 
   async #freed(session: StorageSession): Promise<void> {
     if (this.#isResting()) return session.close()
-    this.#waiting = undefined
+    this.#stopWaiting()
     // Without a trial write, tabs would pass a full disk around, and reconnect each time.
     if (this.#failure !== undefined) return this.#regain(false, session)
     try {
@@ -433,32 +443,30 @@ export class Supervisor implements OwnRoom {
   /** Makes a trial write. If that throws, the session stays open until `#unlock`. */
   async #tryOut(session: StorageSession): Promise<void> {
     this.#trial = session
-    await session.write([{ key: trialKey, value: new Uint8Array(1) }])
-    await session.write([{ key: trialKey, value: undefined }])
+    await tryWriting(session)
     this.#trial = undefined
   }
 
   /**
-   * Tries the storage once more while closing. It does not wait for the lock, and releases a session that opens too
-   * late.
+   * Tries the storage once more while closing, and then a spare if that is needed. It does not wait for the lock, and
+   * releases a session that opens too late.
    */
-  async #lastTry(): Promise<void> {
+  async #lastTry(needsSpare: () => boolean): Promise<void> {
     await this.#unlock()
-    const session = await this.#host.options.storage?.open()
-    if (session === undefined || !('records' in session)) return
-    if (this.#isOver) {
-      await session.close()
-      return
+    const session = await this.#host.options.storage?.open().catch(nothing)
+    if (session === undefined || !('records' in session)) {
+      const found = this.#waiting && this.spares && needsSpare() ? await this.spares.find(undefined, true) : undefined
+      if (found) await this.#startOrClose(undefined, found)
+    } else if (this.#isOver) await session.close()
+    else {
+      await this.#tryOut(session)
+      this.#waiting = undefined
+      await this.#startOrClose(session)
     }
-    await this.#tryOut(session)
-    this.#waiting = undefined
-    await this.#startOrClose(session)
   }
 }
 
-const nothing = (): void => {}
-
-const closeQuietly = (open: Pick<StorageSession, 'close'> | undefined) => open?.close().catch(nothing)
+const nothing = (): undefined => {}
 
 /** Recovers a member's name from a storage with votes. Other storages can take a new name without losing data. */
 const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>

@@ -1,11 +1,20 @@
 /**
  * A storage in IndexedDB. One tab at a time holds it through a Web Lock, and a waiting tab takes over when the lock is
- * released.
+ * released. Each of its spares (docs/internals/store.md#spares) is a database with a lock of its own.
  *
  * It does not use browser-level, which needs a polyfill for Node's `events` and does not request a sync to disk.
  */
 import { explained } from '../../core/base/error'
-import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
+import {
+  type ErasableSession,
+  type Lockable,
+  type Spares,
+  type Storage,
+  StorageError,
+  type StorageSession,
+  type StorageWithSpares,
+  type WaitingForLock,
+} from '../../runtime/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 import { tabId } from './tab-id'
 
@@ -60,23 +69,66 @@ export interface IndexedDbOptions {
  */
 export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): Storage {
   const label = `indexed-db ${name}`
-  /** The name of the database, and of its lock. */
-  const lock = `meldkit ${name}`
-  const { durability = 'strict', openLevel: make = database => indexedDbLevel(database, durability) } = options
+  const main = databaseOf(`meldkit ${name}`, label, options)
+  const spareWith = (id: string) => databaseOf(`meldkit-spare ${id} ${name}`, `${label} (spare ${id})`, options)
+  const factory = options.openLevel ? undefined : factoryHere()
 
-  async function session(release: () => void): Promise<StorageSession> {
+  async function list() {
+    const all = (await factory?.databases?.()) ?? []
+    return all.flatMap(each => {
+      const [, id, of] = /^meldkit-spare (\S+) (.*)/s.exec(each.name) ?? []
+      return of === name ? spareWith(id as string) : []
+    })
+  }
+
+  const spares: Spares = { belongTo: main.open, main, list, add: spareWith, unusable: new Set() }
+  const storage: StorageWithSpares = {
+    label,
+    open: main.open,
+    delete: () =>
+      main.delete(async () => {
+        for (const spare of await list()) await spare.delete()
+      }),
+    // A spare that cannot be listed would never be found again.
+    ...(factory?.databases && { spares }),
+  }
+  return storage
+}
+
+interface LockedDatabase extends Lockable {
+  readonly open: Lockable['open'] & Storage['open']
+  /** Waits for the lock, awaits `first`, and deletes the database. */
+  readonly delete: (first?: () => Promise<void>) => Promise<void>
+}
+
+/** @param name the name of the database, and of its lock. */
+function databaseOf(name: string, label: string, options: IndexedDbOptions): LockedDatabase {
+  const { durability = 'strict', openLevel: make = database => indexedDbLevel(database, durability, true) } = options
+  const remove = () => resultOf(indexedDB.deleteDatabase(name)) as Promise<void>
+
+  async function session(release: () => void): Promise<ErasableSession> {
+    let isHeld = true
+    function unlock(): void {
+      isHeld = false
+      release()
+    }
     try {
-      const opened = await openLevel(make(lock), label)
+      const opened = await openLevel(make(name), label)
       const uncopiedId = durability === 'strict' ? tabId() : undefined
       return {
         ...opened,
         ...(uncopiedId && { uncopiedId }),
-        close: () => opened.close().finally(release),
+        close: () => opened.close().finally(unlock),
         closeNow(changes) {
           // The write is requested before the lock is free. IndexedDB runs it before a read that another tab requests
           // later.
           opened.closeNow(changes)
-          release()
+          unlock()
+        },
+        async erase() {
+          await opened.close()
+          if (!isHeld) throw new StorageError('closed', `The storage ${label} is closed.`)
+          await remove()
         },
       }
     } catch (cause) {
@@ -85,29 +137,38 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
     }
   }
 
+  async function open(whenFree?: (session: StorageSession) => void): Promise<ErasableSession | WaitingForLock> {
+    if (options.openLevel === undefined && factoryHere() === undefined)
+      throw new StorageError(
+        'failed',
+        explained(
+          'no-indexeddb',
+          `The storage ${label} needs IndexedDB, which only browsers have. ` +
+            'With server rendering, open the store in an effect. See docs/frameworks/next.md.',
+        ),
+      )
+    const locks = locksOf(options, label)
+    const release = await takeLock(locks, name)
+    if (release !== undefined) return session(release)
+    if (whenFree !== undefined) return waitForLock(locks, name, session, whenFree)
+    throw new StorageError(
+      'locked',
+      `The storage ${label} is held by another tab. Close that tab, or wait until it releases the storage.`,
+    )
+  }
+
   return {
     label,
-    async open(whenFree) {
-      if (options.openLevel === undefined && !('indexedDB' in globalThis))
-        throw new StorageError(
-          'failed',
-          explained(
-            'no-indexeddb',
-            `The storage ${label} needs IndexedDB, which only browsers have. ` +
-              'With server rendering, open the store in an effect. See docs/frameworks/next.md.',
-          ),
-        )
-      const locks = locksOf(options, label)
-      const release = await takeLock(locks, lock)
-      if (release !== undefined) return session(release)
-      if (whenFree !== undefined) return waitForLock(locks, lock, session, whenFree)
-      throw new StorageError(
-        'locked',
-        `The storage ${label} is held by another tab. Close that tab, or wait until it releases the storage.`,
-      )
-    },
-    async delete() {
-      await locksOf(options, label).request(lock, {}, () => resultOf(indexedDB.deleteDatabase(lock)) as Promise<void>)
+    open: open as LockedDatabase['open'],
+    openUnlocked: () =>
+      openLevel(indexedDbLevel(name, durability, false), label).catch(error =>
+        error === missing ? undefined : Promise.reject(error),
+      ),
+    async delete(first) {
+      await locksOf(options, label).request(name, {}, async () => {
+        await first?.()
+        await remove()
+      })
     },
   }
 }
@@ -211,26 +272,35 @@ interface Transaction {
   oncomplete: (() => void) | null
   onabort: (() => void) | null
 }
+interface OpenRequest extends Request<Database> {
+  readonly transaction: { abort(): void }
+  onupgradeneeded: (() => void) | null
+  onblocked: (() => void) | null
+}
 interface Factory {
-  open(name: string, version?: number): Request<Database> & Record<'onupgradeneeded' | 'onblocked', (() => void) | null>
+  open(name: string, version?: number): OpenRequest
   deleteDatabase(name: string): Request<unknown>
+  databases?(): Promise<readonly { readonly name: string }[]>
 }
 declare const indexedDB: Factory
+
+const factoryHere = () => (globalThis as { indexedDB?: Factory }).indexedDB
+
+/** Opening rejects with this if the database does not exist, and must not be created. */
+const missing = {}
 
 const storeName = 'records'
 
 /** Adapts a database with one object store to `LevelLike`. */
-function indexedDbLevel(name: string, durability: string): LevelLike {
+function indexedDbLevel(name: string, durability: string, mayCreate: boolean): LevelLike {
   let database: Database
   return {
     async open() {
-      const factory = (globalThis as { indexedDB?: Factory }).indexedDB
-      if (factory === undefined) throw new Error('there is no IndexedDB')
-      database = await connect(factory, name)
+      database = await connect(name, mayCreate)
       if (database.objectStoreNames.contains(storeName)) return
       // Other code has created the database by opening it. Only an upgrade can add an object store.
       database.close()
-      database = await connect(factory, name, database.version + 1)
+      database = await connect(name, mayCreate, database.version + 1)
     },
     async close() {
       database?.close()
@@ -251,8 +321,12 @@ function indexedDbLevel(name: string, durability: string): LevelLike {
     },
     iterator: () => ({
       async all() {
-        const store = database.transaction(storeName, 'readonly').objectStore(storeName)
-        const [keys, values] = await Promise.all([resultOf(store.getAllKeys()), resultOf(store.getAll())])
+        const transaction = database.transaction(storeName, 'readonly')
+        const store = transaction.objectStore(storeName)
+        const reading = Promise.all([resultOf(store.getAllKeys()), resultOf(store.getAll())])
+        // Otherwise it would block all writers while this page is suspended.
+        transaction.commit?.()
+        const [keys, values] = await reading
         return keys.map((key, i) => [key, values[i] as Uint8Array])
       },
     }),
@@ -260,11 +334,15 @@ function indexedDbLevel(name: string, durability: string): LevelLike {
 }
 
 /** Opens the database in its current version, or upgrades it to `version`. */
-function connect(factory: Factory, name: string, version?: number): Promise<Database> {
+function connect(name: string, mayCreate: boolean, version?: number): Promise<Database> {
   return new Promise((resolve, reject) => {
-    const request = factory.open(name, version)
+    const request = indexedDB.open(name, version)
     let isBlocked = false
-    request.onupgradeneeded = () => request.result.createObjectStore(storeName)
+    request.onupgradeneeded = () => {
+      if (mayCreate) return void request.result.createObjectStore(storeName)
+      reject(missing)
+      request.transaction.abort()
+    }
     request.onblocked = () => {
       isBlocked = true
       reject(new Error(`other code keeps the database "${name}" open. Close that connection or its tab`))

@@ -7,7 +7,7 @@
  * `messagePort`.
  */
 import { InvariantError } from '../../core/base/error'
-import type { Transport, TransportHost } from '../../runtime/adapter'
+import type { TabHost, Transport } from '../../runtime/adapter'
 import type { Backoff } from './backoff'
 import { type LifeLockOptions, livenessLock } from './liveness-lock'
 import { type PortLink, portLink } from './port-connection'
@@ -83,7 +83,7 @@ export function broadcastChannel(name: string, options: BroadcastChannelOptions 
 function joinBus(
   channel: BroadcastChannelLike,
   label: string,
-  host: TransportHost,
+  host: TabHost,
   options: BroadcastChannelOptions,
 ): () => Promise<void> {
   const self = `${host.random().toString(36)}-${host.random().toString(36)}`
@@ -129,8 +129,15 @@ function joinBus(
     lock.forget(other)
   }
 
-  post(undefined, 'here')
+  let isStopped = false
+  const announce = (): void => void (isStopped || post(undefined, 'here'))
+  announce()
+  // A page that is suspended may miss announcements.
+  host.onAnnounce?.(announce)
+  const unsubscribe = host.subscribeNetwork?.(event => event === 'visible' && announce())
   return async () => {
+    isStopped = true
+    unsubscribe?.()
     post(undefined, 'gone')
     for (const link of links.values()) link.stop('closed')
     lock.stop()

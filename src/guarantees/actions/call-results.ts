@@ -6,7 +6,6 @@ import { classes } from '../../protocol/base/data-class'
 import { knowsTransfers } from '../../protocol/base/traffic'
 import { confirmedOf, shownOf } from '../../protocol/kernel/outbox-context'
 import type { StepContext } from '../../protocol/kernel/part'
-import type { NodeOptions } from '../../protocol/state/node-state'
 import { byClass } from '../../schema/schema'
 import {
   addEntry,
@@ -58,7 +57,7 @@ export function addCall(context: CallsContext, call: Call): void {
 }
 
 /** Merges the calls of the previous node with those of the storage. Both lists keep their order. */
-export function adoptCalls(context: CallsContext, options: NodeOptions, adopted: readonly Call[]): void {
+export function adoptCalls(context: CallsContext, adopted: readonly Call[], areCopies: boolean): void {
   const { calls } = context
   const stored = [...entriesFrom(calls, calls.unfinished)]
   const operations = new Set(adopted.map(({ ask }) => ask.operation))
@@ -76,8 +75,7 @@ export function adoptCalls(context: CallsContext, options: NodeOptions, adopted:
     const { operation } = call.ask
     const position = entryOf(calls, operation)?.position ?? end
     moveStored(position < end ? position : -1)
-    // If this node has lost the storage, another tab now holds it, and has loaded the same calls.
-    addCall(context, { ...call, isShared: call.isShared || (options.isVolatile === true && isDurable(call)) })
+    addCall(context, { ...call, isShared: call.isShared || (areCopies && isDurable(call)) })
     if (call.result !== undefined && !call.isUnreported) markReported(context, operation)
   }
 }

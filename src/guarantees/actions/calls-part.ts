@@ -93,7 +93,8 @@ export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
 export type CallsRequest = { readonly to?: 'calls' } & (
   | { readonly kind: 'call'; readonly call: Call }
   /** The calls of the node that this one replaces. */
-  | { readonly kind: 'adopt'; readonly calls: readonly Call[] }
+  /** With `isCopy`, the calls are also in a database from which another store may send them. */
+  | { readonly kind: 'adopt'; readonly calls: readonly Call[]; readonly isCopy?: true }
   /** Ends a call that is not queued. It fails with the reason if no server can have it. */
   | { readonly kind: 'withdraw'; readonly operation: OperationId; readonly reason: string }
   /** Acknowledges the result of a follow-up (an action that another action scheduled with `later`). */
@@ -153,7 +154,8 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
 
 function request(context: CallsContext, options: NodeOptions, given: CallsRequest): void {
   if (given.kind === 'adopt') {
-    adoptCalls(context, options, given.calls)
+    // If this node has lost the storage, another tab now holds it, and has loaded the same calls.
+    adoptCalls(context, given.calls, given.isCopy ?? options.isVolatile === true)
     if (given.calls.some(({ heldBy }) => heldBy !== undefined)) awaitAbsent(context)
   } else if (given.kind === 'reported') markReported(context, given.operation)
   else if (given.kind === 'call') {

@@ -103,19 +103,24 @@ export function schemaPart(
   return {
     name: 'schema',
     codec: schemaCodec,
-    start(context, { records, damaged }) {
+    start(context, { records, damaged, previous }) {
       const numbers = numbersOf('schema/', [...records.keys(), ...damaged])
-      const stored = numbers
+      const found = numbers
         .flatMap(number => storedText(records.get(`schema/${number}`)) ?? [])
         .map(text => (text === own.text ? own.text : text))
+      // The previous node may have loaded another database, whose pending changes are now saved here.
+      const inherited = previous?.schema?.stored.filter(text => !found.includes(text)) ?? []
+      const stored = found.concat(inherited)
       const reader = once(() =>
         schemasWith(stored.flatMap(text => parseDescription(text) ?? []).map(layoutOfAll), translator)(),
       )
       context.schema = stored.length === 0 ? fresh : { ...fresh, stored, ofDisk: reader }
-      if (isVolatile || stored.includes(own.text)) return
-      const { key, value } =
-        numbers.length === 0 ? firstRecord() : schemaRecord((numbers.at(-1) as number) + 1, own.text)
-      persist(context, key, value)
+      if (isVolatile) return
+      let number = numbers.at(-1) ?? 0
+      for (const text of stored.includes(own.text) ? inherited : [...inherited, own.text]) {
+        const { key, value } = ++number === 1 && text === own.text ? firstRecord() : schemaRecord(number, text)
+        persist(context, key, value)
+      }
     },
     connected(context, { peer, hidden = fresh.stored }) {
       const met = { hidden, version: peerIn(context, peer)?.version }

@@ -5,10 +5,11 @@ import { inspectable } from '../../core/base/inspect'
 import { soon } from '../../runtime/platform'
 import { Watchers } from '../../runtime/watchers'
 import type { Schema } from '../../schema/schema'
-import { exclusively, finishSignOuts } from './erase'
-import { addressOf, hostOf, nothing, reportLoss } from './host'
+import { exclusively, finishSignOuts, skipWhenStuck } from './erase'
+import { addressOf, hostOf, nothing, reportLoss, roomKeyOf } from './host'
 import { type AnyOptions, checkClientOptions, type RoomClientOptions } from './options'
 import { newPool, type Pool, withClose } from './pool'
+import type { Unsent } from './room-list'
 import { newSender } from './sender'
 import { signOut } from './sign-out'
 import { newTab, type Tab } from './tab'
@@ -65,7 +66,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
     cleared() {
       const rooms = [...pool.rooms]
       if (rooms.some(([, room]) => !room.isSaved())) return undefined
-      return rooms.filter(([, room]) => room.isHolder()).map(([key]) => key)
+      return rooms.flatMap(([, room]) => (room.isHolder() ? (room.loadedKey() as string) : []))
     },
     closeRooms() {
       sender.stop()
@@ -105,7 +106,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
   // A failure is reported when a room is opened, so that creating a client during server rendering is harmless.
   const started = tab
     .ready()
-    .then(() => exclusively(host, async () => (tab.ending ? undefined : finishSignOuts(host, 'all'))))
+    .then(() => exclusively(host, async () => (tab.ending ? undefined : finishSignOuts(host, 'all')), skipWhenStuck))
     .catch(nothing)
 
   const verbs: RoomClientVerbs = {
@@ -125,12 +126,15 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
  * The tab that holds a room's storage knows the exact count. Any other tab may lack its changes, or have newer ones.
  */
 function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
-  return [...new Set([...snapshot.rooms.keys(), ...rooms.keys()])].sort().flatMap(key => {
-    const room = rooms.get(key)
-    const own = room?.unsent()
-    const listed = room?.hasLoaded() ? undefined : snapshot.rooms.get(key)
-    const count = Math.max(own?.count ?? 0, listed?.count ?? 0)
-    return count === 0 ? [] : [{ ...addressOf(key), count, refusal: (own ?? listed)?.refusal }]
+  const all = new Map<string, Unsent>([...rooms].map(([key, room]) => [key, room.unsent()]))
+  for (const [each, listed] of snapshot.rooms) {
+    const key = roomKeyOf(each)
+    const { count, refusal } = all.get(key) ?? listed
+    if (each !== rooms.get(key)?.loadedKey()) all.set(key, { count: Math.max(count, listed.count), refusal })
+  }
+  return [...all.keys()].sort().flatMap(key => {
+    const { count, refusal } = all.get(key) as Unsent
+    return count === 0 ? [] : [{ ...addressOf(key), count, refusal }]
   })
 }
 

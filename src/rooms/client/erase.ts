@@ -17,15 +17,65 @@ export type TabMessage =
 const leavingName = 'rooms-leaving'
 
 /** How long a sign-out waits for other tabs, and for each storage. */
-const timeoutMs = 10_000
+export const timeoutMs = 10_000
 
-/** Runs `work` while no other tab joins, signs out or erases. All other functions here must run inside it. */
-export async function exclusively<T>(host: Host, work: () => Promise<T>): Promise<T> {
-  let result!: T
-  await host.locks.request(`meldkit rooms-client ${host.storage(leavingName).label}`, {}, async () => {
-    result = await work()
-  })
-  return result
+/** A sign-out whose tab is awake ends within this time. */
+export const signOutMs: number = 4 * timeoutMs
+
+/** The alternative to waiting for a tab that is suspended while it joins or signs out. */
+export interface WhenStuck<T> {
+  /** How long to wait, besides the wait for a sign-out. */
+  readonly ms: number
+  readonly run: () => Promise<T>
+}
+
+/** Joining takes milliseconds. */
+export const joinMs = 2000
+export const skipWhenStuck: WhenStuck<void> = { ms: joinMs, async run() {} }
+
+const lockName = (host: Host, what = 'rooms-client'): string => `meldkit ${what} ${host.storage(leavingName).label}`
+
+/** Runs `work` while no other tab joins, signs out or erases. The functions that erase must run inside it. */
+export async function exclusively<T>(host: Host, work: () => Promise<T>, whenStuck?: WhenStuck<T>): Promise<T> {
+  const waiting = new AbortController()
+  const stopTimers = whenStuck && afterSignOut(host, whenStuck.ms, () => waiting.abort())
+  let done: Promise<T> | undefined
+  const hold = async (): Promise<void> => {
+    stopTimers?.()
+    done = waiting.signal.aborted ? undefined : work()
+    await done
+  }
+  try {
+    await host.locks.request(lockName(host), { signal: waiting.signal }, hold)
+  } catch (error) {
+    if (!waiting.signal.aborted) throw error
+  } finally {
+    stopTimers?.()
+  }
+  return done ?? (whenStuck as WhenStuck<T>).run()
+}
+
+/** Runs `work` with a lock that shows other tabs why they wait. */
+export async function whileSigningOut(host: Host, work: () => Promise<void>): Promise<void> {
+  await host.locks.request(lockName(host, 'signing-out'), {}, work)
+}
+
+/** Calls `run` after `ms`, and pauses halfway while a tab signs out. Returns a cancel function. */
+function afterSignOut(host: Host, ms: number, run: () => void): () => void {
+  const over = new AbortController()
+  let cancel = host.clock.after(ms / 2, pause, false)
+  function pause(): void {
+    cancel = host.clock.after(signOutMs, run, false)
+    const resume = async (): Promise<void> => {
+      cancel()
+      if (!over.signal.aborted) cancel = host.clock.after(ms / 2, run, false)
+    }
+    host.locks.request(lockName(host, 'signing-out'), { mode: 'shared', signal: over.signal }, resume).catch(nothing)
+  }
+  return () => {
+    over.abort()
+    cancel()
+  }
 }
 
 /** Rejects if `work` takes too long. `obstacle` starts the message. */
@@ -51,7 +101,7 @@ export const tabsStopped = ({ locks }: Host, device: string, signal: AbortSignal
 
 /** Records the intent to sign out, so that another client can finish the deletion after a crash. */
 export const noteLeaving = (host: Host): Promise<unknown> =>
-  transact(host.storage(leavingName), users => users.set(listName(host.user), true))
+  transact(host, leavingName, users => users.set(listName(host.user), true))
 
 /** A full disk can keep a storage from being created. */
 function unlessFull(error: unknown): undefined {
@@ -64,11 +114,10 @@ function unlessFull(error: unknown): undefined {
  * @param ended a device that is signed out even if its list lacks the decision, as on a full disk.
  */
 export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: string): Promise<void> {
-  const leaving = host.storage(leavingName)
-  const names = whose === 'own' ? [listName(host.user)] : await transact(leaving, users => [...users.keys()])
+  const names = whose === 'own' ? [listName(host.user)] : await transact(host, leavingName, users => [...users.keys()])
   for (const name of names)
     await erase(host, name.slice(listName('').length), ended, whose === 'own' && ended === undefined)
-  const left = await transact(leaving, users => {
+  const left = await transact(host, leavingName, users => {
     for (const name of names) users.delete(name)
     return users.size
   }).catch(unlessFull)
@@ -79,7 +128,7 @@ export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: s
  * Deletes the storages of a signed-out user. The list of rooms is deleted last, because it is needed to find the rest.
  */
 async function erase(host: Host, user: string, ended: string | undefined, mayLackList: boolean): Promise<void> {
-  const records = await transact(host.storage(listName(user)), all => all).catch(error => {
+  const records = await transact(host, listName(user), all => all).catch(error => {
     // A sign-in without a list has stored nothing.
     if (!mayLackList) throw error
     return unlessFull(error)
@@ -103,5 +152,5 @@ async function erase(host: Host, user: string, ended: string | undefined, mayLac
 
 function deleteInTime(host: Host, name: string): Promise<unknown> {
   const storage = host.storage(name)
-  return withTimeout(host, `The storage ${storage.label} is still in use`, () => deleteStorage(storage))
+  return withTimeout(host, `The storage ${storage.label} is still in use`, () => deleteStorage(host, storage))
 }

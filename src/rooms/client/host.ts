@@ -72,6 +72,8 @@ export interface Host {
   readonly Channel: BroadcastChannelOptions['BroadcastChannel']
   /** Returns the same storage for the same name. */
   readonly storage: (name: string) => Storage
+  /** The labels of the spares that could not be merged. */
+  readonly unusableSpares: Set<string>
 }
 
 /** Returns the global `BroadcastChannel` if it works. In the Edge runtime of Next.js, it exists and throws. */
@@ -95,6 +97,7 @@ export function hostOf(options: AnyOptions): Host {
     locks: options.tabs?.locks ?? platformLocks(),
     onError: quietly(options.onError ?? reportError),
     Channel: options.tabs?.BroadcastChannel ?? platformChannel(),
+    unusableSpares: new Set(),
     storage(name) {
       if (!storages.has(name)) storages.set(name, options.storage(name))
       return storages.get(name) as Storage
@@ -123,8 +126,17 @@ function leavingWhenFrozen(page: PageEvents): PageEvents {
 /** Identifies a room among those of a user. Neither part has a colon. */
 export const keyOf = ({ path, room }: RoomAddress): string => `${encodeURIComponent(path)}:${room}`
 
+/**
+ * The key of a room's spare in the list of rooms. To release 0.3, that is a room on an unknown path. So it refuses to
+ * sign out while the spare may have unsent changes, and deletes the spare when it does sign out.
+ */
+export const spareKey = (id: string, key: string): string => `~${id}/${key}`
+
+/** Returns the key of the room that a record of the list belongs to. An encoded path has no slash. */
+export const roomKeyOf = (key: string): string => key.replace(/^~[^:]*\//, '')
+
 export function addressOf(key: string): RoomAddress {
-  const [path = '', room = ''] = key.split(':')
+  const [path = '', room = ''] = roomKeyOf(key).split(':')
   return { path: decodeURIComponent(path), room }
 }
 
@@ -135,7 +147,7 @@ export function reportLoss(
   cause = 'The storage was evicted or cleared.',
 ): void {
   if (keys.length === 0) return
-  const names = keys.map(addressOf).map(({ path, room }) => `${path}/${room}`)
+  const names = [...new Set(keys.map(roomKeyOf))].map(addressOf).map(({ path, room }) => `${path}/${room}`)
   const advice = 'Call navigator.storage.persist() to prevent evictions.'
   onError(new StorageError('failed', `${cause} Unsent changes in ${names.join(', ')} may be lost. ${advice}`))
 }

@@ -10,16 +10,17 @@ import { classes } from '../../protocol/base/data-class'
 import { hasDots } from '../../protocol/base/ledger'
 import { shownOf } from '../../protocol/kernel/outbox-context'
 import { reachesServer } from '../../protocol/outbox/client/queries'
-import type { Storage, Transport } from '../../runtime/adapter'
+import { StorageError, type StorageSession, type Transport } from '../../runtime/adapter'
 import type { NodeInstance } from '../../runtime/context'
 import type { StoreOptions } from '../../runtime/options'
 import { trialKey } from '../../runtime/persistence/disk'
 import type { Schema } from '../../schema/schema'
+import { isSaving as isSavingTo } from '../../store/node-instance'
 import { openWithParts } from '../../store/open'
 import type { OpenStore } from '../../store/open-store'
 import type { StoreVerbs } from '../../store/store'
 import { countKeptWork, hasRunningWork, pollMs, type RepairWatch, watchRepairs } from '../../store/unsaved-work'
-import { type Host, keyOf, nothing, reportLoss } from './host'
+import { type Host, keyOf, nothing, reportLoss, roomKeyOf } from './host'
 import type { PathOptions } from './options'
 import type { Unsent } from './room-list'
 import { type RoomStorage, roomStorage } from './room-storage'
@@ -30,10 +31,14 @@ import { clientUser } from './user'
 export interface OpenRoom {
   readonly store: StoreVerbs<Schema>
   readonly unsent: () => Unsent
-  /** Returns true if this tab holds the storage, so that the count includes all that is on disk. */
+  /** Returns true if this tab saves to the storage or a spare, so that the count includes all that is in there. */
   readonly isHolder: () => boolean
-  /** Returns true if the store has loaded the storage and no other tab has taken it, even if writes fail. */
+  /** Returns true if the store has loaded the storage or a spare, and no other tab has taken it. Writes may fail. */
   readonly hasLoaded: () => boolean
+  /** Returns the key of that database in the list of rooms. */
+  readonly loadedKey: () => string | undefined
+  /** Merges the spares that no tab holds. */
+  readonly mergeSpares: () => Promise<void>
   /** Returns true if the server has saved all work, so that the room may be erased. */
   readonly isSaved: () => boolean
   /** Returns true if closing loses nothing: the server or the storage has all work. */
@@ -58,8 +63,8 @@ const neighborMs = 1000
 const unplugged: Transport = { label: 'no connection', role: 'client', start: async () => async () => {} }
 
 /**
- * Only `use` waits for a storage that another tab holds; `send` and `count` fail with `locked`. `count` does not
- * connect.
+ * Only `use` waits for a storage that another tab holds; `send` and `count` take a free spare, or fail with `locked`.
+ * `count` does not connect.
  */
 export type Purpose = 'use' | 'send' | 'count'
 
@@ -70,10 +75,13 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   let refusal = tab.snapshot.rooms.get(key)?.refusal
   let repairs: { readonly session: unknown; readonly watch: RepairWatch } | undefined
 
+  const hasListedRepair = (): boolean =>
+    [...tab.snapshot.rooms].some(([each, { hasRepair }]) => hasRepair && roomKeyOf(each) === key)
+
   function unsentOf(context: OpenStore): Unsent {
     const session = context.currentNode().disk.found
     if (repairs === undefined || repairs.session !== session) {
-      const hadRepair = repairs?.watch.update() || tab.snapshot.rooms.get(key)?.hasRepair === true
+      const hadRepair = repairs?.watch.update() || hasListedRepair()
       repairs = { session, watch: watchRepairs(context, hadRepair) }
     }
     const hasRepair = repairs.watch.update() || undefined
@@ -81,17 +89,11 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
     return { count: countKeptWork(context) || (hasRepair ? 1 : 0), refusal, hasRepair }
   }
 
-  const listed = roomStorage(
-    host,
-    tab,
-    key,
-    session => (inside?.currentNode().disk.found === session ? unsentOf(inside) : undefined),
-    () => inside?.changed(),
-  )
-  const storage: Storage = {
-    label: listed.label,
-    open: whenFree => listed.open(purpose === 'use' || inside ? whenFree : undefined),
-  }
+  const storage = roomStorage(host, tab, key, {
+    unsentIn: session => (inside?.currentNode().disk.found === session ? unsentOf(inside) : undefined),
+    mayWait: () => purpose === 'use' || inside !== undefined,
+    onObstacle: () => inside?.changed(),
+  })
   const peers = purpose === 'count' ? [unplugged] : peersOf(host, tab, address)
   const { schema, url: _, ...own } = host.options.paths[address.path] as PathOptions<Schema>
   const replica = `${host.user}:${device}`
@@ -101,18 +103,22 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const { store, context } = await openWithParts(schema, options, undefined, signedIn)
   inside = context
   refuseWhilePaused(context, tab)
-  showObstacle(context, listed)
+  showObstacle(context, storage)
 
   const unsent = (): Unsent => unsentOf(context)
+  const { supervisor } = context
+  const hasSpare = (): boolean => supervisor.spares?.isInUse() === true
   const hasLoaded = (): boolean =>
-    context.supervisor.storage().kind !== 'waiting' && context.currentNode().disk.found !== undefined
-  const isHolder = (): boolean => hasLoaded() && context.supervisor.storage().kind === 'open'
+    hasSpare() || (supervisor.storage().kind !== 'waiting' && context.currentNode().disk.found !== undefined)
+  const loadedKey = () => (hasLoaded() ? storage.keyOf(context.currentNode().disk.found as StorageSession) : undefined)
+  const isHolder = (): boolean =>
+    hasSpare() ? isSavingTo(context.currentNode()) : hasLoaded() && supervisor.storage().kind === 'open'
   const isSaved = (): boolean => unsent().count === 0 && !hasRunningWork(context)
   const isConnecting = (): boolean =>
     context.refusals.problem() === undefined && context.options.peers?.at(-1)?.hasFailed?.() === false
   const isSaving = (): boolean => !context.isClosed && !isSaved() && (reachesServer(context.state()) || isConnecting())
   const { subscribe } = context.watchers.watch(() =>
-    JSON.stringify([unsent(), isHolder(), hasLoaded(), context.refusals.isFinal()]),
+    JSON.stringify([unsent(), isHolder(), loadedKey(), context.refusals.isFinal()]),
   )
 
   let evicted: NodeInstance | undefined
@@ -125,9 +131,9 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   function report(): void {
     cancelReport = undefined
     const now = unsent()
-    const known = tab.snapshot.rooms.get(key)
+    const known = tab.snapshot.rooms.get(loadedKey() ?? key)
     const isKnown = now.count === known?.count && now.refusal === known.refusal && now.hasRepair === known.hasRepair
-    if (isHolder() && !isKnown) listed.report().catch(nothing)
+    if (isHolder() && !isKnown) storage.report().catch(nothing)
   }
   function changed(): void {
     // A tab that has just been closed may have passed on a change.
@@ -142,14 +148,19 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const hasData = (): boolean => classes.some(of => hasDots(shownOf(context.state(), of).seen))
   const check = () => (isHolder() || context.firstSync().isDone || hasData() ? done : undefined)
   // If the storage cannot be created, there may be no other tab to wait for.
-  if (context.supervisor.storage().kind === 'waiting')
+  if (supervisor.storage().kind === 'waiting' && purpose === 'use') {
     await context.waiters.wait({ check, over: () => done, deadline: neighborMs })
+    // The store may be reading the storage itself by now.
+    if (!check()) await supervisor.spares?.catchUp(false)
+  }
 
-  return {
+  const room: OpenRoom = {
     store,
     unsent,
     isHolder,
     hasLoaded,
+    loadedKey,
+    mergeSpares: async () => supervisor.spares?.catchUp(false),
     isSaved,
     canClose: () => isSaved() || (isHolder() && !hasRunningWork(context)),
     isSaving,
@@ -167,10 +178,16 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
       await store.close()
       const isLost = evicted === context.currentNode() && !isHolder() && unsent().count > 0
       if (isLost && tab.ending !== 'signedOut') reportLoss(host, [key])
-      if (hasLoaded() && !tab.isAway)
-        tab.list.assume(key, listed.isRecorded() ? undefined : { ...unsent(), isOpen: false })
+      const loaded = loadedKey()
+      if (loaded !== undefined && !tab.isAway)
+        tab.list.assume(loaded, storage.isRecorded() ? undefined : { ...unsent(), isOpen: false })
     },
   }
+  if (purpose === 'use' || context.currentNode().disk.found) return room
+  // Another tab has taken the spare first. It also reports what this store has read from there.
+  Object.assign(context, { onError: nothing })
+  await room.close()
+  throw new StorageError('locked', `The storage ${storage.label} is held by another tab.`)
 }
 
 /** Shows a storage that cannot be created as failing. To its store, it looks like one that another tab holds. */

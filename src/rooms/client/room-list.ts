@@ -1,16 +1,18 @@
 /**
  * The list of a user's rooms on this device. It is a storage with one record per room, and a head. Tabs edit it in
- * short transactions, under the lock of the storage.
+ * short transactions, under the lock of the storage unless a suspended tab keeps that.
  *
  * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before anything
  * is written to it, so no crash hides an unsent change. Only the tab that holds a room's storage changes its record.
+ * So transactions of different tabs share only the head.
  */
 
 import { isError } from '../../core/base/realms'
 import { deletionsOf } from '../../runtime/access/owner'
-import type { Storage, StorageSession } from '../../runtime/adapter'
+import { type Storage, StorageError, type StorageSession } from '../../runtime/adapter'
 import { textIn, textRecord } from '../../runtime/persistence/disk'
-import { type Host, listName } from './host'
+import { sparesOf } from '../../runtime/persistence/spares'
+import { type Host, listName, nothing } from './host'
 
 /** The JSON records of a storage. A damaged one is null. To change one, replace it. */
 export type Records = Map<string, unknown>
@@ -27,10 +29,48 @@ export function enqueue<Key, T>(tails: Map<Key, Promise<void>>, key: Key, work: 
   return done
 }
 
-async function withSession<T>(storage: Storage, work: (session: StorageSession) => Promise<T>): Promise<T> {
-  const session = await new Promise<StorageSession>((resolve, reject) => {
-    storage.open(resolve).then(opened => 'records' in opened && resolve(opened), reject)
-  })
+/** A list is locked for milliseconds. After `lockMs`, its holder counts as suspended, until the lock is free again. */
+const lockMs = 2000
+const stuckLockMs = 50
+const stuck = /* @__PURE__ */ new WeakSet<Storage>()
+/** A tab that is suspended inside a write also blocks readers without the lock. */
+const blockedMs = 10_000
+
+/** Waits for the lock. If that is stuck, it opens a storage that has records without it. */
+function openSession({ clock }: Host, storage: Storage): Promise<StorageSession> {
+  const { main } = sparesOf(storage) ?? {}
+  let cancelTimer = nothing
+  let isOver = false
+  return new Promise<StorageSession>((resolve, reject) => {
+    function take(session: StorageSession, isLocked = true): void {
+      if (isOver) return void session.close().catch(nothing)
+      isOver = true
+      stuck[isLocked ? 'delete' : 'add'](storage)
+      resolve(session)
+    }
+    async function bypass(cancelWait: () => void): Promise<void> {
+      const giveUp = (): void => {
+        isOver = true
+        cancelWait()
+        reject(new StorageError('failed', `Another tab blocks the storage ${storage.label}. Close it, and try again.`))
+      }
+      cancelTimer = clock.after(blockedMs, giveUp, true)
+      const session = await main?.openUnlocked().catch(nothing)
+      // Two tabs that create a list would each name another device.
+      if (!session?.records.size || isOver) return void session?.close().catch(nothing)
+      cancelWait()
+      take(session, false)
+    }
+    storage.open(take).then(opened => {
+      if ('records' in opened) take(opened)
+      else if (main && !isOver)
+        cancelTimer = clock.after(stuck.has(storage) ? stuckLockMs : lockMs, () => bypass(opened.cancel), true)
+    }, reject)
+  }).finally(() => cancelTimer())
+}
+
+async function withSession<T>(host: Host, storage: Storage, work: (session: StorageSession) => Promise<T>): Promise<T> {
+  const session = await openSession(host, storage)
   try {
     return await work(session)
   } finally {
@@ -38,10 +78,11 @@ async function withSession<T>(storage: Storage, work: (session: StorageSession) 
   }
 }
 
-/** Passes the records to `edit`, and resolves to its result once its changes are durable. */
-export function transact<T>(storage: Storage, edit: (records: Records) => T): Promise<T> {
+/** Passes the records of a storage to `edit`, and resolves to its result once its changes are durable. */
+export function transact<T>(host: Host, name: string, edit: (records: Records) => T): Promise<T> {
+  const storage = host.storage(name)
   return enqueue(queues, storage, () =>
-    withSession(storage, async session => {
+    withSession(host, storage, async session => {
       const before: Records = new Map(session.damaged.map(key => [key, null]))
       for (const key of session.records.keys()) before.set(key, JSON.parse(textIn(session, key) as string))
       const after = new Map(before)
@@ -65,13 +106,13 @@ export const isFull = (error: unknown): boolean =>
 export const clear = (session: StorageSession): Promise<void> => session.write(deletionsOf(session))
 
 /** Deletes a storage once it is free. One without `delete` is emptied. */
-export const deleteStorage = (storage: Storage): Promise<unknown> =>
-  enqueue<Storage, unknown>(queues, storage, () => storage.delete?.() ?? withSession(storage, clear))
+export const deleteStorage = (host: Host, storage: Storage): Promise<unknown> =>
+  enqueue<Storage, unknown>(queues, storage, () => storage.delete?.() ?? withSession(host, storage, clear))
 
 export interface Head {
   /** A random name that lasts from the first client of a user until the sign-out. */
   readonly device: string
-  /** Counts the writes, so that a tab can ignore an outdated snapshot. */
+  /** Rises with each write, so that a tab can ignore an outdated snapshot. */
   readonly revision: number
   /** True from the decision to sign out until the list is deleted. */
   readonly isSignedOut?: boolean
@@ -155,7 +196,7 @@ export async function editList(
 ): Promise<Edited | undefined> {
   let unedited: Records | undefined
   try {
-    return await transact(host.storage(listName(host.user)), records => {
+    return await transact(host, listName(host.user), records => {
       const stored = headIn(records)
       let head = stored?.isSignedOut ? undefined : headFor(stored)
       if (head === undefined) return undefined
@@ -167,10 +208,15 @@ export async function editList(
         ([key, now]) => now !== before.get(key) && JSON.stringify(now) !== JSON.stringify(before.get(key)),
       )
       for (const [key, listed] of changed) records.set(key, listed)
+      const removed = [...before.keys()].filter(key => !draft.rooms.has(key))
+      for (const key of removed) records.delete(key)
       const hasNewPath = draft.userPaths.size > (head.userPaths?.length ?? 0)
       if (hasNewPath) head = { ...head, userPaths: [...draft.userPaths] }
-      const isChanged = changed.length > 0 || hasNewPath || draft.isSignedOut || !stored
-      if (isChanged) records.set(headKey, { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut })
+      const isChanged =
+        changed.length + removed.length > 0 || hasNewPath || draft.isSignedOut || head.revision !== stored?.revision
+      // The suspended holder may still write the next revision. Its snapshot must then count as outdated.
+      const revision = head.revision + (stuck.has(host.storage(listName(host.user))) ? 2 : 1)
+      if (isChanged) records.set(headKey, { ...head, revision, isSignedOut: draft.isSignedOut })
       return { ...storedIn(records), isChanged }
     })
   } catch (error) {

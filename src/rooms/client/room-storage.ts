@@ -1,15 +1,17 @@
 /** The storage of a room, which keeps the room's record in the user's list of rooms (`room-list.ts`) up to date. */
 
 import { messageOf } from '../../core/base/error'
-import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
+import type { ErasableSession, Storage, StorageSession, StorageWithSpares, WaitingForLock } from '../../runtime/adapter'
+import { isLocked, withAllSessions } from '../../runtime/persistence/spares'
 import { type Host, nothing, roomName } from './host'
 import { clear, isFull, type Listed, type Unsent } from './room-list'
+import { addToList, hasFreeSpare, roomSpares } from './room-spares'
 import type { Tab } from './tab'
 
-export const isLocked = (error: unknown): boolean => error instanceof StorageError && error.code === 'locked'
-
-export interface RoomStorage extends Storage {
-  /** Writes the current count to the list, if this tab holds the storage. */
+export interface RoomStorage extends StorageWithSpares {
+  /** Returns the key of the record of a session: that of the room, or of a spare. */
+  readonly keyOf: (session: StorageSession) => string
+  /** Writes the current count to the list, if this tab holds the storage or a spare. */
   readonly report: () => Promise<void>
   /** Returns true if the list has got the count of the last session when that was closed. */
   readonly isRecorded: () => boolean
@@ -17,27 +19,29 @@ export interface RoomStorage extends Storage {
   readonly obstacle: () => string | undefined
 }
 
+export interface RoomStore {
+  /** Returns the count of a session, or undefined if the store has not loaded that session. */
+  readonly unsentIn: (session: StorageSession) => Unsent | undefined
+  /** Returns false if the store has no use for a storage that another tab holds, except for sending a spare. */
+  readonly mayWait: () => boolean
+  readonly onObstacle: () => void
+}
+
 /** The initial and the maximum backoff for creating a storage. */
 const retryMsMin = 100
 const retryMsMax = 30_000
 
-const addToList = (tab: Tab, key: string): Promise<void> =>
-  tab.edit(({ rooms }) => rooms.set(key, rooms.get(key) ?? { count: 0, isOpen: false }))
-
-/** @param unsentIn returns the count of a session, or undefined if the store has not loaded that session. */
-export function roomStorage(
-  host: Host,
-  tab: Tab,
-  key: string,
-  unsentIn: (session: StorageSession) => Unsent | undefined,
-  onObstacle: () => void,
-): RoomStorage {
-  const storage = host.storage(roomName(host.user, key))
-  let held: StorageSession | undefined
+export function roomStorage(host: Host, tab: Tab, room: string, store: RoomStore): RoomStorage {
+  const { unsentIn, onObstacle } = store
+  const storage = host.storage(roomName(host.user, room))
+  const keys = new WeakMap<StorageSession, string>()
+  /** The open sessions whose records this tab keeps up to date, with their keys. */
+  const held = new Map<StorageSession, string>()
   let isRecorded = false
   let obstacle: string | undefined
 
-  async function marked(session: StorageSession): Promise<StorageSession> {
+  async function marked<Session extends StorageSession>(session: Session, key: string = room): Promise<Session> {
+    const { erase } = session as Partial<ErasableSession>
     let before: Listed = { count: 0, isOpen: true }
     let failure: { readonly error: unknown } | undefined
     isRecorded = false
@@ -48,7 +52,7 @@ export function roomStorage(
       })
       // The store then works in memory, and retries as it does for any failing storage.
       .catch(error => (failure = { error }))
-    const own: StorageSession = {
+    const own: Session = {
       ...session,
       records: session.records,
       damaged: session.damaged,
@@ -58,13 +62,12 @@ export function roomStorage(
           await session.write(changes)
         } catch (error) {
           // The room stays marked as open. Otherwise another tab would take it for sending, before this one can retry.
-          if (held === own) held = undefined
+          held.delete(own)
           throw error
         }
       },
       async close() {
-        if (held === own) {
-          held = undefined
+        if (held.delete(own)) {
           const unsent = unsentIn(own)
           // If this fails, the room stays marked as open and is counted again later.
           await tab
@@ -75,12 +78,19 @@ export function roomStorage(
       },
       ...(session.closeNow && {
         closeNow(changes) {
-          if (held === own) held = undefined
+          held.delete(own)
           session.closeNow?.(failure ? [] : changes)
         },
       }),
+      ...(erase && {
+        erase() {
+          held.delete(own)
+          return erase()
+        },
+      }),
     }
-    if (!failure) held = own
+    keys.set(own, key)
+    if (!failure) held.set(own, key)
     return own
   }
 
@@ -138,7 +148,7 @@ export function roomStorage(
     if (!tab.ending) await tab.ready()
     let isListed = false
     try {
-      await addToList(tab, key)
+      await addToList(tab, room)
       isListed = true
       const opened = await acquire(whenFree)
       obstacle = undefined
@@ -149,14 +159,26 @@ export function roomStorage(
     }
   }
 
+  async function openForStore(whenFree?: (session: StorageSession) => void): Promise<StorageSession | WaitingForLock> {
+    if (store.mayWait()) return open(whenFree)
+    return open().catch(async error => {
+      if (!isLocked(error) || !(await hasFreeSpare(host, tab, room))) throw error
+      return open(whenFree)
+    })
+  }
+
   return {
     label: storage.label,
-    open,
+    open: openForStore,
+    spares: roomSpares(host, tab, room, openForStore, marked),
+    keyOf: session => keys.get(session) ?? room,
     report: () =>
       tab.edit(({ rooms }) => {
-        const unsent = held && unsentIn(held)
-        const clearedFor = unsent?.count === 0 ? rooms.get(key)?.clearedFor : undefined
-        if (unsent) rooms.set(key, { ...unsent, isOpen: true, clearedFor })
+        for (const [session, key] of held) {
+          const unsent = unsentIn(session)
+          const clearedFor = unsent?.count === 0 ? rooms.get(key)?.clearedFor : undefined
+          if (unsent) rooms.set(key, { ...unsent, isOpen: true, clearedFor })
+        }
       }),
     isRecorded: () => isRecorded,
     obstacle: () => obstacle,
@@ -167,13 +189,14 @@ export function roomStorage(
 export async function emptyRoom(host: Host, tab: Tab, key: string): Promise<void> {
   await tab.ready()
   await addToList(tab, key)
-  const session = (await host.storage(roomName(host.user, key)).open()) as StorageSession
-  try {
-    await clear(session)
+  const storage = host.storage(roomName(host.user, key))
+  const open: Storage['open'] = () => storage.open()
+  const withSpares: StorageWithSpares = { label: storage.label, open, spares: roomSpares(host, tab, key, open) }
+  await withAllSessions(withSpares, async (main, spares) => {
+    for (const spare of spares) await spare.erase()
+    await clear(main)
     const empty: Listed = { count: 0, isOpen: false }
     tab.list.assume(key, undefined)
     await tab.edit(({ rooms }) => rooms.set(key, empty)).catch(() => tab.list.assume(key, empty))
-  } finally {
-    await session.close()
-  }
+  })
 }

@@ -1,9 +1,10 @@
 /** Sends the unsent changes of closed rooms in the background, a few at a time, until the server has saved them. */
 
+import { isLocked } from '../../runtime/persistence/spares'
 import type { Schema } from '../../schema/schema'
-import { addressOf, type Host, nothing } from './host'
+import { addressOf, type Host, nothing, roomKeyOf, roomName } from './host'
 import type { Pool } from './pool'
-import { isLocked } from './room-storage'
+import { spareKeysIn } from './room-spares'
 import type { Tab } from './tab'
 import type { RoomState } from './types'
 
@@ -12,7 +13,7 @@ export interface Sender {
   readonly send: () => void
   /** Like `send`, but also for the rooms that wait for a retry. */
   readonly sendNow: () => void
-  /** Counts the changes in rooms that are marked as open, but that no tab holds. */
+  /** Counts the changes in rooms that are marked as open, but that no tab holds. Open rooms merge spares. */
   readonly recount: () => Promise<void>
   /** Schedules `recount`, leaving a reloading tab time to reopen its rooms. */
   readonly recountSoon: () => void
@@ -56,11 +57,13 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
     resting.clear()
   }
 
-  /** Rooms on a path that this client does not know are left to a client that does. */
+  /** Rooms on a path that this client does not know are left to a client that does. So are unusable spares. */
   function listed(isOpen: boolean): string[] {
     const isKnown = (key: string): boolean => Object.hasOwn(host.options.paths, addressOf(key).path)
     const rooms = [...tab.snapshot.rooms].filter(([, room]) => room.isOpen === isOpen)
-    return rooms.map(([key]) => key).filter(isKnown)
+    const isUsable = (key: string): boolean =>
+      key === roomKeyOf(key) || !host.unusableSpares.has(host.storage(roomName(host.user, key)).label)
+    return [...new Set(rooms.flatMap(([key]) => (isKnown(key) && isUsable(key) ? roomKeyOf(key) : [])))]
   }
 
   function due(): string[] {
@@ -145,6 +148,8 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
 
   async function recount(): Promise<void> {
     recountAfter(recountMs)
+    for (const [key, room] of [...pool.rooms])
+      if (spareKeysIn(tab.snapshot.rooms.keys(), key).some(each => each !== room.loadedKey())) await room.mergeSpares()
     for (const key of listed(true))
       if (!isStopped()) await pool.recount(addressOf(key)).catch(error => reportOnce(key, error))
   }

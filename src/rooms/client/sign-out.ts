@@ -3,7 +3,7 @@
 import { forgetTabId } from '../../adapters/storage/tab-id'
 import { messageOf } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { exclusively, finishSignOuts, noteLeaving, tabsStopped, withTimeout } from './erase'
+import { exclusively, finishSignOuts, noteLeaving, tabsStopped, timeoutMs, whileSigningOut, withTimeout } from './erase'
 import { addressOf, type Host, nothing, randomName, unlistedGroup } from './host'
 import type { Pool } from './pool'
 import { type Draft, mayHaveUnsent } from './room-list'
@@ -29,12 +29,14 @@ export async function signOut(client: Client, discard: boolean): Promise<Outcome
   try {
     await tab.ready().catch(unlessSignedOut)
     if (!discard) await sendRest(client).catch(unlessSignedOut)
-    await exclusively(host, async () => {
+    const work = async (): Promise<void> => {
       if (tab.ending !== 'signedOut') await (discard ? force(client) : askTabs(client).catch(unlessSignedOut))
       tab.post({ kind: 'signedOut' })
       await tab.end('signedOut')
       await finishSignOuts(host, 'own', tab.device).finally(forgetTabId)
-    })
+    }
+    const run = () => Promise.reject(new Error('Another tab does not respond. Close the other tabs, and try again.'))
+    await exclusively(host, () => whileSigningOut(host, work), { ms: timeoutMs, run })
     return ok(undefined)
   } catch (error) {
     const prefix = tab.ending === 'signedOut' ? 'The user is signed out, but not all data is deleted yet. ' : ''

@@ -10,7 +10,7 @@
 
 import { forgetTabId } from '../../adapters/storage/tab-id'
 import { InvariantError } from '../../core/base/error'
-import { exclusively, finishSignOuts, type TabMessage } from './erase'
+import { exclusively, finishSignOuts, joinMs, signOutMs, type TabMessage } from './erase'
 import { type Group, newGroup } from './group'
 import { type Host, nothing, randomName } from './host'
 import { type ListCopy, newListCopy } from './list-copy'
@@ -101,8 +101,11 @@ export function newTab(host: Host, events: TabEvents): Tab {
     const isReplaced = tab.device !== undefined && stored !== null && stored?.device !== tab.device
     // Without the lock, an eviction looks like a sign-out, after which no data may return to the disk.
     if (isReplaced && !group.isHeld()) return undefined
+    const { revision } = tab.snapshot
     // The current time exceeds any revision that a damaged head record had.
-    return stored ?? { device: ownName(), revision: Math.max(host.clock.wallMs(), tab.snapshot.revision) }
+    if (!stored) return { device: ownName(), revision: Math.max(host.clock.wallMs(), revision) }
+    // A tab that was suspended inside a transaction has written an outdated revision.
+    return stored.device === tab.device && stored.revision < revision ? { ...stored, revision } : stored
   }
 
   /** Edits the list, and restores it first if it is missing. Each edit sees what the previous one has found. */
@@ -156,8 +159,14 @@ export function newTab(host: Host, events: TabEvents): Tab {
     tab.onRefused(attempt)
   }
 
+  /** A late snapshot may be from a tab that was suspended, and then has a change that the later ones lack. */
+  function receiveSnapshot(snapshot: Snapshot): void {
+    if (snapshot.revision < tab.snapshot.revision && group.isHeld() && !tab.ending) tab.edit(nothing).catch(nothing)
+    list.adopt(snapshot)
+  }
+
   function receive(message: TabMessage): void {
-    if (message.kind === 'listed') list.adopt(message.snapshot)
+    if (message.kind === 'listed') receiveSnapshot(message.snapshot)
     else if (message.kind === 'left') events.regrouped(false)
     else if (message.kind === 'ask') void tab.vote(message.attempt)
     else if (message.kind === 'refuse') noteRefusal(message.attempt)
@@ -187,10 +196,24 @@ export function newTab(host: Host, events: TabEvents): Tab {
     return ended
   }
 
-  async function join(): Promise<void> {
+  /** Joins while a suspended tab keeps the lock. If that tab is signing out, its attempt must fail when it wakes. */
+  async function joinUnlocked(): Promise<void> {
+    const attempt = tab.pausedFor
+    if (attempt !== undefined && !tab.ending) {
+      tab.refuse(attempt)
+      await tab.edit(({ rooms }) => {
+        for (const [key, listed] of rooms) rooms.set(key, { ...listed, clearedFor: undefined })
+      })
+    }
+    await join(false)
+  }
+
+  async function join(mayErase = true): Promise<void> {
     if (tab.ending) throw endError(tab)
     group.listen()
     if (name === undefined && !(await readList())) {
+      // That tab would go on to delete the data of the new sign-in.
+      if (!mayErase) throw new Error('Another tab has not finished signing out. Close the other tabs, and try again.')
       await finishSignOuts(host, 'own')
       await readList()
     }
@@ -219,7 +242,8 @@ export function newTab(host: Host, events: TabEvents): Tab {
       if (tab.ending) return Promise.reject(endError(tab))
       joining ??= new Promise<void>((resolve, reject) => {
         stopJoining = reject
-        exclusively(host, join).then(resolve, error => {
+        const whenStuck = { ms: tab.pausedFor === undefined ? joinMs : signOutMs, run: joinUnlocked }
+        exclusively(host, join, whenStuck).then(resolve, error => {
           tab.pausedFor = joining = undefined
           if (tab.ending === 'closed' || name === undefined) leave()
           reject(error)

@@ -13,7 +13,7 @@ import { limitsOf, type Room } from '../../protocol/sync/core/item-size'
 import type { ConnectionCodec } from '../../protocol/wire/connection-codec'
 import type { NodeMessage, QueuedAtStorage } from '../../protocol/wire/node-message'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
-import type { Connection, Intake, TransportHost } from '../adapter'
+import type { Connection, Intake, TabHost } from '../adapter'
 import { FewMap, FewSet, setNewest } from '../collections'
 import type { StoreHost } from '../host'
 import { NotLoadedError } from '../lazy'
@@ -70,6 +70,8 @@ export class Peers implements LinkEvents, ShellPeers {
   access: Access | undefined
   /** Why a peer was refused last, or refused this store. */
   lastRefusal: string | undefined
+  /** The functions that announce this store to other tabs again. */
+  declare announcers?: readonly (() => void)[] | undefined
   readonly #limits: MessageLimits
   /** Caches the links of the last broadcast. With a thousand peers, the lookups would dominate its cost. */
   #reached: (Link | undefined)[] | undefined
@@ -91,7 +93,10 @@ export class Peers implements LinkEvents, ShellPeers {
   async start(): Promise<void> {
     const { options, random, onError, page } = this.#host
     const { peers = [], authorize } = options
-    const host: TransportHost = {
+    const host: TabHost = {
+      onAnnounce: announce => {
+        this.announcers = [...(this.announcers ?? []), announce]
+      },
       isGuarded: authorize !== undefined,
       onError,
       random,
@@ -116,6 +121,7 @@ export class Peers implements LinkEvents, ShellPeers {
     for (const link of this.links.all) quietly(() => link.flush(), this.#host.onError)()
     const stops = this.#stops
     this.#stops = []
+    this.announcers &&= undefined
     await Promise.allSettled(stops.map(stop => stop()))
   }
 

@@ -35,6 +35,8 @@ export class Disk {
   failure: string | undefined
   /** Resolves when the write in flight has succeeded or failed. */
   writing: Promise<void> | undefined
+  /** True once the storage is released, or is about to be. */
+  isReleased = false
   #changes: Changes | undefined
   #token: number | undefined
   /** The records of the write in flight, and its highest token. */
@@ -44,7 +46,6 @@ export class Disk {
   #latest = 0
   /** True after a failure and after the last write. */
   #isOver = false
-  #isReleased = false
   readonly #node: { readonly saved: (token: number) => void }
   readonly #host: DiskHost
 
@@ -80,7 +81,7 @@ export class Disk {
   }
 
   write(): void {
-    if (this.#isOver || this.#isReleased) return
+    if (this.#isOver || this.isReleased) return
     this.collect?.(this.#gathered(), this.#latest)
     if (this.#gathered().size > 0) this.#token = this.#latest
     this.flush()
@@ -103,6 +104,11 @@ export class Disk {
 
   #fail(error: unknown): void {
     this.failure = messageOf(error)
+    this.stop()
+  }
+
+  /** Starts no further write, and keeps the lock. */
+  stop(): void {
     this.#isOver = true
     this.#changes = this.#token = undefined
   }
@@ -130,7 +136,7 @@ export class Disk {
 
   /** Releases the storage. */
   async close(): Promise<void> {
-    this.#isReleased = true
+    this.isReleased = true
     await this.found?.close()
   }
 
@@ -155,7 +161,7 @@ export class Disk {
       gather()
       this.flush()
     }
-    this.#isOver = true
+    this.#isOver = this.isReleased = true
     found.closeNow(changesOf(this.#last))
     this.#last = undefined
   }
@@ -196,6 +202,12 @@ const changesOf = (changes: Changes): readonly RecordChange[] => Array.from(chan
 
 /** The record that a store writes and deletes to see whether a storage works again. */
 export const trialKey = 'trial'
+
+/** Rejects if the storage accepts no writes. */
+export async function tryWriting(session: StorageSession): Promise<void> {
+  await session.write([{ key: trialKey, value: new Uint8Array(1) }])
+  await session.write([{ key: trialKey, value: undefined }])
+}
 
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)

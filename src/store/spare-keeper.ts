@@ -1,0 +1,154 @@
+/**
+ * Decides when a store turns to a spare, and when it merges those of other tabs (docs/internals/store.md#spares).
+ * `supervisor.ts` starts the instances for that.
+ */
+
+import type { StorageSession } from '../runtime/adapter'
+import type { NodeInstance } from '../runtime/context'
+import { sparesOf } from '../runtime/persistence/spares'
+import { soon } from '../runtime/platform'
+import { type HolderWatch, hasTab, watchHolder } from './holder-watch'
+import { topologyOf } from './make-node'
+import { isSaving, saved } from './node-instance'
+import { type Found, spareFinder } from './spare-finder'
+import type { Merged, SupervisedHost } from './stored-state'
+
+/** A tab that was closed sends no message to a suspended one, so its spare is found by polling. */
+const pollMs = 30_000
+/** A tab may wake without an event, and without the messages of the meantime. */
+const announceMs = 2000
+
+export interface SpareKeeper {
+  /** Reads the other databases for the next instance, which has the storage's lock or else waits for it. */
+  readonly find: (held: StorageSession | undefined, needsSpare?: boolean) => Promise<Found | undefined>
+  /** Call it when an instance has started. */
+  readonly started: (found: Found | undefined, merged: Merged | undefined) => void
+  /** Returns true if the instance has started with a spare of its own. */
+  readonly isInUse: () => boolean
+  /** Call it after each batch of events. */
+  readonly look: () => void
+  /** Merges the free spares. By default, it also merges what suspended tabs have saved. */
+  readonly catchUp: (readsAll?: boolean) => Promise<void>
+  /** Deletes the merged spares if the instance can save their data, and releases them in any case. */
+  readonly release: () => Promise<void>
+  /** Ends the timers. Returns true if the holder may lack a queued call. */
+  readonly stop: () => boolean
+}
+
+interface Supervised {
+  readonly instance: NodeInstance
+  readonly room: string | undefined
+}
+
+interface Controls {
+  /** Runs work between the starts of instances, unless the page was left or the store is closing. */
+  readonly enqueue: (run: () => Promise<void>) => Promise<void>
+  readonly isWaiting: () => boolean
+  /** Starts another instance that waits for the lock. */
+  readonly replace: (found: Found) => Promise<void>
+  /** Opens the storage again, and starts another instance. */
+  readonly regain: () => Promise<void>
+}
+
+/** Returns undefined if a store has no spares. Votes and verdicts must stay in one database. */
+export function spareKeeper(host: SupervisedHost, store: Supervised, controls: Controls): SpareKeeper | undefined {
+  const { options, clock, ownership } = host
+  const spares = sparesOf(options.storage)
+  if (!spares || !ownership || options.members?.length || options.engine || topologyOf(options).decides) return
+  const finder = spareFinder(host, spares, store, () => catchUp())
+  let watch: HolderWatch | undefined
+  let cancelPoll: (() => void) | undefined
+  let cancelAnnouncing: (() => void) | undefined
+  let isStopped = false
+
+  /** Returns true if the instance depends on the tab with the lock. */
+  const isInMemory = (): boolean => controls.isWaiting() && store.instance.disk.found === undefined
+
+  function stopWatch(): void {
+    watch?.stop()
+    watch = undefined
+  }
+
+  function stopTimers(): void {
+    cancelPoll?.()
+    cancelAnnouncing?.()
+  }
+
+  /** A store that got no spare tries again after each poll. */
+  function startTimers(): void {
+    const { instance } = store
+    stopTimers()
+    if (isStopped) return
+    if (instance.disk.found === undefined) watch ??= watchHolder(clock, instance, takeSpare)
+    cancelPoll = clock.after(pollMs, poll, false)
+    if (controls.isWaiting()) announceLater()
+  }
+
+  /** Another tab has the lock, so it exists. This goes on until some tab is connected, and then once per poll. */
+  function announceLater(): void {
+    const { instance } = store
+    const announce = (): void => {
+      for (const each of instance.peers.announcers ?? []) each()
+      if (instance.peers.announcers && !hasTab(instance)) announceLater()
+    }
+    cancelAnnouncing = clock.after(announceMs, announce, false)
+  }
+
+  function poll(): void {
+    if (store.instance.disk.found) void catchUp(false)
+    startTimers()
+  }
+
+  const takeSpare = () =>
+    controls.enqueue(async () => {
+      const found = isInMemory() ? await finder.forWaiting(true) : undefined
+      if (found) await controls.replace(found)
+      stopWatch()
+    })
+
+  const catchUp = (readsAll = true) =>
+    controls.enqueue(async () => {
+      const { instance } = store
+      if (isInMemory()) {
+        const found = await finder.forWaiting(false, readsAll)
+        if (found) await controls.replace(found)
+      } else if (isSaving(instance) && (await finder.hasNews(readsAll))) {
+        // A node reads its database only when it starts.
+        await saved(instance)
+        if (!isSaving(instance)) return
+        instance.disk.closeNow(() => {})
+        await controls.regain()
+      }
+      await release()
+    })
+
+  async function release(): Promise<void> {
+    if (!finder.hasMerged()) return
+    const { instance } = store
+    // The first effects of a node run in a microtask.
+    await new Promise<void>(soon)
+    await saved(instance)
+    await finder.release(isSaving(instance) && !instance.shell.suspended?.isWaiting())
+  }
+
+  return {
+    find: (held, needsSpare = false) => (held ? finder.forHolder(held) : finder.forWaiting(needsSpare)),
+    started(found, merged) {
+      finder.started(found, merged)
+      stopWatch()
+      startTimers()
+      if (finder.hasMerged()) void controls.enqueue(release)
+    },
+    isInUse: finder.isInUse,
+    look: () => watch?.look(),
+    catchUp,
+    release,
+    stop() {
+      const lacksCalls = watch?.awaitsCalls() === true
+      isStopped = true
+      stopWatch()
+      stopTimers()
+      return lacksCalls
+    },
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Loads the state of a node from records, without running that node, and merges the states of several databases. The
+ * steps are pure, so nothing is written, and a failure leaves the store as it was.
+ */
+
+import type { NodeEffect, NodeRequest } from '../protocol/kernel/node-event'
+import type { NodeState } from '../protocol/state/node-state'
+import { isOtherUser, OtherUserError, type Owner, storedOwner } from '../runtime/access/owner'
+import type { ErasableSession, StorageSession } from '../runtime/adapter'
+import type { StoreHost } from '../runtime/host'
+import { NotLoadedError } from '../runtime/lazy'
+import { recordsOf } from '../runtime/persistence/disk'
+import { storedRoom } from '../runtime/persistence/identity'
+import { momentOf } from '../runtime/platform'
+import { nodeMaker } from './make-node'
+import type { Ownership } from './ownership'
+
+export type SupervisedHost = StoreHost & { readonly ownership: Ownership | undefined }
+
+interface Loaded {
+  readonly state: NodeState
+  readonly effects: readonly NodeEffect[]
+  /** Returns the requests that pass the rest of the state to another node, such as rows and calls. */
+  readonly handOver: () => readonly NodeRequest[]
+}
+
+/** Returns the state that a node with this name would start with. */
+export function loadState(
+  { plan, options, clock }: StoreHost,
+  name: string,
+  session: StorageSession,
+  previous?: NodeState,
+): Loaded {
+  const node = nodeMaker(plan, options, false, undefined).node({ id: name })
+  const moment = { ...momentOf(clock), random: 0 }
+  const start = { kind: 'start', members: options.members ?? [], epoch: 0, previous } as const
+  const { state, effects } = node.step(node.initial, { ...start, ...recordsOf(session), ...moment })
+  const handOver = () => node.partsIn(state).flatMap(part => part.handOver?.(state, moment.monotonicMs) ?? [])
+  return { state, effects, handOver }
+}
+
+/** The records of a spare. */
+export interface ReadSpare {
+  readonly label: string
+  /** It has `erase` if this store holds its lock. Otherwise it is closed, and another tab may add to the spare. */
+  readonly session: StorageSession & Partial<ErasableSession>
+}
+
+/** The databases of a storage, as a store has read them. */
+export interface Databases {
+  /** The records of the storage itself. Undefined if it could not be read. */
+  readonly main: StorageSession | undefined
+  readonly spares: readonly ReadSpare[]
+}
+
+export interface Merged {
+  /** All changes. The next node continues from this state, as from that of a node that it replaces. */
+  state: NodeState | undefined
+  owner: Owner
+  room: string | undefined
+  /** The requests that pass on the rest of each database. */
+  readonly requests: Map<StorageSession, readonly NodeRequest[]>
+  /** The rejections that the merge has revealed, among effects that do not matter. */
+  readonly effects: NodeEffect[]
+  /** The spares that were not merged completely, with the reason. They must be kept. */
+  readonly failures: Map<ReadSpare, unknown>
+}
+
+/**
+ * Merges a storage and its spares into the state of a client's node. The storage comes first, because it decides the
+ * room and the user.
+ *
+ * @throws what opening the storage itself would throw. Another user's work in a spare counts as being in the storage,
+ * unless that already belongs to this store's user.
+ */
+export function mergeDatabases(
+  host: SupervisedHost,
+  name: string,
+  { main, spares }: Databases,
+  from: Pick<Merged, 'state' | 'room'>,
+): Merged {
+  const ownership = host.ownership as Ownership
+  const merged: Merged = { ...from, owner: ownership.owner, requests: new Map(), effects: [], failures: new Map() }
+
+  function add(session: StorageSession): NodeState {
+    const room = storedRoom(session, merged.room, host.options)
+    const claim = ownership.claim(session, merged.owner)
+    const { state, effects, handOver } = loadState(host, name, claim.session, merged.state)
+    merged.requests.set(session, handOver().map(asCopy))
+    merged.effects.push(...effects)
+    merged.room ??= room
+    merged.owner = claim.owner
+    merged.state = state
+    return state
+  }
+
+  if (main) add(main)
+  const mainOwner = main && storedOwner(main)
+  const isMainOwn = mainOwner?.id !== undefined && !isOtherUser(mainOwner, merged.owner)
+  for (const each of spares)
+    try {
+      const { damaged, kept } = add(each.session)
+      const [key] = [...each.session.damaged, ...damaged, ...kept]
+      if (key !== undefined) merged.failures.set(each, new Error(`Its record ${key} cannot be read.`))
+    } catch (error) {
+      if (error instanceof NotLoadedError || (error instanceof OtherUserError && !isMainOwn)) throw error
+      merged.failures.set(each, error)
+    }
+  return merged
+}
+
+/** The database stays, at least for a while. So another store may load the same calls from it. */
+const asCopy = (request: NodeRequest) => ({ ...request, isCopy: true })
