@@ -83,6 +83,6 @@ export function newDevice() {
     return { ...started, name }
   }
 
-  const stored = async () => Object.fromEntries(await transact(disk('rooms:ann'), roomsIn))
+  const stored = async () => Object.fromEntries(await transact(page().host, 'rooms:ann', roomsIn))
   return { clock, disks, disk, broken, held, channels, posted, errors, page, start, join, stored }
 }

@@ -15,7 +15,7 @@ async function newRoom() {
   const own = await device.join()
   const unsentIn = vi.fn((): Unsent | undefined => ({ count: 3 }))
   const [onObstacle, whenFree] = [vi.fn(), vi.fn<(session: StorageSession) => void>()]
-  const create = () => roomStorage(own.host, own.tab, 'p:a', unsentIn, onObstacle)
+  const create = () => roomStorage(own.host, own.tab, 'p:a', { unsentIn, onObstacle, mayWait: () => true })
   const storage = create()
   return {
     ...{ ...device, ...own, storage, create, unsentIn, onObstacle, whenFree },

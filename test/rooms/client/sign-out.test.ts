@@ -4,6 +4,7 @@ import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { callsOf } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
+import type { Host } from '../../../src/rooms/client/host'
 import { transact } from '../../../src/rooms/client/room-list'
 import { slow } from '../../support/depth'
 import { pause, socketTo } from '../support'
@@ -115,7 +116,8 @@ test.each([
   const browser = newBrowser((await serve()).url)
   const { client } = browser.tab()
   await eventually(() => client.status().isReady).toBe(true)
-  await transact(browser.disk('rooms:ann'), records => records.set('events:rock', listed))
+  const host = { storage: browser.disk } as unknown as Host
+  await transact(host, 'rooms:ann', records => records.set('events:rock', listed))
   expect(await client.signOut()).toMatchObject(outcome)
   expect(client.status().isSignedOut).toBe(outcome === ok)
 })

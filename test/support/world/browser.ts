@@ -12,6 +12,7 @@ export interface Browser extends Peer {
 
 interface Port {
   readonly name: string
+  readonly process: Process
   readonly onmessage: ((event: never) => void) | null
 }
 
@@ -29,7 +30,7 @@ export function browser(time: Time): Browser {
         held.add(lock)
         await new Promise<void>((resolve, reject) => {
           process.onCrash(resolve)
-          hold().then(resolve, reject)
+          process.deliver(() => hold().then(resolve, reject))
         }).finally(() => held.delete(lock))
       })
       if (!process.isAlive()) await new Promise(() => {})
@@ -39,6 +40,7 @@ export function browser(time: Time): Browser {
   const channelOf = (process: Process) =>
     class {
       onmessage: Port['onmessage'] = null
+      readonly process = process
 
       constructor(readonly name: string) {
         if (process.isAlive()) ports.add(this)
@@ -46,12 +48,14 @@ export function browser(time: Time): Browser {
       }
 
       postMessage(message: unknown): void {
-        if (!ports.has(this)) return
+        if (process.isSuspended()) process.deliver(() => this.postMessage(message))
+        if (process.isSuspended() || !ports.has(this)) return
         const others = [...ports].filter(port => port !== this && port.name === this.name)
         const copies = others.map(port => ({ port, data: structuredClone(message) }))
         if (copies.length === 0) return
         time.after(1, () => {
-          for (const { port, data } of copies) if (ports.has(port)) port.onmessage?.({ data } as never)
+          for (const { port, data } of copies)
+            port.process.deliver(() => ports.has(port) && port.onmessage?.({ data } as never))
         })
       }
 
@@ -60,6 +64,11 @@ export function browser(time: Time): Browser {
       }
     }
 
-  const tabs: Browser['tabs'] = process => ({ locks: locksOf(process), BroadcastChannel: channelOf(process) })
+  const tabs: Browser['tabs'] = process => ({
+    locks: locksOf(process),
+    BroadcastChannel: channelOf(process),
+    // Otherwise the backoff would depend on real time.
+    stableMs: 0,
+  })
   return { tabs, transport: process => broadcastChannel('doc', tabs(process)) }
 }

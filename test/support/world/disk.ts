@@ -1,6 +1,7 @@
 // A disk in virtual time: it has a lock, its writes take time, and a crash loses the unfinished writes.
 
 import { type RecordChange, type Storage, StorageError, type StorageSession } from 'meldkit/store'
+import type { ErasableSession, Lockable, Spares } from '../../../src/runtime/adapter'
 import type { Process, Time } from './time'
 
 export interface Disk {
@@ -28,6 +29,16 @@ export interface Disk {
   }
   /** Returns another storage on the same disk, such as that of the room `~due`. */
   readonly beside: (name: string) => Disk
+  /** True if its storages and those beside it have spares, as those of a browser do. */
+  hasSpares: boolean
+  /** Returns a spare. Its writes count as those of this disk. */
+  readonly spare: (name: string) => Disk
+  /** The spares that have records. */
+  readonly spares: () => readonly Disk[]
+  /** The process that holds the lock. */
+  holder: Process | undefined
+  /** A process that is suspended inside a write. Reads without the lock wait until it wakes or ends. */
+  blocker: Process | undefined
   /** The records that are durable now. */
   readonly records: ReadonlyMap<string, Uint8Array>
   /** Returns a backup of what is durable now. */
@@ -36,13 +47,15 @@ export interface Disk {
 
 export const noSpace = 'No space left on the disk'
 
+const isSpare = (name: string, { records }: Disk): boolean => name.includes('/') && records.size > 0
+
 export function disk(
   time: Time,
   delayMs = 2,
   records = new Map<string, Uint8Array>(),
   others = new Map<string, Disk>(),
+  label = 'disk',
 ): Disk {
-  let isLocked = false
   let isFull = false
   let waiters: (() => void)[] = []
 
@@ -59,18 +72,19 @@ export function disk(
     }
   }
 
-  function session(process: Process, uncopiedId: string | undefined): StorageSession {
+  function session(process: Process, uncopiedId: string | undefined, isLocking = true): ErasableSession {
     const { evictions } = self
     let isOpen = true
     let last: Promise<void> = Promise.resolve()
     function release(): void {
       if (!isOpen) return
       isOpen = false
-      isLocked = false
+      if (!isLocking) return
+      self.holder = undefined
       // The next holder gets the lock a moment later.
-      time.after(1, () => isLocked || waiters.shift()?.())
+      time.after(1, () => self.holder || waiters.shift()?.())
     }
-    isLocked = true
+    if (isLocking) self.holder = process
     process.onCrash(release)
     return {
       records: new Map(records),
@@ -79,7 +93,7 @@ export function disk(
       write(changes) {
         if (!isOpen && process.isAlive()) return Promise.reject(new StorageError('closed', 'The disk is closed.'))
         const written = last.then(async () => {
-          await new Promise<void>(resolve => process.clock.after(self.delayMs, resolve, true))
+          await process.io(self.delayMs)
           if (evictions < self.evictions) throw new Error('The storage was evicted')
           if (isOpen) apply(changes)
         })
@@ -91,8 +105,51 @@ export function disk(
         if (isOpen && fits(changes) && evictions === self.evictions) apply(changes)
         release()
       },
+      async erase() {
+        await last.then(() => process.io(self.delayMs))
+        if (!isOpen) throw new StorageError('closed', 'The disk is closed.')
+        records.clear()
+      },
     }
   }
+
+  function storage(process: Process, uncopiedId?: string): Storage {
+    const open: Storage['open'] = async whenFree => {
+      if (!process.isAlive()) return new Promise<never>(() => {})
+      if (!self.holder) return session(process, uncopiedId)
+      if (whenFree === undefined) throw new StorageError('locked', 'Another store holds the disk.')
+      const take = (): void => {
+        const taken = session(process, uncopiedId)
+        process.deliver(() => whenFree(taken))
+      }
+      const cancel = (): void => {
+        waiters = waiters.filter(waiter => waiter !== take)
+      }
+      waiters.push(take)
+      process.onCrash(cancel)
+      return { kind: 'waiting', cancel }
+    }
+    return { label, open, ...(self.hasSpares && { spares: sparesFor(process, open) }) }
+  }
+
+  function sparesFor(process: Process, open: Storage['open']): Spares {
+    const lockable = (name: string) => Object(self.spare(name).storage(process)).spares.main as Lockable
+    async function openUnlocked(): Promise<StorageSession> {
+      do await process.io(self.blocker ? 500 : 1)
+      while (self.blocker?.isAlive())
+      return session(process, undefined, false)
+    }
+    return {
+      belongTo: open,
+      main: { label, open: open as Lockable['open'], openUnlocked },
+      list: async () => [...others].flatMap(([name, other]) => (isSpare(name, other) ? lockable(name) : [])),
+      add: id => lockable(`${id}/`),
+      unusable: new Set(),
+    }
+  }
+
+  const add = (name: string, other: Disk): Disk =>
+    others.set(name, Object.assign(other, { isFull, hasSpares: self.hasSpares })).get(name)!
 
   const self: Disk = {
     delayMs,
@@ -113,21 +170,10 @@ export function disk(
     writtenAtMs: time.now(),
     onWrite() {},
     records,
-    storage: (process, uncopiedId) => ({
-      label: 'disk',
-      async open(whenFree) {
-        if (!process.isAlive()) return new Promise<never>(() => {})
-        if (!isLocked) return session(process, uncopiedId)
-        if (whenFree === undefined) throw new StorageError('locked', 'Another store holds the disk.')
-        const take = (): void => whenFree(session(process, uncopiedId))
-        const cancel = (): void => {
-          waiters = waiters.filter(waiter => waiter !== take)
-        }
-        waiters.push(take)
-        process.onCrash(cancel)
-        return { kind: 'waiting', cancel }
-      },
-    }),
+    hasSpares: false,
+    holder: undefined,
+    blocker: undefined,
+    storage,
     bucket: process => ({
       load: room => records.get(room),
       async save(room, bytes) {
@@ -135,9 +181,23 @@ export function disk(
         apply([{ key: room, value: bytes }])
       },
     }),
-    beside: name => others.get(name) ?? others.set(name, Object.assign(disk(time), { isFull })).get(name)!,
-    copy: () =>
-      disk(time, self.delayMs, new Map(records), new Map([...others].map(([name, other]) => [name, other.copy()]))),
+    beside: name => others.get(name) ?? add(name, disk(time)),
+    spare: name =>
+      others.get(name) ??
+      add(
+        name,
+        Object.assign(disk(time, self.delayMs, undefined, undefined, `spare ${name}`), {
+          onWrite(bytes: Uint8Array) {
+            self.writtenBytes += bytes.length
+            self.onWrite(bytes)
+          },
+        }),
+      ),
+    spares: () => [...others].flatMap(([name, other]) => (isSpare(name, other) ? other : [])),
+    copy() {
+      const copies = new Map([...others].map(([name, other]) => [name, other.copy()]))
+      return Object.assign(disk(time, self.delayMs, new Map(records), copies, label), { hasSpares: self.hasSpares })
+    },
   }
   return self
 }

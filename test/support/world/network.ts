@@ -99,7 +99,7 @@ function connect(
     to.dueMs = Math.max(to.dueMs, Math.max(time.now(), Math.ceil(to.freeMs)) + path.latencyMs)
     if (time.now() > load.busyUntilMs + pauseMs) load.busySinceMs = time.now()
     load.busyUntilMs = Math.max(load.busyUntilMs, to.dueMs)
-    time.after(to.dueMs - time.now(), () => to.isOpen && to.side.process.isAlive() && run())
+    time.after(to.dueMs - time.now(), () => to.side.process.deliver(() => to.isOpen && run()))
   }
 
   function finish(end: State, reason: string, code?: CloseCode): void {
@@ -108,7 +108,7 @@ function connect(
     end.side.open.delete(closers.get(end)!)
     // A store may close a connection before `connected` has returned its handlers.
     queueMicrotask(() => {
-      if (end.side.process.isAlive()) end.handlers?.closed(reason, code)
+      end.side.process.deliver(() => end.handlers?.closed(reason, code))
       if (end === ends[0]) ended(code)
     })
   }
@@ -262,9 +262,12 @@ export function channel(time: Time, latencyMs = 1): Channel {
 
   function mesh(): void {
     const sides = [...joined].filter(({ process }) => process.isAlive() && !separated.has(process.name))
+    // A suspended process accepts no connection.
+    for (const { process } of sides) if (process.isSuspended()) process.deliver(mesh)
     for (const link of links) if (link.sides.some(side => !joined.has(side))) links.delete(link)
     sides.forEach((a, at) => {
       for (const b of sides.slice(at + 1)) {
+        if (a.process.isSuspended() || b.process.isSuspended()) continue
         if ([...links].some(link => link.sides.includes(a) && link.sides.includes(b))) continue
         const ended = (): void => {
           links.delete(link)

@@ -13,6 +13,16 @@ export interface Process {
   /** Registers what a crash releases, such as a lock or a connection. */
   readonly onCrash: (release: () => void) => void
   readonly crash: () => void
+  /** Delivers an event from outside. While the process is suspended, its events wait in order. */
+  readonly deliver: (run: () => void) => void
+  /** Resolves after I/O that takes `ms`, which no throttling delays. */
+  readonly io: (ms: number) => Promise<void>
+  /** Stops the process between two events. It keeps its locks and connections. */
+  readonly suspend: () => void
+  readonly wake: () => void
+  readonly isSuspended: () => boolean
+  /** Timers fire only at multiples of this time, as in a hidden tab. */
+  timerGridMs: number
 }
 
 export interface Time {
@@ -28,7 +38,9 @@ export interface Time {
   readonly until: (holds: () => boolean, ms?: number) => Promise<boolean>
   /** Passes time until the promise settles. Throws after two virtual minutes. */
   readonly wait: <T>(promise: Promise<T>) => Promise<T>
-  /** Restores `setImmediate`. */
+  /** Makes `setTimeout` virtual too, for the backoff of ports and channels. */
+  readonly takeTimeouts: () => void
+  /** Restores `setImmediate` and `setTimeout`. */
   readonly stop: () => void
 }
 
@@ -45,7 +57,7 @@ export function virtualTime(seed: number, eventsMax: number): Time {
   const queue = emptyQueue()
   const salt = saltOf(seed)
   const starts = new Map<string, number>()
-  const realImmediate = globalThis.setImmediate
+  const { setImmediate: realImmediate, setTimeout, clearTimeout } = globalThis
   let [nowMs, immediates, fired] = [0, 0, 0]
 
   // Stores yield with `setImmediate`. Time stands still until none is left.
@@ -98,13 +110,47 @@ export function virtualTime(seed: number, eventsMax: number): Time {
     const start = (starts.get(name) ?? 0) + 1
     starts.set(name, start)
     const releases: (() => void)[] = []
-    let isAlive = true
-    return {
+    const events: (() => void)[] = []
+    let [isAlive, isSuspended] = [true, false]
+    function runEvents(): void {
+      const run = isSuspended || !isAlive ? undefined : events.shift()
+      run?.()
+      if (run) setImmediate(runEvents)
+    }
+    const self: Process = {
       name,
+      timerGridMs: 0,
+      deliver(run) {
+        if (isSuspended || events.length > 0) events.push(run)
+        else if (isAlive) run()
+      },
+      io: ms => new Promise(resolve => after(ms, () => self.deliver(resolve))),
+      isSuspended: () => isSuspended,
+      suspend() {
+        isSuspended = true
+      },
+      wake() {
+        if (!isSuspended) return
+        isSuspended = false
+        runEvents()
+      },
       clock: {
         wallMs: () => epochMs + nowMs + aheadMs,
         monotonicMs: () => nowMs,
-        after: (ms, run) => after(ms, () => isAlive && run()),
+        after(ms, run) {
+          let isDue = true
+          const fire = () => self.deliver(() => isDue && run())
+          // A tab that becomes visible does not wait for the rest of the minute.
+          const wait = (): void => {
+            if (self.timerGridMs === 0 || nowMs % self.timerGridMs === 0) fire()
+            else if (isAlive) cancel = after(1000 - (nowMs % 1000), wait)
+          }
+          let cancel = after(ms, wait)
+          return () => {
+            isDue = false
+            cancel()
+          }
+        },
       },
       random: randomFor(`process ${name} ${start}`),
       isAlive: () => isAlive,
@@ -114,6 +160,7 @@ export function virtualTime(seed: number, eventsMax: number): Time {
         for (const release of releases.splice(0)) release()
       },
     }
+    return self
   }
 
   return {
@@ -132,6 +179,11 @@ export function virtualTime(seed: number, eventsMax: number): Time {
       if (!(await until(() => isSettled, 120_000))) throw new Error('A promise is pending after two virtual minutes.')
       return promise
     },
-    stop: () => void Object.assign(globalThis, { setImmediate: realImmediate }),
+    takeTimeouts: () =>
+      void Object.assign(globalThis, {
+        setTimeout: (run: () => void, ms: number) => Object.assign(after(ms, run), { unref() {} }),
+        clearTimeout: (timer?: never) => (typeof timer === 'function' ? (timer as () => void)() : clearTimeout(timer)),
+      }),
+    stop: () => void Object.assign(globalThis, { setImmediate: realImmediate, setTimeout, clearTimeout }),
   }
 }

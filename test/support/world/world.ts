@@ -68,6 +68,10 @@ export interface World extends Time {
   readonly crash: (running: object) => void
   /** Leaves the page of a store as a browser does: only synchronous work completes. */
   readonly leave: (store: object) => void
+  /** Returns the process of a store or a room client. */
+  readonly processOf: (running: object) => Process
+  /** Fires an event in the page of a store or a room client. */
+  readonly fire: (running: object, event: PageEvent) => void
   /** The errors that the default `onError` received. A test removes those that it expects. */
   readonly errors: unknown[]
   /** The calls of the default `onRejected`. */
@@ -83,6 +87,9 @@ const pageOf = (listeners: Set<(event: PageEvent) => void>): NonNullable<StoreOp
   },
 })
 
+const diskOf = (disk: Disk, name: string): Disk =>
+  name.includes('/') ? disk.spare(name) : name.endsWith(':doc') ? disk : disk.beside(name)
+
 function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>): Omit<World, 'warnings'> {
   const pages = new Map<object, Set<(event: PageEvent) => void>>()
   const errors: unknown[] = []
@@ -97,6 +104,9 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
     random: process.random,
     onError: whileAlive(process, onError),
   })
+  function fire(running: object, event: PageEvent): void {
+    for (const listener of [...pages.get(running)!]) listener(event)
+  }
   const crash = (running: object): void => processes.get(running)?.crash()
 
   return {
@@ -104,6 +114,8 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
     errors,
     rejections,
     crash,
+    fire,
+    processOf: running => processes.get(running)!,
     disk: delayMs => disk(time, delayMs),
     address: () => address(time, hasRoles),
     channel: latencyMs => channel(time, latencyMs),
@@ -135,7 +147,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
         url: 'ws://localhost',
         user,
         paths: { docs: { ...options, schema } as never },
-        storage: name => (name.endsWith(':doc') ? disk : disk.beside(name)).storage(process, tab),
+        storage: name => diskOf(disk, name).storage(process, tab),
         transport: () => line.transport(process),
         tabs: browser.tabs(process),
         page: pageOf(listeners),
@@ -172,7 +184,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
       crash(running)
     },
     leave(store) {
-      for (const listener of [...pages.get(store)!]) listener('hide')
+      fire(store, 'hide')
       crash(store)
     },
   }

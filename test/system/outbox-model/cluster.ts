@@ -31,6 +31,7 @@ import { mapRulesOf } from './room-rules'
 import { checkAuthor, recordLostRows } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
+import { Sleep } from './sleep'
 import { expired, stranger } from './switches'
 import { isBad, valueText } from './tokens'
 
@@ -86,6 +87,8 @@ export interface Device extends User {
   /** The servers that each of the two uses. */
   readonly homes: (readonly string[])[]
   isCut: boolean
+  /** The last time at which its connections were cut. */
+  cutAtMs: number
   readonly channel: Channel
   /** Replaces the channel in the schedule of an application. */
   readonly browser: Browser
@@ -133,6 +136,7 @@ export class Cluster {
   /** Called when a server has opened its store or the room. */
   onServe: ((by: string, store: object) => void) | undefined
   readonly clients: RoomClients
+  readonly sleep: Sleep | undefined
   /** Connects different users. */
   readonly hub: Channel
   /** The filters of each tab, which outlast a reload. */
@@ -174,6 +178,7 @@ export class Cluster {
         lines,
         homes: [home, home],
         isCut: false,
+        cutAtMs: 0,
         channel: world.channel(),
         browser: world.browser(),
         connections: 0,
@@ -182,6 +187,7 @@ export class Cluster {
       }
     }
     this.devices = new Map(schedule.users.map(user => [user.name, device(user)]))
+    this.sleep = schedule.hasSleep && new Sleep(world, this, history)
     for (const name of this.devices.keys()) this.setCut(name, false)
     for (const { name, role } of schedule.users) history.grants.push({ user: name, role, fromMs: 0 })
   }
@@ -190,6 +196,7 @@ export class Cluster {
   setCut(name: string, isCut = this.devices.get(name)!.isCut): void {
     const [device, server] = [this.devices.get(name), this.servers.get(name)]
     const names = [...this.servers.keys()]
+    if (device && isCut && !device.isCut) device.cutAtMs = this.world.now()
     ;(device ?? server)!.isCut = isCut
     device?.lines.forEach((lines, tab) => {
       lines.forEach((line, at) => void line[isCut || !device.homes[tab]!.includes(names[at]!) ? 'cut' : 'heal']())
@@ -214,6 +221,7 @@ export class Cluster {
   }
 
   async start(by: string): Promise<void> {
+    if (this.sleep) await this.sleep.show(by)
     if (this.isRunning(by)) return
     this.history.log(`${by} starts`)
     await (isServer(by) ? this.startServer(by) : this.startTab(by))
@@ -221,6 +229,7 @@ export class Cluster {
 
   async end(by: string, how: 'close' | 'leave' | 'crash'): Promise<void> {
     const { world, history, clients } = this
+    if (this.sleep && how !== 'crash') await this.sleep.show(by)
     if (!this.isRunning(by)) return clients.tabs.has(by) ? clients.end(by, how) : undefined
     const server = this.servers.get(by)
     const { isFull } = (server ?? this.devices.get(userOf(by))!).disk
@@ -228,7 +237,8 @@ export class Cluster {
     const storage = store?.status().storage.kind ?? 'open'
     history.log(`${by}: ${how}, storage ${storage}`)
     history.count(`${server ? 'server' : 'client'} ${how}`)
-    instance.survives = how !== 'crash' && storage === 'open' && !isFull && !instance.isEvicted
+    const isSaving = storage === 'open' || (storage === 'waiting' && this.sleep?.hasSpare(by) === true)
+    instance.survives = how !== 'crash' && isSaving && !isFull && !instance.isEvicted
     instance.isKilled = how !== 'close'
     if (clients.tabs.has(by)) await clients.end(by, how)
     else if (how === 'close') await world.close((rooms ?? store)!)

@@ -164,6 +164,7 @@ export const findingKinds = [
   'unsent',
   'storm',
   'second tab',
+  'leftover',
   'early result',
   'out of order',
   'error',

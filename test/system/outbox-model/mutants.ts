@@ -143,7 +143,7 @@ export const mutants: readonly Mutant[] = [
     name: 'the next user opens a storage as it is',
     seed: firstSeedWithSwitches,
     kind: 'leak',
-    apply: replacing(Ownership.prototype, 'claim', () => session => ({ session, commit() {} })),
+    apply: replacing(Ownership.prototype, 'claim', () => session => ({ session, owner: owner.guest, commit() {} })),
   },
   {
     name: 'a feed misses a changed row',

@@ -95,6 +95,7 @@ class Run {
     for (const step of schedule.steps) {
       if (isOver()) return
       await this.take(step)
+      cluster.sleep?.noteTrouble()
       cluster.clients.checkStatus()
       for (const running of cluster.tabs.values()) this.observe(running)
     }
@@ -106,6 +107,7 @@ class Run {
     history.log('all stores upgrade and reload')
     await this.reloadAll()
     await this.checkRecovery()
+    cluster.sleep?.checkSpares()
     const end = await cluster.with('server', server => {
       this.observe(server)
       for (const { name } of server.fields) history.log(`${name} = ${valueText(handleOf(server.store, name).value)}`)
@@ -131,6 +133,8 @@ class Run {
     const { world, cluster, history, editor } = this
     const device = cluster.devices.get('user' in step ? step.user : 'by' in step ? userOf(step.by) : '')
     if (step.do !== 'start' && step.do !== 'wait') this.offlineRows.clear()
+    if (step.do === 'sign out' || step.do === 'leave room' || step.do === 'unsubscribe')
+      if (cluster.sleep) await cluster.sleep.show(step.by)
     switch (step.do) {
       case 'change':
         // An edit does not end an outage.
@@ -206,6 +210,12 @@ class Run {
         return this.backup && this.replaceDisk(this.backup.disk.copy(), this.backup.atMs, 'restored backup')
       case 'lose disk':
         return this.replaceDisk(world.disk(), -1, 'lost disk')
+      case 'suspend':
+      case 'suspend holder':
+      case 'wake':
+      case 'hide':
+      case 'stay':
+        return cluster.sleep?.take(step)
       default:
         return this.app?.take(step)
     }
@@ -297,6 +307,8 @@ class Run {
 
   private async heal(): Promise<void> {
     const { cluster } = this
+    if (cluster.sleep)
+      for (const by of [...cluster.tabs.keys(), ...cluster.clients.tabs.keys()]) await cluster.sleep.show(by)
     for (const [name, { disk }] of cluster.servers) {
       disk.delayMs = 2
       disk.isFull = false
@@ -432,7 +444,8 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
   const scale =
     serversOf(schedule.topology).length *
     (schedule.hasWindows ? 4 : schedule.hasRows ? 2 : 1) *
-    (schedule.sizes ? 30 : schedule.isApp ? 4 : 1)
+    (schedule.sizes ? 30 : schedule.isApp ? 4 : 1) *
+    (schedule.hasSleep ? 4 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)

@@ -7,6 +7,7 @@ import { type AppStep, withApp } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
 import { rowFieldsOf, withRows } from './row-schedule'
+import { type SleepStep, withSleep } from './sleep-schedule'
 import { withSwitches } from './switches'
 import { userNames, windowKinds } from './window-kinds'
 import { withWindows } from './window-schedule'
@@ -38,6 +39,9 @@ export const firstSeedOfApps = 5_000_001
 export const firstSeedWithWindows = 6_000_001
 /** Seeds from this one on also undo and redo in editors. */
 export const firstSeedWithEditors = 7_000_001
+/** Seeds from this one on have storages with spares, and suspend their tabs. They extend the schedules of other seeds. */
+export const firstSeedWithSleep = 8_000_001
+const extendedBySleep = [firstSeedOfApps, 1, firstSeedOfApps + 500_000, firstSeedWithSwitches, firstSeedWithEditors]
 
 /** Seven seeds in a row have all topologies. */
 const roundOf = (seed: number): number => Math.floor((seed - firstSeedWithLines) / 7)
@@ -160,6 +164,7 @@ export type Step =
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
   | { readonly do: 'wait'; readonly ms: number }
   | AppStep
+  | SleepStep
 
 /** The options of all stores that set the size of parts and pieces. */
 export interface Sizes {
@@ -176,6 +181,7 @@ export interface Schedule {
   readonly hasSwitches?: true
   readonly isApp?: true
   readonly hasWindows?: true
+  readonly hasSleep?: true
   /** Makes a small room build indexes, count in slices, and run out of spare rows. */
   readonly selectorSizes?:
     | { readonly fewRows: number; readonly sliceRows: number; readonly spareRows: number }
@@ -321,6 +327,11 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   let drawn = 0
   const below = (count: number): number => randomBits(salt, 0, drawn++) % count
   const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
+  if (seed >= firstSeedWithSleep) {
+    const [at, { length }] = [seed - firstSeedWithSleep, extendedBySleep]
+    const awake = scheduleOf(extendedBySleep[at % length]! + Math.floor(at / length), features)
+    return withSleep({ ...awake, seed }, dice, by => drawChange(by, awake.fields, dice, false))
+  }
   const fields = drawFields(seed, dice)
   const users = userNames.map((name, at) => ({
     name,
