@@ -19,6 +19,14 @@ const slackBytes = 16_384
 /** The storage's overhead for each record. */
 const overheadBytes = 64
 
+/** The undo records of one database. */
+interface Source {
+  readonly found: UndoRecords['found']
+  readonly keys: ReturnType<typeof keysIn>
+  /** Is added to the ids of its steps. */
+  offset: number
+}
+
 /** A journal in the storage. */
 interface Stored {
   readonly journal: Journal
@@ -47,41 +55,53 @@ export function saveUndo(recorder: Recorder): void {
 function startSaving(recorder: Recorder): () => void {
   const { context, tracks } = recorder
   const saving: Saving = { recorder, stored: new Map(), stale: [] }
-  let hasStorage = false
-  let found: ReturnType<typeof keysIn> = []
-  const keysOf = (isWanted: (field: string) => boolean): string[] =>
-    found.filter(each => isWanted(each.name)).map(each => each.key)
+  /** The first is the database whose journals the store continues. The others were merged into it. */
+  const sources: Source[] = []
+  /** The number of sources that each field has loaded. */
+  const loaded = new WeakMap<Track, number>()
+
+  /** Puts the steps of a database before or after all those that are known. */
+  function addSource(found: UndoRecords['found'], isOlder: boolean): Source {
+    const source = { found, keys: keysIn(found), offset: isOlder ? 0 : recorder.count }
+    const highest = source.keys.at(-1)?.number ?? 0
+    recorder.count += highest
+    if (isOlder) {
+      for (const step of new Set([...tracks.values()].flatMap(track => allSteps(track.stack)))) step.id += highest
+      for (const other of sources) other.offset += highest
+    }
+    sources.push(source)
+    return source
+  }
 
   function save(): void {
     const records = context.currentNode().disk.undo
     // A store that had to wait for its storage finds the saved steps once it gets it.
     context.undoRecords ??= records
-    if (context.undoRecords && !hasStorage) {
-      hasStorage = true
+    if (context.undoRecords && sources.length === 0) {
       saving.records = context.undoRecords
       saving.stored.clear()
-      found = keysIn(saving.records)
-      numberAfter(recorder, found.at(-1)?.number ?? 0)
+      const source = addSource(saving.records.found, true)
       const names = shownFields(context.plan.local).map(field => field.name)
-      saving.stale.push(keysOf(name => !names.includes(name) || isHidden(context, name)))
+      saving.stale.push(keysOf(source, name => !names.includes(name) || isHidden(context, name)))
     }
+    for (const { found, isOlder } of context.undoCopies ?? []) addSource(found, isOlder)
+    context.undoCopies &&= undefined
     for (const track of tracks.values()) {
       const isNew = !saving.stored.has(track)
-      if (isNew)
-        load(
-          saving,
-          track,
-          keysOf(name => name === track.place.name),
-        )
-      const isOutdated = isPartial(context, track) && !saving.stored.get(track)?.journal.isPartial
+      if (isNew) load(saving, track, sources[0])
+      const others = sources.slice(loaded.get(track) ?? 1)
+      loaded.set(track, Math.max(1, sources.length))
+      for (const source of others) loadCopy(context, track, source)
+      const isOutdated =
+        isPartial(context, track) && (others.length > 0 || !saving.stored.get(track)?.journal.isPartial)
       if (isOutdated) keepRows(context, track)
-      if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
+      if (isOutdated || others.length > 0 || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
       if (isHidden(context, track.place.name)) for (const step of allSteps(track.stack)) step.edits.delete(track)
     }
     soon(() => context.watchers.notify())
     if (records !== saving.records) {
       saving.records = records
-      saving.stale.push(keysIn(records).map(each => each.key))
+      saving.stale.push(keysIn(records?.found).map(each => each.key))
       for (const track of tracks.values()) restart(saving, track)
     }
     if (!records) return
@@ -123,8 +143,8 @@ function keepRows(context: StoreContext, track: Track): void {
 }
 
 /** Returns the undo records of a storage, oldest first. */
-function keysIn(records: UndoRecords | undefined): { key: string; number: number; name: string }[] {
-  const keys = new Set(records && [...records.found.records.keys(), ...records.found.damaged])
+function keysIn(found: UndoRecords['found'] | undefined): { key: string; number: number; name: string }[] {
+  const keys = new Set(found && [...found.records.keys(), ...found.damaged])
   return [...keys]
     .flatMap(key => {
       const [, number, name] = /^undo\/(\d{1,15})\/(.+)$/s.exec(key) ?? []
@@ -133,11 +153,8 @@ function keysIn(records: UndoRecords | undefined): { key: string; number: number
     .sort((a, b) => a.number - b.number)
 }
 
-/** Puts the steps that were made before the storage was read after all stored ones. */
-function numberAfter(recorder: Recorder, highest: number): void {
-  recorder.count += highest
-  for (const step of new Set([...recorder.tracks.values()].flatMap(track => allSteps(track.stack)))) step.id += highest
-}
+const keysOf = (source: Source | undefined, isWanted: (field: string) => boolean): string[] =>
+  source?.keys.filter(each => isWanted(each.name)).map(each => each.key) ?? []
 
 /** Starts an empty journal for a field, and deletes its previous one with the next write. */
 function restart({ recorder, stored, stale }: Saving, track: Track, keys: string[] = []): Stored {
@@ -156,29 +173,40 @@ function account(stored: Stored, length: number): void {
   stored.room += stored.journal.length === 1 ? length : -length - overheadBytes
 }
 
-function load(saving: Saving, track: Track, keys: string[]): void {
-  const { context } = saving.recorder
-  const { stack } = track
+/** Loads a journal that later records continue. */
+function load(saving: Saving, track: Track, source: Source | undefined): void {
+  const keys = keysOf(source, name => name === track.place.name)
   const stored = restart(saving, track, keys)
+  if (source && !readSteps(saving.recorder.context, track, source, stored)) restart(saving, track)
+}
+
+function loadCopy(context: StoreContext, track: Track, source: Source): void {
+  const { of, at, name } = track.place
+  const journal = emptyJournal(context.plan[of], at, false)
+  readSteps(context, track, source, { journal, keys: keysOf(source, field => field === name), room: 0 })
+}
+
+/** Adds the steps of a journal to a history. The data does not depend on them, so an unreadable one returns false. */
+function readSteps(context: StoreContext, track: Track, { found, offset }: Source, stored: Stored): boolean {
+  const { stack } = track
   try {
-    for (const key of keys) {
-      const bytes = context.undoRecords?.found.records.get(key) ?? new Uint8Array()
+    for (const key of stored.keys) {
+      const bytes = found.records.get(key) ?? new Uint8Array()
       readRecord(stored.journal, bytes, schemasOf(context.state()))
       account(stored, bytes.length)
     }
   } catch {
-    // The data does not depend on a history, so an unreadable one is dropped.
-    restart(saving, track)
-    return
+    return false
   }
-  if (!stack.persist || track.isCleared) return
+  if (!stack.persist || track.isCleared) return true
   const isEdited = allSteps(stack).some(step => step.edits.has(track))
   const steps: Steps = { undo: [], redo: [] }
   for (const [id, { isRedo, selection, edits }] of stored.journal.steps)
     if (!(isRedo && isEdited))
-      steps[isRedo ? 'redo' : 'undo'].push({ id, selection, edits: new Map([[track, [...edits]]]) })
+      steps[isRedo ? 'redo' : 'undo'].push({ id: id + offset, selection, edits: new Map([[track, [...edits]]]) })
   addSteps(stack, steps)
   if (track.restored.young.size === 0) track.restored = stored.journal.restored
+  return true
 }
 
 function collect(saving: Saving, changes: Changes, token: number): void {

@@ -23,7 +23,7 @@ import type { Attempt, Started } from './calls/round'
 import type { Peers } from './connections/peers'
 import type { StrongEngine } from './engine-adapter'
 import type { StoreHost } from './host'
-import type { Disk, UndoRecords } from './persistence/disk'
+import type { Disk } from './persistence/disk'
 import type { Field, Plan } from './plan'
 import type { ReachedOptions } from './receipt'
 import type { Shell } from './shell'
@@ -100,8 +100,6 @@ export interface StoreContext extends StoreHost {
   /** True if the store has transports, so a peer may still send the list of members. */
   readonly isWaitedFor: boolean
   readonly firstSync: () => { readonly isDone: boolean }
-  /** The undo records that the store found when it first got its storage. */
-  undoRecords?: UndoRecords | undefined
   /** Set on a client with rules. */
   preview?: Preview
   /** Set by a room client. Throws while its user is signing out. */

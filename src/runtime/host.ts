@@ -8,6 +8,7 @@ import type { OwnerGuard } from './access/owner'
 import type { Refusals } from './connections/refusals'
 import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
+import type { UndoCopy, UndoRecords } from './persistence/disk'
 import type { Plan } from './plan'
 import type { Clock, PageEvents } from './platform'
 import type { Waiters } from './waiters'
@@ -30,6 +31,10 @@ export interface StoreHost {
   readonly fault: (error: unknown) => void
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
+  /** The undo records that the store found when it first got its storage or a spare. */
+  undoRecords?: UndoRecords | undefined
+  /** Those of the databases that it has taken over since, until a history loads them. */
+  undoCopies?: readonly UndoCopy[] | undefined
   /** Called after a batch of events, once all their effects have started. */
   readonly settled: () => void
   /** Called when a peer has rejected a change that was made here. */

@@ -39,8 +39,8 @@ export interface SpareFinder {
    * another tab has changes that the node lacks.
    */
   readonly hasNews: (readsAll: boolean) => Promise<boolean>
-  /** Records that a node has started with these databases, and reports those that it could not merge. */
-  readonly started: (found: Found | undefined, merged: Merged | undefined) => void
+  /** Records that a node has started, and reports the spares that it could not merge. Returns those to delete. */
+  readonly started: (found: Found | undefined, merged: Merged | undefined) => readonly ReadSpare[]
   readonly isInUse: () => boolean
   readonly hasMerged: () => boolean
   /** Releases the spares that nodes have merged or replaced. With `isSaved`, it deletes them first. */
@@ -175,11 +175,12 @@ export function spareFinder(host: SupervisedHost, spares: Spares, store: Supervi
         report(label, error)
         void closeQuietly(session)
       }
-      const complete = found?.spares.filter(each => !result?.failures.has(each)) ?? []
+      const complete = found?.spares.filter(each => each.session.erase && !result?.failures.has(each)) ?? []
       merged = merged.concat(complete, own() ?? [])
       last?.instance.disk.stop()
       last = found?.own && { instance: store.instance as NodeInstance, own: found.own }
       knownCalls = new Set(found && callsIn(found))
+      return complete
     },
     isInUse: () => last !== undefined,
     hasMerged: () => merged.length > 0,
@@ -211,7 +212,7 @@ async function erase(session: ReadSpare['session']): Promise<undefined> {
 async function copyOf({ openUnlocked }: Lockable): Promise<StorageSession | undefined> {
   const session = await openUnlocked()
   await session?.close()
-  return session
+  return session && { records: session.records, damaged: session.damaged, write: session.write, close: session.close }
 }
 
 /** A queued call adds no change until it has run. */

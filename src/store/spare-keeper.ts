@@ -11,7 +11,7 @@ import { type HolderWatch, hasTab, watchHolder } from './holder-watch'
 import { topologyOf } from './make-node'
 import { isSaving, saved } from './node-instance'
 import { type Found, spareFinder } from './spare-finder'
-import type { Merged, SupervisedHost } from './stored-state'
+import type { Merged, ReadSpare, SupervisedHost } from './stored-state'
 
 /** A tab that was closed sends no message to a suspended one, so its spare is found by polling. */
 const pollMs = 30_000
@@ -56,10 +56,13 @@ export function spareKeeper(host: SupervisedHost, store: Supervised, controls: C
   const spares = sparesOf(options.storage)
   if (!spares || !ownership || options.members?.length || options.engine || topologyOf(options).decides) return
   const finder = spareFinder(host, spares, store, () => catchUp())
+  const mainLabel = spares.main.label
   let watch: HolderWatch | undefined
   let cancelPoll: (() => void) | undefined
   let cancelAnnouncing: (() => void) | undefined
   let isStopped = false
+  /** The labels of the databases whose undo steps this store has. */
+  const undoSources = new Set<string>()
 
   /** Returns true if the instance depends on the tab with the lock. */
   const isInMemory = (): boolean => controls.isWaiting() && store.instance.disk.found === undefined
@@ -122,6 +125,20 @@ export function spareKeeper(host: SupervisedHost, store: Supervised, controls: C
       await release()
     })
 
+  /** The steps in a database go to the store that takes it over. A copy would let two tabs undo the same change. */
+  function passUndoRecords(own: ReadSpare | undefined, merged: readonly ReadSpare[]): void {
+    const { disk } = store.instance
+    if (disk.found === undefined) return
+    host.undoRecords ??= disk.undo
+    for (const { label, session } of [own ?? { label: mainLabel, session: disk.found }, ...merged]) {
+      const isKnown = undoSources.has(label) || undoSources.size === 0
+      undoSources.add(label)
+      const records = new Map(isKnown ? [] : [...session.records].filter(([key]) => key.startsWith('undo/')))
+      const copy = { found: { records, damaged: [] }, isOlder: label === mainLabel }
+      if (records.size > 0) host.undoCopies = [...(host.undoCopies ?? []), copy]
+    }
+  }
+
   async function release(): Promise<void> {
     if (!finder.hasMerged()) return
     const { instance } = store
@@ -134,7 +151,7 @@ export function spareKeeper(host: SupervisedHost, store: Supervised, controls: C
   return {
     find: (held, needsSpare = false) => (held ? finder.forHolder(held) : finder.forWaiting(needsSpare)),
     started(found, merged) {
-      finder.started(found, merged)
+      passUndoRecords(found?.own, finder.started(found, merged))
       stopWatch()
       startTimers()
       if (finder.hasMerged()) void controls.enqueue(release)

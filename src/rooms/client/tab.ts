@@ -208,19 +208,22 @@ export function newTab(host: Host, events: TabEvents): Tab {
     await join(false)
   }
 
-  async function join(mayErase = true): Promise<void> {
+  async function join(isLocked = true): Promise<void> {
     if (tab.ending) throw endError(tab)
     group.listen()
     if (name === undefined && !(await readList())) {
       // That tab would go on to delete the data of the new sign-in.
-      if (!mayErase) throw new Error('Another tab has not finished signing out. Close the other tabs, and try again.')
+      if (!isLocked) throw new Error('Another tab has not finished signing out. Close the other tabs, and try again.')
       await finishSignOuts(host, 'own')
       await readList()
     }
     // The channel of the device is open, so no later snapshot is missed.
     if (!(await readList())) throw endedError()
     if (tab.device === undefined) group.announceNewList()
-    await group.hold()
+    const held = group.hold()
+    // The suspended tab may have this lock too. It would have to request it again before it erases.
+    if (isLocked) await held
+    else held.catch(nothing)
     tab.pausedFor = undefined
     if (tab.isAway || tab.ending) leave()
     if (tab.ending) throw endError(tab)

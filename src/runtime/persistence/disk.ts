@@ -20,6 +20,13 @@ export interface UndoRecords {
   readonly write: () => void
 }
 
+/** The undo records of a further database. */
+export interface UndoCopy {
+  readonly found: UndoRecords['found']
+  /** True for the storage itself, whose steps precede those of its spares. */
+  readonly isOlder: boolean
+}
+
 /** Receives the failure of a disk. */
 export interface DiskHost {
   /** Called when a write has failed, or with the exception of the library that has prevented one. */
