@@ -1,9 +1,14 @@
 // Stops the tab that holds the storage in a real browser, while the server cannot be reached.
 
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { rooms } from 'meldkit/rooms'
-import { type CDPSession, chromium as engine, type Page } from 'playwright'
+import { type BrowserContext, type CDPSession, chromium as engine, type Page } from 'playwright'
 import { expect, onTestFinished, test } from 'vitest'
 import { chromium, launchOptions } from '../../../scripts/chromium.mjs'
 import { notesIn, schema } from '../../store/notes'
@@ -11,6 +16,7 @@ import { pageScript } from './support/page-script'
 
 const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
 const patience = { timeout: 60_000 }
+const offlineFlags = ['background-networking', 'component-update', 'sync', 'quic'].map(name => `--disable-${name}`)
 
 interface Stopping {
   readonly stop: (tab: CDPSession) => Promise<unknown>
@@ -20,12 +26,14 @@ interface Stopping {
 const stoppings: Record<string, Stopping> = {
   frozen: {
     async stop(tab) {
-      await tab.send('Runtime.evaluate', { expression: 'edit("unsaved")' })
+      const expression = 'document.onfreeze = () => (wasFrozen = true); edit("unsaved")'
+      await tab.send('Runtime.evaluate', { expression })
       await tab.send('Page.setWebLifecycleState', { state: 'frozen' })
     },
     async resume(tab) {
       await tab.send('Page.setWebLifecycleState', { state: 'active' })
-      await tab.send('Runtime.evaluate', { expression: 'dispatchEvent(new Event("focus"))' })
+      await tab.send('Emulation.setFocusEmulationEnabled', { enabled: true })
+      expect((await tab.send('Runtime.evaluate', { expression: 'wasFrozen' })).result.value).toBe(true)
     },
   },
   // The debugger stops a page as a phone does.
@@ -54,6 +62,26 @@ async function serve() {
   return { http, url: `http://127.0.0.1:${(http.address() as AddressInfo).port}/` }
 }
 
+/** In the contexts that Playwright creates, a page always counts as visible, and so cannot be frozen. */
+async function startBrowser(): Promise<BrowserContext> {
+  const folder = await mkdtemp(join(tmpdir(), 'meldkit-browser-'))
+  const { executablePath, args } = launchOptions('--headless', '--no-first-run', ...offlineFlags)
+  const flags = [...args, '--remote-debugging-port=0', `--user-data-dir=${folder}`]
+  const child = spawn(executablePath as string, flags, { stdio: 'ignore' })
+  const exited = once(child, 'exit')
+  onTestFinished(async () => {
+    child.kill()
+    await exited
+    await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+  })
+  const portOf = async () => Number.parseInt(await readFile(join(folder, 'DevToolsActivePort'), 'utf8'), 10)
+  await expect.poll(portOf, patience).toBeGreaterThan(0)
+  const browser = await engine.connectOverCDP(`http://127.0.0.1:${await portOf()}`, { noDefaults: true })
+  onTestFinished(() => browser.close())
+  return browser.contexts()[0]!
+}
+
+const isLoaded = (page: Page) => page.waitForFunction(() => 'notes' in globalThis, undefined, { polling: 100 })
 const shows = (page: Page, notes: string) => expect.poll(() => page.evaluate('notes()'), patience).toBe(notes)
 const databasesOf = (page: Page) =>
   page.evaluate<string[]>('indexedDB.databases().then(all => all.map(({ name }) => name).sort())')
@@ -63,15 +91,13 @@ test.skipIf(isMissing).each(Object.keys(stoppings).flatMap(how => ['open', 'room
   { timeout: 300_000 },
   async (api, how) => {
     const { http, url } = await serve()
-    const browser = await engine.launch(launchOptions())
-    onTestFinished(() => browser.close())
-    const context = await browser.newContext()
+    const context = await startBrowser()
     const errors: unknown[] = []
     async function newTab(): Promise<Page> {
       const page = await context.newPage()
       page.on('pageerror', error => errors.push(error))
       await page.goto(`${url}#${api}`)
-      await page.waitForFunction(() => 'notes' in globalThis)
+      await isLoaded(page)
       return page
     }
 
@@ -91,7 +117,7 @@ test.skipIf(isMissing).each(Object.keys(stoppings).flatMap(how => ['open', 'room
     // Only a room client lets go of its storage when it is frozen.
     expect((await databasesOf(second)).length - databases.length).toBe(api === 'roomClient' && how === 'frozen' ? 0 : 1)
     await second.reload()
-    await second.waitForFunction(() => 'notes' in globalThis)
+    await isLoaded(second)
     await hasNotes('old', 'new')
 
     await stoppings[how]!.resume(holder)
