@@ -17,12 +17,16 @@ export interface Declarations {
 
 export const valueLengthMax = 200
 
+/** Evernote describes its blocks in properties of its own, with one dash or two. They are not inherited. */
+const evernote = /^--?(en-(todo|checked|codeblock|syntaxlanguage))$/
+
 const properties: readonly RegExp[] = [
   /^(font(-(weight|style|size|family))?|text-(decoration(-line)?|underline|line-through|align|indent))$/,
   /^(color|background(-color)?|vertical-align|list-style(-type)?|margin(-left)?|direction)$/,
   /^(transform|(-webkit-)?background-clip)$/,
   /^(display|(content-)?visibility|opacity|overflow(-[xy])?|(max-)?(height|width)|clip(-path)?|position|left|top)$/,
   /^mso-(list|hide|element|special-character|text-raise|level-(number-format|start-at))$/,
+  evernote,
 ]
 
 /** An invalid value must not override one that hides an element. */
@@ -78,7 +82,7 @@ export function declarationsOf(statements: readonly string[]): Declarations | un
   const used = new Set<Declarations>()
   for (const statement of statements) {
     const colon = statement.indexOf(':')
-    const name = unescaped(statement.slice(0, colon)).trim().toLowerCase()
+    const name = unescaped(statement.slice(0, colon)).trim().toLowerCase().replace(evernote, '-$1')
     const target = name.startsWith('--') ? variables : properties.some(pattern => pattern.test(name)) && known
     if (colon < 0 || !target) continue
     const written = unescaped(statement.slice(colon + 1))

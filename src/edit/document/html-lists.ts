@@ -5,6 +5,7 @@
 import { paragraph } from '../blocks'
 import { lineOf } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
+import { noteTagOf } from './html-checkboxes'
 import { type Drop, solidChildren, type Visible } from './html-visible'
 import { itemNumberMax } from './markup'
 
@@ -48,11 +49,30 @@ function statedLevel({ attrs, style }: Visible, list: Visible | undefined): numb
   return Number.isInteger(stated) && stated >= 0 ? Math.min(stated, 100) : undefined
 }
 
-function checkedOf({ attrs, checked }: Visible, list: Visible | undefined): boolean | undefined {
+const listHasClass = (list: Visible | undefined, name: string): boolean =>
+  !!list?.attrs.class?.slice(0, 200).split(' ').includes(name)
+
+function checkedOf({ attrs, style, checked }: Visible, list: Visible | undefined): boolean | undefined {
   if (attrs['data-list']?.endsWith('checked')) return attrs['data-list'] === 'checked'
   if (attrs['aria-checked']) return attrs['aria-checked'] === 'true'
   const stated = attrs['data-checked'] ?? list?.attrs['data-checked']
-  return stated === undefined ? checked : stated !== 'false'
+  if (stated !== undefined) return stated !== 'false'
+  // Evernote marks the list, and may omit the state of an open task.
+  const isTodo = (list?.style['-en-todo'] ?? list?.attrs['data-todo']) === 'true' || listHasClass(list, 'en-todolist')
+  return isTodo ? (checked ?? style['-en-checked'] === 'true') : (checked ?? noteTagOf(list?.attrs))
+}
+
+/** Notion copies a task as text, such as `[x]  Pay`. Returns such an item with that state, and without the brackets. */
+export function withTypedBox(item: Visible): Visible {
+  const [first, second, ...rest] = item.children
+  // Text in a paragraph of `getHtml` stays as it is. Notion has a line break before its paragraphs.
+  if (first === '\n' && typeof second === 'object' && second.tag === 'p') {
+    const { checked, ...inner } = withTypedBox(second)
+    return checked === undefined ? item : { ...item, checked, children: [inner, ...rest] }
+  }
+  const box = typeof first === 'string' && item.checked === undefined && /^\[([ x])\]( {2}| ?$)/.exec(first)
+  if (!box || (box[2] !== '  ' && second !== undefined)) return item
+  return { ...item, checked: box[1] === 'x', children: [first.slice(box[0].length), ...item.children.slice(1)] }
 }
 
 function markerOf({ attrs, style }: Visible): 'bullet' | 'digits' | 'letters' | undefined {
@@ -77,7 +97,8 @@ export function listingOf(item: Visible, list: OpenList | undefined, drop?: Drop
   const attrs = element?.attrs ?? {}
   const stated = statedLevel(item, element)
   const level = stated ?? list?.level ?? 0
-  const owner = stated === undefined && !attrs['data-checked'] ? element : undefined
+  const isSplit = stated !== undefined || !!attrs['data-checked'] || listHasClass(element, 'to-do-list')
+  const owner = isSplit ? undefined : element
   const checked = checkedOf(item, element)
   const marker = markerOf(item) ?? (element && markerOf(element)) ?? (element?.tag === 'ol' ? 'digits' : 'bullet')
   const isFirst = numbers.length === 0

@@ -5,12 +5,21 @@
 import { compact, objectUnit, paragraph, readShape, type Shape, type Values } from '../blocks'
 import { lineOf, type Span } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
-import { type Item, integerOf, listingOf, nestedLists, type OpenList, orEmpty } from './html-lists'
+import { type Item, integerOf, listingOf, nestedLists, type OpenList, orEmpty, withTypedBox } from './html-lists'
 import { type Formats, formatsIn, type LostFormats, lostFormats } from './html-lost-formats'
 import { marksIn } from './html-marks'
 import { mathText } from './html-math'
 import { collapsed, delimitersOf, headingLevel, isBlock, rawText, softSpace, trimmed } from './html-text'
-import { type Content, type Drop, gapTag, hasClass, solidChildren, type Visible, visibleContent } from './html-visible'
+import {
+  type Content,
+  checkboxTag,
+  type Drop,
+  gapTag,
+  hasClass,
+  solidChildren,
+  type Visible,
+  visibleContent,
+} from './html-visible'
 import { wordLists } from './html-word-lists'
 
 /** A visible element, with lazy access to its content. */
@@ -36,6 +45,8 @@ interface Reader {
   readonly drop: Drop | undefined
   readonly lost: LostFormats | undefined
   readonly wordListing: ReturnType<typeof wordLists>
+  /** True for the HTML of a Markdown source. Its tasks are marked already, so other brackets are text. */
+  readonly isConverted: boolean
 }
 
 /** The surroundings of some content. */
@@ -94,17 +105,46 @@ function readLines(nodes: readonly Content[], context: Context): void {
   const { reader, shape } = context
   let spans: Span[] = []
   let isEmpty = true
+  /** The content of the task that a checkbox has begun. It gets the next line or block. */
+  let task: Item['content'] | undefined
+  /** The last span with text among the first `searched`. So many checkboxes in one line take linear time. */
+  let last = -1
+  let searched = 0
+
+  /** Returns the context for the next line or block. */
+  function next(around: Context): Context {
+    const { marks, formats } = around
+    const entries = task
+    task = undefined
+    return entries ? { reader, marks, formats, shape, entries, isInItem: true } : around
+  }
+
+  /** A checkbox at the start of a line makes it a task. Returns false for any other one. */
+  function beginTask({ checked }: Visible): boolean {
+    for (; searched < spans.length; searched++) if (/\S/.test(spans[searched]?.text ?? '')) last = searched
+    const isAfterBreak = readShape(spans[last]?.marks.embed)?.type === 'hardBreak'
+    if ((last >= 0 && !isAfterBreak) || (shape && !/^(paragraph|heading)$/.test(shape.type))) return false
+    spans.length = Math.max(0, last)
+    endLine()
+    isEmpty = false
+    task = []
+    context.entries.push({ level: context.list?.level ?? 0, number: undefined, checked, content: task })
+    return true
+  }
 
   function endLine(): void {
-    const line = collapsed(spans)
+    const line = task ? trimmed(collapsed(spans)) : collapsed(spans)
     spans = []
+    last = -1
+    searched = 0
     if (line.length === 0) return
     isEmpty = false
+    const target = next(context)
     const solid = line.filter(span => /[^ \t]/.test(span.text))
     const images = solid.flatMap(({ marks }) => readShape(!marks.link && marks.embed) ?? [])
-    if (shape) add(leaf(shape, line), context)
-    else if (solid.every((_, i) => images[i]?.type === 'image')) for (const image of images) add(leaf(image), context)
-    else add(leaf(paragraph, trimmed(line)), context)
+    if (shape) add(leaf(shape, line), target)
+    else if (solid.every((_, i) => images[i]?.type === 'image')) for (const image of images) add(leaf(image), target)
+    else add(leaf(paragraph, trimmed(line)), target)
   }
 
   function addText(written: string, { marks, formats }: Context): void {
@@ -117,7 +157,20 @@ function readLines(nodes: readonly Content[], context: Context): void {
   function addInline(element: Visible, around: Context): void {
     const { tag, attrs, style, offset } = element
     const { marks } = around
+    // Outside a paragraph, a line break ends a task.
+    if (tag === 'br' && task && !shape) {
+      endLine()
+      task = undefined
+      return
+    }
+    if (tag === checkboxTag) {
+      if (beginTask(element)) return
+      reader.drop?.('input', offset)
+      return void addText(softSpace, around)
+    }
     if (tag === 'br' || tag === 'img') {
+      // OneNote can put a checkbox on an image.
+      for (const child of element.children) visit(child, around)
       const { src, alt, title } = attrs
       const embed =
         tag === 'br' ? { type: 'hardBreak' } : { type: 'image', attrs: compact<Values>({ src, alt, title }) }
@@ -152,8 +205,9 @@ function readLines(nodes: readonly Content[], context: Context): void {
     else if (own?.blocks || isBlock(node)) {
       endLine()
       isEmpty = false
-      if (own?.blocks) for (const block of own.blocks) add(block, context)
-      else readBlock(node, inWordItem(node, inside(node, around)))
+      const target = next(around)
+      if (own?.blocks) for (const block of own.blocks) add(block, target)
+      else readBlock(node, inWordItem(node, inside(node, target)))
     } else addInline(node, around)
   }
 
@@ -186,11 +240,10 @@ function readBlock(element: Visible, context: Context): void {
   const { reader, entries, list } = context
   const level = headingLevel(element)
   if (tag === 'hr') add(leaf({ type: 'horizontalRule' }), context)
-  else if (/^(pre|xmp|listing|plaintext)$/.test(tag) || hasClass(element, 'ql-code-block-container'))
-    add(codeOf(element, reader.drop), context)
+  else if (isCode(element)) add(codeOf(element, reader.drop), context)
   else if (tag === 'blockquote') add({ type: tag, children: blocksIn(childrenOf(element), context) }, context)
   else if (tag === 'table') readTable(element, context)
-  else if (tag === 'li') readItem(element, context)
+  else if (tag === 'li') readItem(reader.isConverted ? element : withTypedBox(element), context)
   else if (isList(element)) {
     const inner = { element, level: list ? list.level + 1 : 0, numbers: [], from: entries.length }
     readLines(element.children, { ...context, shape: undefined, list: inner })
@@ -216,13 +269,36 @@ function readItem(element: Visible, context: Context): void {
   else context.entries.push({ ...listingOf(element, context.list, context.reader.drop), content })
 }
 
+/** Recognizes the code blocks of Evernote's exports, of its own markup and of its clipboard. */
+const isEvernoteCode = ({ tag, attrs, style, children }: Visible): boolean =>
+  tag === 'en-codeblock' ||
+  style['-en-codeblock'] === 'true' ||
+  (attrs['data-codeblock'] === 'true' && !!children.find(isElement)?.attrs['data-plaintext'])
+
+const isCode = (element: Visible): boolean =>
+  /^(pre|xmp|listing|plaintext)$/.test(element.tag) ||
+  hasClass(element, 'ql-code-block-container') ||
+  isEvernoteCode(element)
+
+/** Drops the whitespace between the elements that are the lines of a code block. */
+function withoutLayout(element: Visible): Visible {
+  const isLine = (node: Content | undefined): boolean => typeof node === 'object' && isBlock(node)
+  const children = element.children.flatMap((child, i, all): Content[] => {
+    if (isElement(child)) return [withoutLayout(child)]
+    return /\S/.test(child) || !(isLine(all[i - 1]) || isLine(all[i + 1])) ? [child] : []
+  })
+  return { ...element, children }
+}
+
 function codeOf(element: Visible, drop: Drop | undefined): Tree {
-  const { tag, attrs, children } = element
+  const { tag, attrs, style, children } = element
   const inner = children.find(isElement)
-  const named = attrs['data-language'] ?? inner?.attrs['data-language']
+  const named = attrs['data-language'] ?? inner?.attrs['data-language'] ?? style['-en-syntaxlanguage']
   const language =
     /(?:^| )language-(\S+)/.exec(`${inner?.attrs.class} ${attrs.class}`)?.[1] ?? (named !== 'plain' && named)
-  const text = rawText(tag === 'div' ? { ...element, children: solidChildren(element) } : element, drop)
+  const raw = rawText(tag === 'div' || tag === 'en-codeblock' ? withoutLayout(element) : element, drop)
+  // Evernote indents with no-break spaces, which compilers refuse.
+  const text = isEvernoteCode(element) ? raw.replaceAll('\u00a0', ' ') : raw
   // Quill ends the last line of a <pre> too.
   const isEnded = hasClass(element, 'ql-syntax') || (named && !inner)
   const lines = (isEnded ? text.replace(/\n$/, '') : text).split('\n')
@@ -275,9 +351,15 @@ function withoutRepeats(drop: Drop): Drop {
 }
 
 /** Returns the blocks of HTML. `name` names the field in errors. */
-export function readHtml(name: string, html: string, readElement?: ElementReader, onDropped?: Drop): Tree[] {
+export function readHtml(
+  name: string,
+  html: string,
+  readElement?: ElementReader,
+  onDropped?: Drop,
+  isConverted = false,
+): Tree[] {
   const drop = onDropped && withoutRepeats(onDropped)
-  const reader = { readElement, drop, lost: drop && lostFormats(drop), wordListing: wordLists(drop) }
+  const reader = { readElement, drop, lost: drop && lostFormats(drop), wordListing: wordLists(drop), isConverted }
   const trees = blocksIn(visibleContent(name, html, drop), { reader, marks: {}, formats: {}, entries: [] })
   reader.lost?.report()
   return trees

@@ -5,7 +5,7 @@
 import { readShape } from '../blocks'
 import type { Span } from '../blocks-lines'
 import { mathText } from './html-math'
-import { type Content, type Drop, gapTag, type Visible } from './html-visible'
+import { type Content, checkboxTag, type Drop, gapTag, type Visible } from './html-visible'
 
 /** Stands for the whitespace around a line break of the source. It shows as a space, and only between words. */
 export const softSpace = '\n'
@@ -18,7 +18,7 @@ const blockTags: readonly RegExp[] = [
 
 /** Returns true for an element that has lines of its own. */
 export function isBlock({ tag, style, children }: Visible): boolean {
-  if (blockTags.some(pattern => pattern.test(tag))) return true
+  if (tag === 'en-codeblock' || blockTags.some(pattern => pattern.test(tag))) return true
   return children.length > 0 && /^(block|flex|grid|flow-root|list-item|table|table-row)$/.test(style.display ?? '')
 }
 
@@ -50,9 +50,10 @@ export function rawText(element: Visible, drop?: Drop): string {
     if (typeof node === 'string') return void add(node)
     const { tag, attrs, offset } = node
     if (tag === 'img' || tag === 'math') drop?.(tag === 'img' ? 'image' : tag, offset)
+    if (tag === checkboxTag) drop?.('input', offset)
     if (tag === 'a' && attrs.href && node.children.length > 0) drop?.('link', offset)
     const last = parts.at(-1)?.at(-1) ?? '\n'
-    const isApart = tag === gapTag || tag === 'td' || tag === 'th'
+    const isApart = tag === gapTag || tag === checkboxTag || tag === 'td' || tag === 'th'
     // Code editors copy each line as an element.
     const isLine = !isApart && isBlock(node)
     if (isApart && /\S/.test(last)) separator ||= ' '

@@ -6,6 +6,7 @@ import type { DefaultTreeAdapterMap } from 'parse5'
 import { cascadeOf } from './css-cascade'
 import type { Style } from './css-properties'
 import type { Subject } from './css-selectors'
+import { checkboxOf, isDecoration, noteTagOf, withoutDoneStyle } from './html-checkboxes'
 import { hiddenCells } from './html-columns'
 import {
   type Invisibility,
@@ -31,8 +32,8 @@ export interface Visible {
   readonly style: Style
   readonly offset: number
   readonly children: Content[]
-  /** For a list item, the state of its first checkbox. */
-  checked?: boolean
+  /** The state of a checkbox, or of the first one in a list item. */
+  checked?: boolean | undefined
 }
 
 /** An element or a text. */
@@ -43,6 +44,9 @@ export const gapTag = '#gap'
 
 /** The tag for the end of a bullet or number that Word writes as text. */
 export const markerEndTag = '#marker-end'
+
+/** The tag for a checkbox that does not belong to a list item. */
+export const checkboxTag = '#checkbox'
 
 /** An element of the page, visible or not. */
 interface Source extends Subject {
@@ -161,7 +165,7 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
 
   function visibleOf(subject: Source, offset: number, around: Surroundings): Visible | undefined {
     const { node, tag, attrs } = subject
-    const style = cascade.styleOf(subject)
+    const style = withoutDoneStyle(subject, cascade.styleOf(subject))
     // Pages hide their body until a script has run, and KaTeX hides the MathML of a visible formula.
     const hiding = tag === 'html' || tag === 'body' || subject.classes.has('katex-mathml') ? {} : style
     if (isBoilerplate(subject, style)) return undefined
@@ -181,26 +185,29 @@ export function visibleContent(name: string, html: string, drop?: Drop): Content
       return empty(gapTag)
     }
     const { item } = around
-    if (item && item.checked === undefined && tag === 'input' && attrs.type?.toLowerCase() === 'checkbox') {
-      item.checked = 'checked' in attrs
-      return undefined
-    }
-    // Google Docs draws the checkbox of an item as an image.
-    if (item?.attrs['aria-checked'] && tag === 'img' && attrs['aria-roledescription']) return undefined
-    if (isMedia) {
+    if (isDecoration(subject, item?.attrs)) return undefined
+    const checkbox = isInvisible ? undefined : checkboxOf(subject)
+    if (isMedia && checkbox === undefined) {
       drop?.(tag, offset)
       return empty(gapTag)
     }
 
-    const element: Visible = { tag, attrs, style, offset, children: [] }
+    // A checkbox leaves only its content. The parser does not close <en-todo/>, so that has the text after it.
+    const element: Visible =
+      checkbox === undefined ? { tag, attrs, style, offset, children: [] } : { ...empty('span'), offset }
     // Word ends a paragraph with a no-break space.
     if ((tag === 'o:p' || hasClass(element, 'EOP')) && node.childNodes.every(child => textOf(child) === '\u00a0'))
       return undefined
+    const ownItem = tag === 'li' ? element : /^(ol|ul|table)$/.test(tag) ? undefined : item
+    const checked = checkbox ?? (isInvisible || !/^(p|h\d|li|span|img)$/.test(tag) ? undefined : noteTagOf(attrs))
+    if (ownItem && ownItem.checked === undefined) ownItem.checked = checked
+    else if (checked !== undefined) element.children.push({ ...empty(checkboxTag), offset, checked })
     fill(element, node.childNodes, subject.children, {
       invisibility,
-      item: tag === 'li' ? element : /^(ol|ul|table)$/.test(tag) ? undefined : item,
+      item: ownItem,
       hiddenAt: isInvisible || invisibility.hasNoSize || invisibility.hasNoColor ? hiddenAt : undefined,
     })
+    if (checkbox !== undefined && element.children.length === 0) return undefined
     if (!isInvisible || !element.children.every(isBlank)) return element
     // An invisible cell keeps its neighbours in their columns.
     return isCell(element) ? { ...element, children: [] } : empty(gapTag)

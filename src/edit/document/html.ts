@@ -99,6 +99,11 @@ export function getHtml(handle: TextHandle, options?: DocumentOptions): string {
  * | Word online | levels, and lists that are split into many elements |
  * | Google Docs | levels in copies and downloads; checklists in copies |
  * | Quill 1 and 2, Lexical | types, levels and checklists |
+ * | Notion | checklists in exports and copies |
+ * | Evernote | checklists, `<en-todo>` and code blocks, in its own markup, exports and copies |
+ * | OneNote | the checkboxes of `data-tag`, as in the pages of its API |
+ *
+ * Outside a list, a checkbox at the start of a line makes that line a task. Any other one is reported as `input`.
  *
  * A stored list counts up by one, so a new list starts wherever the numbers jump. Skipped levels are closed up. Word's
  * numbered headings, and labels with words such as "Article 3", keep their number as text.

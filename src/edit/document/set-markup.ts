@@ -49,7 +49,7 @@ export function setMarkup(
   const dropped = converted.dropped?.slice() ?? []
   const positionOf = report && (converted.positionOf ?? positionsIn(converted.html))
   const onDropped = positionOf && ((kind: string, offset: number) => dropped.push({ kind, ...positionOf(offset) }))
-  const trees = fittedTables(name, readHtml(name, converted.html, readElement, onDropped))
+  const trees = fittedTables(name, readHtml(name, converted.html, readElement, onDropped, !!toHtml))
   checkContent(name, trees, source.length)
   checkUrls(name, trees)
   const parsed = linesOf(trees).map(([line, block]) => ({ ...line, block }))

@@ -178,6 +178,8 @@ test('any nesting of tags keeps each visible word once, with or without a listen
     ...tags.flatMap(tag => [`<${tag}>`, `</${tag}>`, '@']),
     ...['<li aria-level=3>', '<li value=2>', '<ol reversed>', `<p style="mso-list:l0 level2">`, '<br>', '\n'],
     ...['<input type=checkbox checked></input>', '<span hidden>w999;</span>', '<span style="display:flex">'],
+    ...['<en-todo/>', '<p data-tag=to-do>', '<span data-tag=to-do:completed>', '<div class="checkbox checkbox-on">'],
+    ...['<div style="--en-codeblock:true">', '<ul style="--en-todo:true">', '<li>[x]  ', '<li>\n<p>[ ]  '],
   ]
   fc.assert(
     fc.property(soup(pieces), parts => {
