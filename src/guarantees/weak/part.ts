@@ -17,6 +17,7 @@ import { connectionOf } from '../membership/operations'
 import { type WeakMessage, type WeakRequest, weakCodec } from './codec'
 import { isDownstream, resetReader } from './readers'
 import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
+import { remind } from './reminders'
 import {
   followRoom,
   liveNews,
@@ -51,6 +52,8 @@ import {
 
 /** If the wall clock gains this much on the monotonic clock between two steps, the machine has slept. */
 const sleepMsMin = 1000
+/** A timer that is this late is probably throttled, as in a hidden page. Any event then does its work. */
+const lateMs = 250
 /** A client waits this long for the sync handshake of its server, which may be behind a long transfer. */
 const handshakeMs = 500
 /** The share of weak values each time that backpressure ends. Without lanes, a transfer takes all other room. */
@@ -66,7 +69,10 @@ export function weakPart(
     initial: { weak: emptyWeak(data) },
     codec: weakCodec,
     beforeEvent: countSleep,
-    afterEvent: followRoom,
+    afterEvent(context, before) {
+      followRoom(context, before)
+      if (context.weak.wakeMs + lateMs < nowMs(context)) tickWeak(context)
+    },
     request: (context, { operation, request }) => requestWeak(context, changeFilter, operation, request),
     message(context, from, message) {
       if (isIdle(context))
@@ -74,7 +80,9 @@ export function weakPart(
       // A late datagram may be from an earlier session.
       if (!message.isDatagram && hasLanes(context, from)) meet(context, from, message.session)
       receiveWeak(context, changeFilter, from, message)
-      wake(context)
+      // A message without values may be a reminder (`reminders.ts`).
+      if (message.news.length === 0 && context.weak.wakeMs < nowMs(context)) tickWeak(context)
+      else wake(context)
     },
     timer(context, [, name, peer]) {
       if (name === 'backlog') sendBacklogs(context)
@@ -225,6 +233,8 @@ function tickWeak(context: WeakContext): void {
   const now = nowMs(context)
   updateWeak(context, { wakeMs: never })
   repeat(context)
+  // This precedes the expiry, so a page whose own timer was late still asks once.
+  remind(context)
   for (const at of context.weak.fields.keys()) expireSlots(context, at)
   dropEmptyFields(context)
   removeLost(context)

@@ -325,10 +325,13 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
   // Equal content keeps its identity.
   const content = isOver ? undefined : valuesEqual(known?.content, incoming.content) ? known?.content : incoming.content
 
-  // A plain heartbeat can wait, and share a message with those of other writers.
+  // A plain heartbeat can wait, and share a message with those of other writers. One that is very late cannot.
   const isSame = stamp === known?.stamp && content === known.content
-  const isPlain = isSame && beat < known.beat + urgentBeats && !isNewOwnValue(context, sender, at, writer, known)
-  const slot = { stamp, beat, content, untilMs, from, origin, isPrivate }
+  const isInTime = isSame && known.untilMs - now > expireMs / 3
+  const isPlain = isInTime && beat < known.beat + urgentBeats && !isNewOwnValue(context, sender, at, writer, known)
+  const connection = connectionOf(context, from)
+  const awaitsReminder = field.isRepeated && (connection?.isTab || connection?.isPort)
+  const slot = { stamp, beat, content, untilMs, from, origin, isPrivate, awaitsReminder }
   shareSlot(context, at, writer, slot, isPlain ? repeatDelayOf(field) : undefined)
 }
 

@@ -322,7 +322,10 @@ function collect(node: OfNode, now: number, among: 'slots' | 'news', isWanted: S
 export function wake(context: WeakContext): void {
   const { data, lostMs, missingMs, sendMs, wakeMs } = context.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)
-  const dueMs = data.reduce((first, field) => Math.min(first, field.changeMs, field.repeatMs, field.restMs), firstMs)
+  const dueMs = data.reduce(
+    (first, { changeMs, repeatMs, remindMs, restMs }) => Math.min(first, changeMs, repeatMs, remindMs, restMs),
+    firstMs,
+  )
   if (dueMs >= wakeMs) return
   updateWeak(context, { wakeMs: dueMs })
   setTimer(context, ['weak'], Math.max(0, dueMs - nowMs(context)))

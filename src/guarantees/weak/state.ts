@@ -57,6 +57,11 @@ export interface WeakSlot extends SlotVersion {
   readonly lostMs?: number
   readonly origin?: Origin | undefined
   readonly isPrivate?: boolean | undefined
+  /**
+   * True for a repeated value from a tab or port, until that is reminded. It is shown until then, even after `untilMs`:
+   * if both pages are hidden, no timer is on time.
+   */
+  readonly awaitsReminder?: boolean | undefined
 }
 
 /** The message in which a slot has arrived. */
@@ -95,6 +100,8 @@ export interface FieldState {
   readonly changeMs: number
   /** The time of this node's next heartbeat. */
   readonly repeatMs: number
+  /** No peer is reminded of an overdue heartbeat before this time. */
+  readonly remindMs: number
 }
 
 /** The state of a peer, until it restarts or disconnects. */
@@ -153,6 +160,7 @@ function emptyField(): FieldState {
     restMs: never,
     changeMs: never,
     repeatMs: never,
+    remindMs: never,
   }
 }
 
@@ -202,8 +210,8 @@ export const indexOf = ({ weak }: WithWeak, field: string): number =>
 export const hasLanes = (context: WeakContext, peer: string): boolean => knowsTransfers(connectionOf(context, peer))
 
 export function updateField(context: WithWeak, at: number, parts: Partial<FieldState>): void {
-  const { slots, news, moving, restMs, changeMs, repeatMs } = fieldAt(context, at)
-  const next = Object.assign({ slots, news, moving, restMs, changeMs, repeatMs }, parts)
+  const { slots, news, moving, restMs, changeMs, repeatMs, remindMs } = fieldAt(context, at)
+  const next = Object.assign({ slots, news, moving, restMs, changeMs, repeatMs, remindMs }, parts)
   updateWeak(context, { data: context.weak.data.map((other, i) => (i === at ? next : other)) })
 }
 
@@ -222,7 +230,7 @@ export function keepSlot(context: WithWeak, at: number, writer: string, slot: We
  * Stores a slot, and schedules it to be sent within `delayMs`. By default, it waits for the field's batching interval.
  */
 export function shareSlot(context: WeakContext, at: number, writer: string, slot: WeakSlot, delayMs?: number): void {
-  const { slots, news, changeMs } = fieldAt(context, at)
+  const { slots, news, changeMs, remindMs } = fieldAt(context, at)
   const { expireMs, gatherMs } = timingAt(context, at)
   const now = nowMs(context)
   const sendMs = delayMs === undefined ? Math.max(now, context.weak.sentMs + gatherMs) : now + delayMs
@@ -232,8 +240,16 @@ export function shareSlot(context: WeakContext, at: number, writer: string, slot
     slots: champSet(slots, writer, slot),
     news: champSet(news, writer, isChange ? 'change' : 'other'),
     changeMs: Math.min(changeMs, changeOf(slot, expireMs)),
+    remindMs: Math.min(remindMs, reminderOf(context, at, slot)),
   })
   if (sendMs < context.weak.sendMs) updateWeak(context, { sendMs })
+}
+
+/** Returns the time from which the heartbeat of a slot is overdue. Servers have exact timers, and need no reminder. */
+export function reminderOf(context: WeakContext, at: number, { content, untilMs, from }: WeakSlot): number {
+  const { isRepeated, expireMs } = timingAt(context, at)
+  const isAwaited = isRepeated && content !== undefined && connectionOf(context, from)?.role !== 'server'
+  return isAwaited ? untilMs - Math.floor(expireMs / 2) : never
 }
 
 export function isLater(a: SlotVersion, b: SlotVersion): boolean {
@@ -283,12 +299,12 @@ function changeOf({ content, untilMs }: WeakSlot, expireMs: number): number {
 
 /** Ages all slots by `ms`. A value that this node keeps alive does not expire, but its heartbeat is due earlier. */
 export function ageField(context: WithWeak, at: number, ms: number): void {
-  const { slots, changeMs, repeatMs } = fieldAt(context, at)
+  const { slots, changeMs, repeatMs, remindMs } = fieldAt(context, at)
   let older = slots
   champEach(slots, (slot, writer) => {
     older = champSet(older, writer, { ...slot, untilMs: slot.untilMs - ms })
   })
-  updateField(context, at, { slots: older, changeMs: changeMs - ms, repeatMs: repeatMs - ms })
+  updateField(context, at, { slots: older, changeMs: changeMs - ms, repeatMs: repeatMs - ms, remindMs: remindMs - ms })
 }
 
 /** Turns expired values into tombstones, and drops old tombstones. */
@@ -338,7 +354,9 @@ export interface Shown {
 export function shownOf(field: FieldState, now: number): Shown {
   const slots: ShownSlot[] = []
   let first = never
-  for (const [writer, { stamp, content, untilMs }] of sortedEntries(field.slots)) {
+  for (const [writer, slot] of sortedEntries(field.slots)) {
+    const { stamp, content } = slot
+    const untilMs = slot.awaitsReminder ? never : slot.untilMs
     if (content === undefined || untilMs <= now) continue
     slots.push({ writer, stamp, content })
     first = Math.min(first, untilMs)
