@@ -11,11 +11,16 @@ import { shownOf } from '../protocol/kernel/outbox-context'
 import { deltaOf, type Replica } from '../replica/replica'
 import { noneRestored } from '../replica/restored'
 import type { StoreContext } from '../runtime/context'
+import { lazy } from '../runtime/lazy'
+import { whenLoaded } from '../runtime/needed-code'
 import type { LocalField } from '../runtime/plan'
 import type { AnyCrdt } from '../types/contract'
 import { showsSameWhole } from '../types/looks-same'
 import { cross, nextStep } from './undo-revert'
 import type { FieldEdit, Recorder, Step, Track, UndoStack } from './undo-state'
+
+const facetsCode = /* @__PURE__ */ lazy('undo in containers', () => import('../types/facets'))
+export const undoStorageCode = /* @__PURE__ */ lazy('saving undo steps', () => import('./undo-storage'))
 
 /** Returns the history that covers a field. Creates one for this field alone if there is none. */
 export function undoStackOf(field: StoreField): UndoStack {
@@ -35,10 +40,11 @@ export function trackOf({ context, place }: StoreField): Track {
   if (known) return known
   const track = addTrack(recorder, place)
   if (!track.facets)
-    import('../types/facets')
-      .then(({ facetsOf, showsSame }) => Object.assign(track, { facets: facetsOf(place.type), showsSame }))
-      .catch(context.onError)
-  import('./undo-storage').then(code => code.saveUndo(recorder)).catch(context.onError)
+    whenLoaded(context, facetsCode, () => {
+      const { facetsOf, showsSame } = facetsCode.get()
+      Object.assign(track, { facets: facetsOf(place.type), showsSame })
+    })
+  whenLoaded(context, undoStorageCode, () => undoStorageCode.get().saveUndo(recorder))
   return track
 }
 

@@ -23,6 +23,7 @@ import type { Attempt, Started } from './calls/round'
 import type { Peers } from './connections/peers'
 import type { StrongEngine } from './engine-adapter'
 import type { StoreHost } from './host'
+import type { Loadable, Need } from './lazy'
 import type { Disk } from './persistence/disk'
 import type { Field, Plan } from './plan'
 import type { ReachedOptions } from './receipt'
@@ -100,6 +101,8 @@ export interface StoreContext extends StoreHost {
   /** True if the store has transports, so a peer may still send the list of members. */
   readonly isWaitedFor: boolean
   readonly firstSync: () => { readonly isDone: boolean }
+  /** The code that handles and editors wait for (`needed-code.ts`). Created on first use. */
+  needs?: Map<Loadable, Need>
   /** Set on a client with rules. */
   preview?: Preview
   /** Set by a room client. Throws while its user is signing out. */

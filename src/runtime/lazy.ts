@@ -84,14 +84,29 @@ export async function withCode<Result>(run: () => Result | Promise<Result>): Pro
 const retryMsMin = 500
 const retryMsMax = 30_000
 
+/** Returns the pause after a failed load, given the pause before it. */
+export const nextRetryMs = (lastMs = 0): number => Math.min(Math.max(2 * lastMs, retryMsMin), retryMsMax)
+
 /** Work of a running node that waits for code. */
 export interface Suspended {
-  /** Calls `resume` once the code is there. A failed load is reported once, and retried with backoff. */
-  readonly add: (missing: NotLoadedError, resume: () => void) => void
+  /**
+   * Calls `resume` once the code is there. A failed load is reported once, and retried with backoff. The retries end
+   * when `isNeeded` returns false.
+   */
+  readonly add: (missing: Pick<Loadable, 'load'>, resume: () => void, isNeeded?: () => boolean) => void
   /** Resolves when all running loads have succeeded or failed. */
   readonly settled: () => Promise<void>
   /** Returns true while some work has not been resumed. */
   readonly isWaiting: () => boolean
+  readonly stop: () => void
+}
+
+/** A module that is loading, or waits for a retry (`needed-code.ts`). */
+export interface Need {
+  /** The work to run once it is loaded. */
+  readonly waiting: Set<() => void>
+  /** True if `wantCode` was called since the last attempt. */
+  isWanted: boolean
   readonly stop: () => void
 }
 
@@ -105,13 +120,13 @@ export function suspended(
   let last: Promise<unknown> = Promise.resolve()
   let isStopped = false
   let loads = 0
-  function add(missing: NotLoadedError, resume: () => void, retryMs = retryMsMin): void {
+  function add(missing: Pick<Loadable, 'load'>, resume: () => void, isNeeded = () => true, retryMs = retryMsMin): void {
     const failed = (error: unknown): void => {
       if (isStopped) return
       if (retryMs === retryMsMin) onError(error)
       const retry = (): void => {
         retries.delete(cancel)
-        add(missing, resume, Math.min(2 * retryMs, retryMsMax))
+        if (isNeeded()) add(missing, resume, isNeeded, nextRetryMs(retryMs))
       }
       const cancel = clock.after(retryMs, retry, false)
       retries.add(cancel)

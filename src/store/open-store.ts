@@ -52,6 +52,7 @@ export class OpenStore implements StoreContext, ReportSource {
   readonly relay: StoreEngines['relay']
   declare readonly preview?: Preview
   declare onChange?: NonNullable<StoreContext['onChange']>
+  declare needs?: NonNullable<StoreContext['needs']>
   declare beforeQueuedCall?: () => void
   undoRecords: StoreContext['undoRecords']
   questions: StoreContext['questions']
@@ -188,6 +189,7 @@ export class OpenStore implements StoreContext, ReportSource {
         return this.close()
       })
     this.isClosed = true
+    for (const need of this.needs?.values() ?? []) need.stop()
     const done = ok(undefined)
     const check = () => {
       try {

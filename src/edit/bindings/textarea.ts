@@ -5,12 +5,18 @@
  */
 
 import { invariant } from '../../core/base/error'
+import { lazy } from '../../runtime/lazy'
+import { whenLoaded } from '../../runtime/needed-code'
 import { isLow } from '../../types/sequences/text/unicode'
 import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied, type Changes, newLength, oldLength } from '../changes'
 import { editable } from '../editable'
+import { fieldOf } from '../field'
 import { forwardEvents, historyCommand, isMenuBehind, withoutEvents } from './dom-events'
 import { listen } from './listen'
+import type { caretMirror } from './textarea-carets'
+
+const caretsCode = /* @__PURE__ */ lazy('carets in a textarea', () => import('./textarea-carets'))
 
 /**
  * Keeps a `textarea` or an `input` in sync with a text field.
@@ -49,8 +55,14 @@ export function bindTextarea(
     { show, flush: report, isEditable: () => !element.readOnly && !element.disabled },
     options,
   )
-  const overlay =
-    options.carets && import('./textarea-carets').then(({ caretMirror }) => caretMirror(element, options.renderCaret))
+  let overlay: ReturnType<typeof caretMirror> | undefined
+  let lastCarets: EditorUpdate['carets'] | undefined
+  const cancelOverlay =
+    options.carets &&
+    whenLoaded(fieldOf('Editor', handle).context, caretsCode, () => {
+      overlay = caretsCode.get().caretMirror(element, options.renderCaret)
+      if (lastCarets) overlay.draw(lastCarets)
+    })
   // An input drops line feeds, which would shift all positions.
   const fitted = (text: string): string => (element.type === 'textarea' ? text : text.replaceAll('\n', ' '))
   let value = fitted(applied('', core.content))
@@ -89,7 +101,8 @@ export function bindTextarea(
       element.setSelectionRange(lastStart, Math.max(anchor, head), head < anchor ? 'backward' : 'forward')
     }
     lock(isReadOnly)
-    void overlay?.then(mirror => mirror.draw(carets))
+    lastCarets = carets
+    overlay?.draw(carets)
   }
 
   /**
@@ -135,7 +148,8 @@ export function bindTextarea(
     destroy() {
       for (const stop of stops) stop()
       lock(false)
-      void overlay?.then(mirror => mirror.remove())
+      cancelOverlay?.()
+      overlay?.remove()
     },
   }
 }

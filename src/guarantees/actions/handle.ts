@@ -8,6 +8,7 @@ import type { ReplicatedRequest } from '../../protocol/kernel/node-event'
 import { shownOf } from '../../protocol/kernel/outbox-context'
 import type { Action, Actions, CallOptions, PendingCall } from '../../runtime/action-types'
 import { contextBehind, type StoreContext } from '../../runtime/context'
+import { whenLoaded } from '../../runtime/needed-code'
 import type { ReachedOptions } from '../../runtime/receipt'
 import type { StoreStatus } from '../../runtime/status'
 import { notStarted } from '../../runtime/waiters'
@@ -124,7 +125,7 @@ function newCalls(context: StoreContext): object {
       return use((caller, after) => caller.call(action, args, { ...options, user }, after), options.operation)
     }
   // A page that goes offline later needs the code for its first queued call.
-  callsCode.load().catch(() => {})
+  if (!callsCode.isLoaded()) whenLoaded(context, callsCode)
   return new Proxy(known, {
     get(_, name) {
       if (name === 'pending') return pending()

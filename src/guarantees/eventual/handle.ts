@@ -14,6 +14,7 @@ import { why } from '../../replica/why'
 import { checkFunction, type Runtime, type StoreContext } from '../../runtime/context'
 import { lazy } from '../../runtime/lazy'
 import { madeWhenRead } from '../../runtime/made-when-read'
+import { wantCode, whenLoaded } from '../../runtime/needed-code'
 import type { LocalField } from '../../runtime/plan'
 import type { Receipt } from '../../runtime/receipt'
 import { receiptFor } from '../../runtime/receipts'
@@ -190,24 +191,33 @@ const rowsIn = (context: StoreContext, field: LocalField) => (filter?: WindowQue
   // The empty value comes from the type, because derived views do not accept a plain `Map`.
   const empty = { value: field.type.view(field.type.bottom), isComplete: false }
   const loading = (filter?.sortBy ?? filter?.limit) === undefined ? empty : { ...empty, keys: [] }
+  let isReported = false
   const read = (): unknown => {
     try {
-      return real().value
-    } catch {
+      if (rowsCode.isLoaded()) return real().value
+      wantCode(context, rowsCode)
+    } catch (error) {
       // An invalid filter goes to `onError` once. Throwing here would stop all listeners of the store.
-      return loading
+      if (!isReported) context.onError(error)
+      isReported = true
+    }
+    return loading
+  }
+  const watched = context.watchers.watch(read)
+  const subscribe: typeof watched.subscribe = (listener, options) => {
+    const cancel = rowsCode.isLoaded() ? undefined : whenLoaded(context, rowsCode)
+    const unsubscribe = watched.subscribe(listener, options)
+    return () => {
+      cancel?.()
+      unsubscribe()
     }
   }
-  rowsCode
-    .load()
-    .then(real)
-    .then(() => context.settled())
-    .catch(context.onError)
+  wantCode(context, rowsCode)
   return inspectable({
     get value() {
       return read()
     },
-    ...context.watchers.watch(read),
+    subscribe,
   })
 }
 

@@ -9,9 +9,10 @@ import { inspectable } from '../../core/base/inspect'
 import { mapFields } from '../../core/base/objects'
 import { failed, mapOutcome, type OperationId, type Outcome, unknown } from '../../core/base/outcome'
 import { checkFunction, type Runtime, refusePromise, type StoreContext, silenced } from '../../runtime/context'
-import { lazy, withCode } from '../../runtime/lazy'
+import { lazy } from '../../runtime/lazy'
+import { whenLoaded } from '../../runtime/needed-code'
 import { containsType, type Field, fieldsWith, keysOf, shownFields } from '../../runtime/plan'
-import { isDownloaded } from '../../runtime/platform'
+import { isDownloaded, quietly } from '../../runtime/platform'
 import type { AskOptions } from '../../runtime/receipt'
 import type { RowsHandle } from '../../runtime/row-handles'
 import { checkDeadline } from '../../runtime/waiters'
@@ -198,8 +199,11 @@ const saveableIn =
 function keepRows(context: StoreContext): void {
   const { plan, options, strong, onError } = context
   for (const field of strong ? [] : fieldsWith(plan, 'strong'))
-    if (options.onDemand?.includes(field.label))
-      withCode(() => rowsCode.get().keepRowsOf(context, { field, saveable: saveableIn(context) })).catch(onError)
+    if (options.onDemand?.includes(field.label)) {
+      const keep = () => rowsCode.get().keepRowsOf(context, { field, saveable: saveableIn(context) })
+      if (rowsCode.isLoaded()) quietly(keep, onError)()
+      else whenLoaded(context, rowsCode, keep)
+    }
 }
 
 /** The code that `open` loads for strong fields. */
@@ -258,17 +262,12 @@ function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: u
     },
     subscribe(listener, options) {
       let stop: (() => void) | undefined
-      let isOn = true
-      rowsCode
-        .load()
-        .then(() => {
-          if (!isOn) return
-          stop = (real() as RowsHandle<unknown>).subscribe(listener, options)
-          listener(read())
-        })
-        .catch(context.onError)
+      const cancel = whenLoaded(context, rowsCode, () => {
+        stop = (real() as RowsHandle<unknown>).subscribe(listener, options)
+        listener(read())
+      })
       return () => {
-        isOn = false
+        cancel()
         stop?.()
       }
     },
