@@ -220,7 +220,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     classes: [
       ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
       ...['framing', 'kept-bytes', 'lanes', 'offered-blocks', 'progress', 'report', 'resume-budget'],
-      ...['transfers', 'window'],
+      ...['heartbeat', 'transfers', 'window'],
       ...[
         'call-queues',
         'inbound-queue',

@@ -139,6 +139,9 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
   }
 }
 
+/** A user who keeps switching windows during an outage restarts the backoff only once in this time. */
+const restartMs = 30_000
+
 interface Attempts {
   /** Rejects if the address is invalid. */
   readonly first: Promise<void>
@@ -159,6 +162,7 @@ function keepConnected(
   let isFinal = false
   let hasFailed = false
   let failures = 0
+  let restartedMs = -Infinity
   let timer: ReturnType<typeof setTimeout> | undefined
   /** The backoff timer. */
   let pause: ReturnType<typeof setTimeout> | undefined
@@ -206,14 +210,19 @@ function keepConnected(
   /** Browser events are only hints: a responsive connection stays open, and retries continue while offline. */
   function networkChanged(event: NetworkEvent): void {
     if (event !== 'visible') socket?.doubt(event)
-    if (event !== 'offline' && !isFinal) now()
+    if (event === 'offline' || isFinal) return
+    now(event === 'online' || performance.now() - restartedMs >= restartMs)
   }
 
-  function now(): void {
+  /** With `restarts`, the backoff starts over. */
+  function now(restarts = true): void {
     if (pause === undefined && !isFinal) return
     isFinal = false
     clearTimeout(pause)
-    failures = 0
+    if (restarts) {
+      failures = 0
+      restartedMs = performance.now()
+    }
     void attempt()
   }
 

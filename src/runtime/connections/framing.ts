@@ -6,7 +6,7 @@
 import { putUint32 } from '../../codec/checksum'
 import { knowsTransfers } from '../../protocol/base/traffic'
 import type { NodeMessage } from '../../protocol/wire/node-message'
-import { lazy } from '../lazy'
+import { lazy, nextRetryMs } from '../lazy'
 import { soon } from '../platform'
 import { type FrameKind, FrameReader, FrameWriter, type Received } from './frame'
 import { type FramedLink, longBytesOf } from './framed-link'
@@ -39,7 +39,8 @@ export class Framing {
   #waiting: Work[] | undefined
   /** The newest report that has arrived without that code. It replaces those that wait, and may end their transfer. */
   #report: Received | undefined
-  #lacksCode = false
+  /** Set after a failed load. The link then works without that code, and retries when it next has a use for it. */
+  #retry: { readonly pauseMs: number; readonly dueMs: number } | undefined
 
   constructor(link: FramedLink) {
     const { limits } = link.setup
@@ -70,6 +71,13 @@ export class Framing {
   write(kind: FrameKind, body?: Uint8Array, flags?: number): void {
     if (this.#link.stage === 'closed') return
     if (this.#link.outbound.push(this.#writer.frames(kind, body, flags)) > this.#slowBytes) this.checkQueue()
+  }
+
+  /** Returns true while bytes may be on their way, in either direction. An earlier release does not announce its own. */
+  isTransferring(): boolean {
+    if (!knowsTransfers(this.#link)) return true
+    const isUnfinished = this.#link.outbound.waitingBytes() + this.reader.unfinishedBytes > 0
+    return isUnfinished || this.transfers?.isAnyBusy() === true
   }
 
   /** Writes all messages that wait. */
@@ -117,16 +125,21 @@ export class Framing {
     const link = this.#link
     const { host } = link.setup
     if (this.#waiting) this.#waiting.push(work)
-    else if (host === undefined || !knowsTransfers(link) || link.stage !== 'open' || this.#lacksCode) work()
+    else if (host === undefined || !knowsTransfers(link) || link.stage !== 'open') work()
     else if (transfersCode.isLoaded()) {
       this.transfers ??= new (transfersCode.get().Transfers)(link, host)
       work(this.transfers)
+    } else if (this.#retry) {
+      if (link.setup.timers.nowMs() >= this.#retry.dueMs) {
+        this.#postponeLoad()
+        transfersCode.load().catch(() => {})
+      }
+      work()
     } else {
       const waiting = [work]
       const resume = (): void => {
         this.#waiting = undefined
-        // The link works without that code. The next one tries to load it again.
-        this.#lacksCode = !transfersCode.isLoaded()
+        if (!transfersCode.isLoaded()) this.#postponeLoad()
         for (const each of waiting) this.withTransfers(each)
       }
       this.#waiting = waiting
@@ -135,5 +148,10 @@ export class Framing {
         .then(resume, resume)
         .catch(error => link.fail(error))
     }
+  }
+
+  #postponeLoad(): void {
+    const pauseMs = nextRetryMs(this.#retry?.pauseMs)
+    this.#retry = { pauseMs, dueMs: this.#link.setup.timers.nowMs() + pauseMs }
   }
 }

@@ -33,6 +33,7 @@ import {
   helloBytesMax,
   roomLengthMax,
 } from './handshake'
+import { Heartbeat } from './heartbeat'
 import { internalError, type LinkEnd, type LinkEvents, type LinkedPeer } from './link-options'
 import { OutboundQueue } from './outbound-queue'
 import type { PendingPeer } from './pending-peers'
@@ -80,10 +81,6 @@ export interface LinkOwner {
 const handshakeBytesMax = 40_000
 /** Counted for each queued frame, so that a flood of empty frames also reaches the limit. */
 const frameOverheadBytes = 64
-/** The accepting peer uses a longer interval. Both timers often start together, and otherwise both peers would ping. */
-const incomingSlowdown = 1.1
-/** The time between pings after a network change, plus the round trip. Two unanswered pings close the link. */
-const doubtMs = 300
 
 /** Memory: at most `inboundBytesMax` of queued frames, and twice `messageBytesMax` for an incomplete message. */
 export class Link {
@@ -91,6 +88,7 @@ export class Link {
   readonly handlers: ConnectionHandlers
   readonly outbound: OutboundQueue
   readonly framing: Framing
+  readonly heartbeat: Heartbeat
   stage: Stage = 'hello'
   /** The peer's name and instance, once its hello has arrived. */
   name!: string
@@ -113,18 +111,16 @@ export class Link {
   heardMs: number
   /** The time from this node's hello to the peer's welcome, once the link is open. */
   roundTripMs!: number
+  /** False while the inbox is full. The peer then does not count as silent. */
+  isReading = true
   #helloMs!: number
   readonly #inbox = new Queue<Uint8Array>()
   #inboxBytes = 0
-  #isReading = true
   #theirRoom: string | undefined
   #sentRoom: string | undefined
   #sentOwner: Owner | undefined
   /** True if this client welcomes its server only once it knows as which user it was admitted. */
   #isWary = false
-  #quietTicks = 0
-  readonly #stopTicks: () => void
-  #cancelDoubt: (() => void) | undefined
   #cancelHandshake: (() => void) | undefined
   readonly #owner: LinkOwner
   #stranger: PendingPeer | undefined
@@ -139,7 +135,7 @@ export class Link {
     this.#owner = owner
     this.#stranger = stranger
     const { limits, timers, events } = setup
-    const { keepAliveMs, handshakeMs } = limits
+    const { handshakeMs } = limits
     const isIncoming = connection.isIncoming === true
     this.isIncoming = isIncoming
     this.framing = new Framing(this)
@@ -148,20 +144,13 @@ export class Link {
     })
     this.codec = setup.codec(false)
     this.heardMs = timers.nowMs()
-    this.#stopTicks = timers.every((isIncoming ? incomingSlowdown : 1) * keepAliveMs, () => {
-      if (this.#cancelDoubt === undefined)
-        this.#tick(isIncoming ? 2 : 1, `nothing was received for ${3 * keepAliveMs} ms`)
-    })
+    this.heartbeat = new Heartbeat(this)
     this.#cancelHandshake = timers.after(handshakeMs, () => this.stop(`no handshake within ${handshakeMs} ms`))
     // A transport may call these handlers without `this`.
     this.handlers = {
       frame: frame => this.#arrived(frame),
       closed: (reason, code) => this.#end(reason, code, false, true),
-      doubt: () => {
-        if (this.stage !== 'open' || this.#cancelDoubt !== undefined) return
-        this.#quietTicks = 1
-        this.#doubt()
-      },
+      doubt: () => this.heartbeat.test(),
       isAccepted: () => this.isAccepted(),
     }
     if (!isIncoming) this.#sendHello(() => this.#resume('hello'))
@@ -195,7 +184,7 @@ export class Link {
       this.#inbox.shift()
       this.#inboxBytes -= cost
       try {
-        if (!this.#isReading && this.#inboxBytes <= this.#inboxBytesMax() / 8) this.#setReading(true)
+        if (!this.isReading && this.#inboxBytes <= this.#inboxBytesMax() / 8) this.#setReading(true)
         this.#take(this.framing.read(frame))
       } catch (error) {
         this.fail(error)
@@ -317,8 +306,7 @@ export class Link {
     this.#forgetStranger()
     this.#inbox.clear()
     this.outbound.clear()
-    this.#stopTicks()
-    this.#cancelDoubt?.()
+    this.heartbeat.stop()
     this.#cancelHandshake?.()
     if (!isTheirs) this.connection.close(reason, code)
     this.#owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
@@ -349,22 +337,6 @@ export class Link {
   #forgetStranger(): void {
     this.#stranger?.gone()
     this.#stranger = undefined
-  }
-
-  /** The heartbeat counts ticks instead of time, so a machine that slept or a busy page pings once before it closes. */
-  #tick(pingAfter: number, reason: string): void {
-    if (!this.#isReading) this.#quietTicks = 0
-    if (this.#quietTicks >= 3) this.stop(reason)
-    else if (this.#quietTicks >= pingAfter && this.stage === 'open') this.write('ping')
-    this.#quietTicks++
-  }
-
-  /** The connection may be dead, so the heartbeat runs fast until the peer answers. */
-  #doubt(): void {
-    this.#cancelDoubt = undefined
-    if (this.#quietTicks === 0) return
-    this.#cancelDoubt = this.setup.timers.after(doubtMs + this.roundTripMs, () => this.#doubt())
-    this.#tick(1, 'the network changed, and the peer did not answer')
   }
 
   /** Credentials may take a while. Frames of the peer wait until they are sent. */
@@ -400,13 +372,13 @@ export class Link {
 
   /** Reading pauses above half of the inbox's limit, until it is down to an eighth. */
   #setReading(isReading: boolean): void {
-    this.#isReading = isReading
+    this.isReading = isReading
     this.connection.setReading?.(isReading)
   }
 
   #arrived(frame: Uint8Array): void {
     if (this.stage === 'closed') return
-    this.#quietTicks = 0
+    this.heartbeat.quietTicks = 0
     this.heardMs = this.setup.timers.nowMs()
     if (this.stage === 'hello' && frame.length > frameHeaderBytes + helloBytesMax) {
       this.#refuse(`expected a hello of at most ${helloBytesMax} bytes`)
@@ -424,7 +396,7 @@ export class Link {
       return
     }
     this.#inbox.push(frame)
-    if (this.#isReading && this.#inboxBytes > most / 2) this.#setReading(false)
+    if (this.isReading && this.#inboxBytes > most / 2) this.#setReading(false)
     this.#owner.inputs.waiting(this)
   }
 

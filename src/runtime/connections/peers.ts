@@ -33,6 +33,7 @@ import {
   type NamedConnection,
 } from './link-options'
 import type { NodeLinks } from './links'
+import { mayBeLost, type NetworkWatch, watchNetwork } from './network-watch'
 
 /** The end of the last connection to a peer. */
 interface Ended {
@@ -76,6 +77,8 @@ export class Peers implements LinkEvents, ShellPeers {
   /** Caches the links of the last broadcast. With a thousand peers, the lookups would dominate its cost. */
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
+  /** Set while the transports run, if one of them needs it. A server's rooms have none. */
+  #network: NetworkWatch | undefined
   #hasReportedLong = false
   readonly #host: StoreHost
   readonly #shell: Shell
@@ -91,7 +94,7 @@ export class Peers implements LinkEvents, ShellPeers {
    * Starts all transports. If one fails, it stops the rest and rejects with that error. It may then be called again.
    */
   async start(): Promise<void> {
-    const { options, random, onError, page } = this.#host
+    const { options, random, onError } = this.#host
     const { peers = [], authorize } = options
     const host: TabHost = {
       onAnnounce: announce => {
@@ -102,11 +105,9 @@ export class Peers implements LinkEvents, ShellPeers {
       random,
       frameBytesMax: this.links.setup.limits.frameBytesMax,
       connected: connection => this.links.connected(connection),
-      subscribeNetwork: listener =>
-        page.subscribe(event => {
-          if (event === 'online' || event === 'offline' || event === 'visible') listener(event)
-        }),
+      subscribeNetwork: listener => this.#watchNetwork().subscribe(listener),
     }
+    if (peers.some(mayBeLost)) this.#watchNetwork()
     const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
     // Unlike `flatMap`, `map` leaves no spare capacity. A server keeps this array for each room.
     this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
@@ -122,6 +123,8 @@ export class Peers implements LinkEvents, ShellPeers {
     const stops = this.#stops
     this.#stops = []
     this.announcers &&= undefined
+    this.#network?.stop()
+    this.#network = undefined
     await Promise.allSettled(stops.map(stop => stop()))
   }
 
@@ -319,6 +322,11 @@ export class Peers implements LinkEvents, ShellPeers {
       const kept = new Uint8Array(bytes)
       inbound.push(() => this.#lateEventOf(from, intake, () => this.#decode(kept, codec)))
     }
+  }
+
+  #watchNetwork(): NetworkWatch {
+    this.#network ??= watchNetwork(this.#host, this.links)
+    return this.#network
   }
 
   #linkTo(peer: string): Link | undefined {

@@ -282,4 +282,25 @@ describe('a WebSocket client', () => {
       expect(all.map(({ madeMs }) => madeMs)).toEqual([0, 1024, 2304, 3000, 4024])
     }),
   )
+
+  test(
+    'retries each time that the page becomes visible, but starts over only once',
+    inVirtualTime(async time => {
+      const { WebSocket, all } = fakeSockets('refused')
+      let notify = (_: 'visible') => {}
+      await webSocket('ws://fake', { ...backoff, WebSocket }).start({
+        ...host(),
+        subscribeNetwork(listener) {
+          notify = listener
+          return () => {}
+        },
+      })
+      for (const ms of [500, 1500]) {
+        await time.pass(ms)
+        notify('visible')
+      }
+      await time.pass(2000)
+      expect(all.map(({ madeMs }) => madeMs)).toEqual([0, 500, 1524, 2000, 3600])
+    }),
+  )
 })

@@ -361,6 +361,21 @@ describe('pacing', () => {
     expect(end.frames.at(-1)?.kind).toBe(kind)
   })
 
+  test('works without its code, and tries to load that again when a later message needs it', async () => {
+    delayCode()
+    const load = vi.mocked(transfersCode.load).mockRejectedValueOnce(new Error()).mockRejectedValueOnce(new Error())
+    const { join, timers } = node({ host: host() })
+    const end = join()
+    const results: string[] = []
+    for (const ms of [0, 499, 1, 999, 1, 0]) {
+      timers.pass(ms)
+      end.link.send(new Uint8Array(5000))
+      await microtasks()
+      results.push(`${load.mock.calls.length} ${end.frames.at(-1)?.kind}`)
+    }
+    expect(results).toEqual(['1 message', '1 message', '2 message', '2 message', '3 message', '3 progress'])
+  })
+
   test('lets only heartbeats pass messages that wait, which count towards the limit and leave on closing', () => {
     delayCode()
     const { join, links } = node({ host: host(), ...limited({ outboundBytesMax: 5000 }) })

@@ -16,7 +16,7 @@ const throwing = (error: unknown) => (): never => {
   throw error
 }
 const bytes = Uint8Array.of(1, 2, 3)
-const limits = { messageBytesMax: 3, frameBytesMax: 100 }
+const limits = { messageBytesMax: 3, frameBytesMax: 100, keepAliveMs: 15_000 }
 const fields = [{ name: 'notes' }, { name: 'likes' }]
 
 const fakeLink = (name: string, more: object = {}) => ({
@@ -32,7 +32,11 @@ function peersWith(options: object = {}, members: readonly string[] = []) {
     ...{ options, clock: fakeClock(), onError: vi.fn(), rejected: vi.fn(), plan: { fields, written: fields } },
     observer: { transferred: vi.fn(), sending: vi.fn() },
     refusals: { report: vi.fn(), opened: vi.fn(), ended: vi.fn() },
-    ...{ rights: { follow: vi.fn() }, waiters: { limit: vi.fn() }, page: { subscribe: vi.fn() } },
+    ...{
+      rights: { follow: vi.fn() },
+      waiters: { limit: vi.fn() },
+      page: { subscribe: vi.fn((_: (event: string) => void) => () => {}) },
+    },
   }
   const events: unknown[] = []
   const inbound = { push: (event: unknown) => events.push(event) }
@@ -82,7 +86,10 @@ describe('transports', () => {
     const listener = vi.fn()
     given.subscribeNetwork?.(listener)
     for (const event of ['hide', 'online', 'focus', 'offline', 'visible']) host.page.subscribe.mock.lastCall![0](event)
-    expect([given.isGuarded, listener.mock.calls.flat()]).toEqual([!!authorize, ['online', 'offline', 'visible']])
+    expect([given.isGuarded, listener.mock.calls.flat()]).toEqual([
+      !!authorize,
+      ['online', 'visible', 'offline', 'visible'],
+    ])
     const link = meet('ann')
     await peers.stop('closing')
     expect([links.close.mock.calls, link.flush.mock.calls]).toEqual([[['closing']], [[]]])

@@ -54,6 +54,10 @@ export class Transfers {
     return this.lanes.isBusy(lane, nowMs) || this.#incoming?.[laneNames.indexOf(lane)]?.isBusy(nowMs) === true
   }
 
+  isAnyBusy(): boolean {
+    return laneNames.some(lane => this.isBusy(lane))
+  }
+
   /** Handles the frames of transfers. Returns any other frame, or the message that a frame completes. */
   read(received: Received): Received | undefined {
     const { kind, body, isKept } = received
