@@ -71,7 +71,7 @@ async function started(first: object = session(), role = 'client', more: object 
       expect(mock.calls.length).toBe(length + 1)
     }
   }
-  const spies = { onError, unsubscribe, reopen, connect, disconnect }
+  const spies = { onError, subscribe, unsubscribe, reopen, connect, disconnect }
   return { store, supervisor, clock, notified, free, forward, page, expectRetries, ...spies }
 }
 
@@ -216,12 +216,12 @@ describe('a storage that fails', () => {
   })
 
   test('is tried once more on closing, which leaves no timer or listener', async () => {
-    const { store, supervisor, reopen, clock, unsubscribe, first } = await failing()
+    const { store, supervisor, reopen, clock, subscribe, unsubscribe, first } = await failing()
     await store.close()
     supervisor.failed()
     expect([reopen.mock.calls, clock.counts().waiting]).toEqual([[[]], 0])
     expect(first.close).toHaveBeenCalledOnce()
-    expect(unsubscribe).toHaveBeenCalledOnce()
+    expect(unsubscribe).toHaveBeenCalledTimes(subscribe.mock.calls.length)
   })
 
   test('delays closing by ten seconds at most, and is released if it opens later', async () => {

@@ -1,5 +1,5 @@
 /**
- * Recognizes the checkboxes of tasks, which each program writes in its own way.
+ * Recognizes the checkboxes of tasks, for which each program has its own markup.
  */
 
 import type { Style } from './css-properties'
@@ -25,7 +25,7 @@ export function checkboxOf({ tag, attrs, classes }: Subject): boolean | undefine
   return isNotion ? classes.has('checkbox-on') : undefined
 }
 
-/** Returns true for a checkbox that says nothing, because an element around it has the state. */
+/** Returns true for a checkbox that adds nothing, because an element around it has the state. */
 export function isDecoration({ tag, attrs, classes, parent }: Subject, item: Subject['attrs'] | undefined): boolean {
   // Evernote exports every list item with this input, also that of a bullet list.
   if (tag === 'input') return classes.has('list-bullet-todo') && !('checked' in attrs)

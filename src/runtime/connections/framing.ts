@@ -73,7 +73,7 @@ export class Framing {
     if (this.#link.outbound.push(this.#writer.frames(kind, body, flags)) > this.#slowBytes) this.checkQueue()
   }
 
-  /** Returns true while bytes may be on their way, in either direction. An earlier release does not announce its own. */
+  /** Returns true while bytes may be in flight, in either direction. Earlier releases announce no transfers. */
   isTransferring(): boolean {
     if (!knowsTransfers(this.#link)) return true
     const isUnfinished = this.#link.outbound.waitingBytes() + this.reader.unfinishedBytes > 0

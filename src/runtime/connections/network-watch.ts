@@ -1,5 +1,5 @@
 /**
- * Tells a store's transports about the network, and tests its connections when the device may have slept.
+ * Reports network events to a store's transports, and tests its connections when the device may have slept.
  *
  * A router forgets the connections of a sleeping device, whose sockets still look open. No event reports a sleep. The
  * signs are a page that becomes visible or gets the focus, a wall clock that gains on the monotonic one, and a timer

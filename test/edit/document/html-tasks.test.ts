@@ -30,7 +30,8 @@ test.each([
   ['OneNote: a tag on a list', '<ul data-tag="to-do"><li data-tag="to-do:completed">a<li>b</ul>'],
   [
     'OneNote: images of checkboxes',
-    '<p data-tag="to-do:completed"><img role=checkbox aria-checked=true src=x>a<p><img role=checkbox aria-checked=false>b',
+    '<p data-tag="to-do:completed"><img role=checkbox aria-checked=true src=x>a' +
+      '<p><img role=checkbox aria-checked=false>b',
   ],
   ['GitHub', '<ul><li class="task-list-item"><input type=checkbox disabled checked> a<li><input type=checkbox> b</ul>'],
   ['a checkbox before a block', '<input type=checkbox checked><p>a</p><input type=checkbox><div>b</div>'],
