@@ -87,7 +87,7 @@ export interface ConnectionHandlers {
  *
  * - `offline`: check the open connections.
  * - `online`: connect immediately.
- * - `visible`: the page is visible again, perhaps after the device slept.
+ * - `visible`: the device may have slept. The page is visible again or has the focus, or the clock has jumped.
  */
 export type NetworkEvent = 'offline' | 'online' | 'visible'
 

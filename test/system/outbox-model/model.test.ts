@@ -22,6 +22,7 @@ import {
   firstSeedWithFeed,
   firstSeedWithLines,
   firstSeedWithRows,
+  firstSeedWithSleep,
   firstSeedWithSwitches,
   firstSeedWithWindows,
   scheduleOf,
@@ -205,6 +206,29 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
       ...['raised limit', 'lowered limit', 'window that loads more', 'slice of an index', 'slice of a count'],
       ...['child with its parent', 'write after its own membership', 'rejected edit of a hidden row'],
       ...['change in tab 2', 'change in tab 3', 'client crash', 'server crash', 'undo', 'upgrade'],
+    ]
+    expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
+  })
+})
+
+describe.skipIf(only !== undefined)('schedules with tabs that sleep', () => {
+  /** The first few have all that the second test lists. */
+  const seeds = new Set([...seedsFrom(firstSeedWithSleep, byDepth(5, 25, 2000))])
+  let result: Search
+  beforeAll(async () => {
+    result = await search(seeds)
+  }, 60_000 * seeds.size)
+
+  test('all schedules satisfy the oracle', () => {
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+  })
+
+  test('every feature and fault occurs', () => {
+    const wanted = [
+      ...['without an event', 'with an event', 'in a write'].map(how => `holder suspended ${how}`),
+      ...['waiting tab suspended without an event', 'tab woken without an event'],
+      ...['timers every 1000 ms', 'timers every 60000 ms', 'tab with a spare', 'room client', 'queued call'],
+      ...['saved change of another tab shown offline', 'onRejected', 'client crash', 'server crash'],
     ]
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })

@@ -25,10 +25,12 @@ import * as feedContent from '../../../src/rooms/feeds/content'
 import * as owner from '../../../src/runtime/access/owner'
 import { OfferedBlocks } from '../../../src/runtime/connections/transfers/offered-blocks'
 import * as onDisk from '../../../src/runtime/persistence/on-disk'
+import * as holderWatch from '../../../src/store/holder-watch'
 import { Ownership } from '../../../src/store/ownership'
+import * as spareFinder from '../../../src/store/spare-finder'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
-import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSwitches } from './schedule'
+import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSleep, firstSeedWithSwitches } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -54,6 +56,26 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'a spare is deleted before its data is saved elsewhere',
+    seed: firstSeedWithSleep,
+    kind: 'lost',
+    apply: replacing(spareFinder, 'spareFinder', real => (...args) => {
+      const finder = real(...args)
+      const started: typeof finder.started = (found, merged) => {
+        const complete = finder.started(found, merged)
+        void finder.release(true)
+        return complete
+      }
+      return { ...finder, started }
+    }),
+  },
+  {
+    name: 'a tab never suspects the holder of its storage',
+    seed: firstSeedWithSleep,
+    kind: 'stalled',
+    apply: replacing(holderWatch, 'watchHolder', real => (clock, instance) => real(clock, instance, () => {})),
+  },
   {
     name: 'a child row is sent without asking for its parent',
     seed: 6_000_064,
