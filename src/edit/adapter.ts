@@ -244,5 +244,12 @@ export interface Editable extends Binding {
 export interface EditorCore extends Editable, BindingControls {
   /** Reports the selection. Undo returns `detail` with it, so that a binding can restore a selected image or cell. */
   readonly select: (selection: TextSelection, hasFocus: boolean, detail?: Json) => void
+  /**
+   * Reports the start or end of an IME composition. During one, edits form one undo step and updates wait.
+   *
+   * `interrupt` is called if this store changes the text meanwhile, as a Send button does. It should commit the word in
+   * a later task, and then report the end. Without it, that change waits too, and undo does nothing.
+   */
+  readonly compose: (isComposing: boolean, interrupt?: () => void) => void
   readonly positions: () => Positions<number>
 }

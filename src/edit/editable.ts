@@ -4,6 +4,7 @@
 
 import type { Json } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import type { NodeState } from '../protocol/state/node-state'
 import { soon } from '../runtime/platform'
 import { looksSame } from '../types/looks-same'
 import { wellFormed } from '../types/sequences/text/unicode'
@@ -73,7 +74,7 @@ export function editable(
   const isReadOnly = (): boolean =>
     isDestroyed || !!options.readOnly || context.isClosed || !!context.rights.problemOf(place.label)
   const isWritable = (): boolean => !isReadOnly() && adapter.isEditable?.() !== false
-  const { editors } = recorderOf(context)
+  const { editors, listeners } = recorderOf(context)
   let selection: Selected | undefined
   /** Receives the selection after the last edit, which editors report later. */
   let after: (Selected | undefined)[] = []
@@ -81,6 +82,12 @@ export function editable(
   let lastShown: unknown
   /** The number of edits in the current composition; undefined outside of one. */
   let composed: number | undefined
+  /** Asks the editor to end the current composition. Undefined outside of one, and if the editor cannot. */
+  let interrupt: (() => void) | undefined
+  /** True from a local change that the editor has not made until the end of the composition that delays it. */
+  let isInterrupted = false
+  /** True while the store applies an edit of this editor, and false again before its subscribers run. */
+  let isWriting = false
   /** True from an undo or redo until the editor shows it. */
   let isUndo = false
   let hasFocus = false
@@ -124,6 +131,15 @@ export function editable(
     } finally {
       isShowing = false
     }
+  }
+
+  /** Only remote changes wait for the end of a word. Some keyboards keep the last word in composition indefinitely. */
+  function onLocalChange(before: NodeState): void {
+    if (interrupt && !isWriting && !isInterrupted && text.differsFrom(before)) {
+      isInterrupted = true
+      interrupt()
+    }
+    isWriting = false
   }
 
   function publish(): void {
@@ -175,8 +191,8 @@ export function editable(
 
   function run(direction: 'undo' | 'redo'): boolean {
     pull()
-    const isDone =
-      composed === undefined && can(direction) && !!cross(direction, undoHistory ? undefined : undoTextAt(field, path))
+    const canShow = composed === undefined || !!interrupt
+    const isDone = canShow && can(direction) && !!cross(direction, undoHistory ? undefined : undoTextAt(field, path))
     pull()
     return isDone
   }
@@ -186,6 +202,7 @@ export function editable(
   )
   undoStackOf(field)
   editors.set(text.name, cross)
+  listeners.add(onLocalChange)
   schedule()
   return {
     content: text.content,
@@ -201,7 +218,12 @@ export function editable(
       isUndo = false
       after = []
       const joins = composed !== undefined && composed++ > 0
-      undoStackOf(field).record({ ...stepOptions, joins, selection, after }, () => text.write(changes, !isReadOnly()))
+      isWriting = true
+      try {
+        undoStackOf(field).record({ ...stepOptions, joins, selection, after }, () => text.write(changes, !isReadOnly()))
+      } finally {
+        isWriting = false
+      }
     },
     select(range, isFocused, detail) {
       if (isShowing) return
@@ -211,8 +233,12 @@ export function editable(
       selection = next
       hasFocus = isFocused
     },
-    compose(isComposing) {
+    compose(isComposing, end) {
       composed = isComposing ? 0 : undefined
+      interrupt = isComposing ? end : undefined
+      isInterrupted &&= isComposing
+      // The keyboard has started another word before the editor could show the change.
+      if (isInterrupted) interrupt?.()
       schedule()
     },
     reset(length) {
@@ -226,6 +252,7 @@ export function editable(
     destroy() {
       isDestroyed = true
       editors.delete(text.name)
+      listeners.delete(onLocalChange)
       for (const stop of stops) stop?.()
       publish()
     },

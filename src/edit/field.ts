@@ -8,6 +8,7 @@ import { explained, invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
 import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { shownOf } from '../protocol/kernel/outbox-context'
+import type { NodeState } from '../protocol/state/node-state'
 import type { Path } from '../replica/cursors'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
 import { partScope } from '../types/product'
@@ -24,9 +25,9 @@ export function fieldOf(call: string, handle: { readonly subscribe: object }): S
   return field
 }
 
-/** Returns the current state of the struct that holds a field, with initial content. */
-export function classState({ context, place }: StoreField): StructState {
-  return shownState(context.plan[place.of], shownOf(context.state(), place.of).state as StructState)
+/** Returns the state of the struct that holds a field, with initial content. Default: the current state. */
+export function classState({ context, place }: StoreField, node: NodeState = context.state()): StructState {
+  return shownState(context.plan[place.of], shownOf(node, place.of).state as StructState)
 }
 
 /**

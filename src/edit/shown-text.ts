@@ -10,6 +10,7 @@ import type { Dot } from '../clocks/dot'
 import { invariant, show } from '../core/base/error'
 import { findLastIndex } from '../core/collections/arrays'
 import type { StoreField } from '../guarantees/eventual/handle'
+import type { NodeState } from '../protocol/state/node-state'
 import type { Path } from '../replica/cursors'
 import { type Cursor, cursorOf, indexBeside } from '../types/sequences/cursor'
 import { isLineStart } from '../types/sequences/text/pairs'
@@ -28,6 +29,8 @@ export interface ShownText {
   readonly name: string
   readonly content: Changes
   readonly read: () => unknown
+  /** Returns true if the editor would show the text differently than in an earlier state of the store. */
+  readonly differsFrom: (before: NodeState) => boolean
   /** Writes an edit to the store. If it is not allowed, the next `pull` reverts it in the editor. */
   readonly write: (changes: Changes, isAllowed: boolean) => void
   /** Returns the changes that bring the editor up to date, to apply one after the other. */
@@ -85,6 +88,7 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
     name,
     content,
     read,
+    differsFrom: before => trimmed(model.changes(read(classState(field, before)), read())).length > 0,
     write(typed, isAllowed) {
       checkChanges(place.label, typed, length)
       catchUp()

@@ -51,8 +51,11 @@ export function trackOf({ context, place }: StoreField): Track {
 /** Returns the recorder of a store. The first call starts it. */
 export const recorderOf: (context: StoreContext) => Recorder = /* @__PURE__ */ memoByIdentity(
   (context: StoreContext) => {
-    const recorder: Recorder = { context, tracks: new Map(), editors: new Map(), count: 0 }
-    context.onChange = (of, before) => noteChange(recorder, of, shownOf(before, of))
+    const recorder: Recorder = { context, tracks: new Map(), editors: new Map(), listeners: new Set(), count: 0 }
+    context.onChange = (of, before) => {
+      noteChange(recorder, of, shownOf(before, of))
+      for (const listener of recorder.listeners) listener(before)
+    }
     return recorder
   },
 )

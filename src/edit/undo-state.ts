@@ -5,6 +5,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import type { Json } from '../codec/value'
 import type { OperationId } from '../core/base/outcome'
 import type { Ledger } from '../protocol/base/ledger'
+import type { NodeState } from '../protocol/state/node-state'
 import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'
 import type { StoreContext } from '../runtime/context'
@@ -117,6 +118,8 @@ export interface Recorder {
    * also restores the editor's selection.
    */
   readonly editors: Map<unknown, (direction: Direction) => Crossed | undefined>
+  /** Called after each local change, with the state before it. An editor listens until it is destroyed. */
+  readonly listeners: Set<(before: NodeState) => void>
   /** The highest number of any step or stored record. */
   count: number
   /** Set during an undo or redo: commits it, and returns the step that reverts it. */

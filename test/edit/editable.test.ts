@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { causal, eventual, orMap, pnCounter, richDocument, richText, struct, text, weak } from 'meldkit'
 import { type Changes, carets } from 'meldkit/edit'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { transformed } from '../../src/edit/changes'
 import { withVersions } from '../protocol/schema-versions/support'
 import { byDepth, slow } from '../support/depth'
@@ -37,6 +37,27 @@ check('an edit reaches other editors, and not its own', 'tea', async ({ a, b, se
   await settle()
   expect([beside.text(), far.text()]).toEqual(['teas', 'teas'])
   expect(own.updates.flatMap(({ changes }) => changes)).toEqual([])
+})
+
+check('only a change of the own store to the shown text interrupts a composition', '', async ({ a, b, settle }) => {
+  const [editor, interrupt] = [modelEditor(a.rows, { path: ['x', 'title'] }), vi.fn()]
+  editor.compose(true, interrupt)
+  editor.type({ insert: 'tea' })
+  await settle()
+  b.rows.change(rows => rows.at('x').title.insert(0, '>'))
+  a.rows.change(rows => rows.at('x').likes.increment())
+  a.rows.change(rows => rows.at('y').title.set('other'))
+  a.note.change(note => note.set('other'))
+  await settle()
+  expect([editor.text(), interrupt.mock.calls.length]).toEqual(['tea', 0])
+  a.rows.change(rows => rows.delete('x'))
+  a.rows.change(rows => rows.at('x').title.set('new'))
+  expect(interrupt).toHaveBeenCalledOnce()
+  editor.compose(false)
+  editor.compose(true, interrupt)
+  editor.destroy()
+  a.rows.change(rows => rows.delete('x'))
+  expect(interrupt).toHaveBeenCalledOnce()
 })
 
 check('a composition is sent, holds changes back, and is one undo step', '[]', async ({ a, b, settle }) => {

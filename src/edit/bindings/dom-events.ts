@@ -2,7 +2,7 @@
  * The browser events that mean the same in every editor: composition, undo and redo.
  */
 
-import type { Editable } from '../adapter'
+import type { Editable, EditorCore } from '../adapter'
 import { type Listeners, listen } from './listen'
 
 /**
@@ -31,18 +31,33 @@ export const isMenuBehind = (element: HTMLElement, core: Editable): boolean =>
     name => core.can(name) && element.ownerDocument.queryCommandEnabled?.(name) === false,
   )
 
-/** Hides the focus and input events of `run` from the page. */
-export function withoutEvents(document: Document, run: () => void): void {
-  const hide = (event: Event): void => event.stopImmediatePropagation()
+const hide = (event: Event): void => event.stopImmediatePropagation()
+
+/** Hides the focus events of `run` from the page, and also those of the type `other`. */
+export function withoutEvents(document: Document, run: () => void, other: 'input' | 'change' = 'input'): void {
   const stop = listen(document.defaultView as Window, {
     focus: hide,
     blur: hide,
     focusin: hide,
     focusout: hide,
-    input: hide,
+    [other]: hide,
   })
   run()
   stop()
+}
+
+/**
+ * Commits the word that is being composed, and resets the keyboard.
+ *
+ * Browsers have no method for that, but do it when the focus leaves. Changing the text instead would drop the
+ * composition without the events that editors wait for.
+ */
+function commitComposition(element: HTMLElement): void {
+  const refocus = (): void => {
+    element.blur()
+    element.focus({ preventScroll: true })
+  }
+  if (element.matches(':focus')) withoutEvents(element.ownerDocument, refocus, 'change')
 }
 
 /**
@@ -79,7 +94,7 @@ export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | und
 /** Reports compositions in an element, and takes over undo by keyboard and menu. Returns an unsubscribe function. */
 export function forwardEvents(
   element: HTMLElement,
-  core: Editable,
+  core: EditorCore,
   listenToContext?: typeof listenToEditContext,
 ): () => void {
   const document = element.ownerDocument
@@ -89,7 +104,7 @@ export function forwardEvents(
   let isMenuShared = true
   const compose = (next: boolean): void => {
     isComposing = next
-    core.compose(next)
+    core.compose(next, interrupt)
   }
   const updateMenu = (): void => {
     if (isComposing || !isMenuShared || !element.matches(':focus') || !isMenuBehind(element, core)) return
@@ -108,6 +123,14 @@ export function forwardEvents(
   const endSoon = (): void => {
     clearTimeout(timer)
     timer = setTimeout(() => compose(false))
+  }
+  // The change may come from a listener of an input event, which the browser must finish first.
+  const interrupt = (): void => {
+    clearTimeout(timer)
+    timer = setTimeout(() => {
+      commitComposition(element)
+      endSoon()
+    })
   }
   const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
     if (!command) return
@@ -158,6 +181,7 @@ export function forwardEvents(
   return () => {
     stop()
     stopContext?.()
+    clearTimeout(timer)
     decoy?.remove()
     isMenuShared = false
   }

@@ -41,7 +41,12 @@ function rangeOf(model: monaco.ITextModel, from: number, to: number): IRange {
 }
 
 /** Fills a model with `content`, keeps its line endings at `\n`, and reports its edits. */
-function trackModel(model: monaco.ITextModel, content: string, onEdit: (changes: Changes) => void): TrackedModel {
+function trackModel(
+  model: monaco.ITextModel,
+  content: string,
+  onEdit: (changes: Changes) => void,
+  isComposing: () => boolean,
+): TrackedModel {
   // `setValue` takes a byte order mark off the start.
   if (model.getValue() !== content) model.setValue(content.replace(/^\uFEFF/, '$&$&'))
   model.setEOL(lineFeed)
@@ -69,7 +74,12 @@ function trackModel(model: monaco.ITextModel, content: string, onEdit: (changes:
     const isCoarse = parts.some(({ from, to, insert }) => insert && to - from >= collapsedEdits - 1)
     lastEvent = event.versionId
     if (!isSingle || isCoarse || event.isFlush || event.eol !== '\n') return flush()
-    const changes = fromReplacements(parts)
+    // A composition retypes its whole word each time, which would bring the word back after the store has deleted it.
+    const changes = fromReplacements(
+      isComposing()
+        ? parts.flatMap(({ from, to, insert }) => replacementsBetween(value.slice(from, to), insert, from))
+        : parts,
+    )
     value = applied(value, changes)
     version++
     onEdit(changes)
@@ -207,10 +217,13 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
   let last: EditorUpdate | undefined
   let stopEvents: (() => void) | undefined
   let isLocked = false
-  const text = trackModel(model, applied('', core.content), changes => {
+  let isComposing = false
+  const text = trackModel(model, applied('', core.content), report, () => isComposing)
+
+  function report(changes: Changes): void {
     core.edit(changes)
     select()
-  })
+  }
 
   function select(): void {
     const range = editor.getSelection()
@@ -282,6 +295,8 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
     editor.onDidChangeCursorSelection(select),
     editor.onDidFocusEditorText(select),
     editor.onDidBlurEditorText(select),
+    editor.onDidCompositionStart(() => (isComposing = true)),
+    editor.onDidCompositionEnd(() => (isComposing = false)),
   ]
   boundModels.add(model)
   attach()

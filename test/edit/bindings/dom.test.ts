@@ -1,7 +1,10 @@
 // @vitest-environment dom
 // The DOM code that the bindings share: undo keys, the Edit menu, compositions and remote carets.
 
-import type { Editable } from 'meldkit/edit'
+import { causal, text } from 'meldkit'
+import type { EditorCore } from 'meldkit/edit'
+import { bindTextarea } from 'meldkit/editor/textarea'
+import { open } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { caretElement } from '../../../src/edit/bindings/caret-element'
 import { caretOverlay } from '../../../src/edit/bindings/caret-overlay'
@@ -18,7 +21,7 @@ function forwarded(element = mounted('textarea')) {
     compose: (isComposing: boolean) => calls.push(isComposing ? 'start' : 'end'),
     can: () => true,
   }
-  const stop = forwardEvents(element, core as unknown as Editable, listenToEditContext)
+  const stop = forwardEvents(element, core as unknown as EditorCore, listenToEditContext)
   onTestFinished(stop)
   return { element, calls, stop }
 }
@@ -66,6 +69,30 @@ test(
     fire(element, 'focus')
     for (const target of [element, editContext]) fire(target, 'compositionstart')
     expect(calls).toEqual(['start', 'start', 'end'])
+  }),
+)
+
+test(
+  'a change of the own store commits the word without events, also if the keyboard starts another one first',
+  inVirtualTime(async ({ pass }) => {
+    const store = await open({ note: causal(text()) })
+    const element = mounted('textarea')
+    const binding = bindTextarea(store.note, element)
+    const [blur, seen] = [vi.spyOn(element, 'blur'), vi.fn()]
+    element.focus()
+    element.addEventListener('blur', seen)
+    fire(element, 'compositionstart')
+    element.value = 'tea'
+    fire(element, 'input')
+    await pass(5)
+    expect(blur).not.toHaveBeenCalled()
+    store.note.change(note => note.set('milk'))
+    for (const type of ['compositionend', 'compositionstart']) fire(element, type)
+    await pass(5)
+    expect([element.value, blur.mock.calls.length, seen.mock.calls]).toEqual(['milk', 1, []])
+    expect(document.activeElement).toBe(element)
+    binding.destroy()
+    await store.close()
   }),
 )
 

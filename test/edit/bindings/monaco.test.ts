@@ -70,6 +70,8 @@ async function bound(content: string) {
     onDidChangeCursorSelection: on('selection'),
     onDidFocusEditorText: on('focus'),
     onDidBlurEditorText: on('blur'),
+    onDidCompositionStart: on('composition start'),
+    onDidCompositionEnd: on('composition end'),
   }
   const shared = await sharedNote(content)
   const bind = () => bindMonaco(shared.note, editor as never, shared.options)
@@ -222,6 +224,15 @@ test('a change of the model ends a composition', async () => {
   events.emit('model')
   await tick()
   expect(state.value).toBe('my tea')
+})
+
+test('a composition that retypes its word writes only the new letters', async () => {
+  const { note, state, events, input, change } = await bound('my tea')
+  input.dispatchEvent(new Event('compositionstart'))
+  events.emit('composition start')
+  note.change(note => note.set(''))
+  change([[3, 6, 'teas']])
+  await expect.poll(() => [state.value, note.value]).toEqual(['s', 's'])
 })
 
 test("a remote selection has a class with its user's color", async () => {

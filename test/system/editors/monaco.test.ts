@@ -1,11 +1,16 @@
 import { expect } from 'vitest'
 import { eventually, given, settled } from './support/checks'
+import { compositionScenarios } from './support/composition-scenarios'
 import { scenarios } from './support/scenarios'
 import { editorSuite } from './support/suite'
 
 const scenario = editorSuite('monaco')
 
-for (const name of ['a composition is sent, while typing at the same position waits', 'undo and redo by menu'])
+for (const name of [
+  'a composition is sent, while typing at the same position waits',
+  'undo and redo by menu',
+  ...Object.keys(compositionScenarios),
+])
   scenario(`without EditContext: ${name}`, async room => {
     await room.alice.page.evaluate(() => {
       tab.unmount(tab.editor)

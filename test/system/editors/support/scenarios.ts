@@ -3,6 +3,7 @@
 import { expect } from 'vitest'
 import { byDepth } from '../../../support/depth'
 import { eventually, given, settled } from './checks'
+import { compositionScenarios } from './composition-scenarios'
 import { controlScenarios } from './control-scenarios'
 import { seededDice } from './dice'
 import type { Room } from './stage'
@@ -37,6 +38,7 @@ const undoing =
 
 export const scenarios: Record<string, Scenario> = {
   ...controlScenarios,
+  ...compositionScenarios,
 
   async 'both type many characters at once'(room) {
     const { alice, bob } = room
