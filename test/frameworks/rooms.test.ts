@@ -6,7 +6,7 @@ import type { RoomClientStatus, RoomState } from 'meldkit/rooms/client'
 import { readableRoom, readableStatus } from 'meldkit/svelte'
 import { useRoom, useStatus } from 'meldkit/vue'
 import { describe, expect, test } from 'vitest'
-import { effectScope, ref } from 'vue'
+import { createApp, defineComponent, effectScope, h, KeepAlive, nextTick, onActivated, ref } from 'vue'
 import { type AloneClient, aloneClient } from '../rooms/client/alone'
 import { bundle } from './support'
 
@@ -97,6 +97,21 @@ describe.each([
     expect(status().unsent).toEqual([])
   })
 
+  test('a component that returns after its room has closed gets an open store', async () => {
+    const { client, pass, connected } = aloneClient()
+    const { room, navigate, unmount } = await mount(client)
+    await eventually(() => kindOf(room())).toBe('open')
+    navigate('rock')
+    await eventually(connected).toEqual(['jazz', 'rock'])
+    pass(30_000)
+    await eventually(connected).toEqual(['rock'])
+    navigate('jazz')
+    await eventually(() => [kindOf(room()), connected()]).toEqual(['open', ['rock', 'jazz']])
+    room().store?.title.change(title => title.set('returned'))
+    expect(client.events.watch('jazz').value.store?.title.value).toBe('returned')
+    unmount()
+  })
+
   test('the status shows unsent changes and the sign-out', async () => {
     const { client } = aloneClient()
     const { room, status, unmount } = await mount(client)
@@ -107,4 +122,30 @@ describe.each([
     await eventually(() => [status().isSignedOut, kindOf(room())]).toEqual([true, 'failed'])
     unmount()
   })
+})
+
+test("Vue's KeepAlive keeps the room of an inactive component open, until it drops that component", async () => {
+  const { client, pass, connected } = aloneClient()
+  const name = ref('jazz')
+  const Page = defineComponent(
+    (props: { name: string }) => {
+      const room = useRoom(client.events, () => props.name)
+      onActivated(() => room.value.store?.title.change(title => title.set('returned')))
+      return () => room.value.store?.title.value
+    },
+    { props: ['name'] },
+  )
+  const app = createApp(() => h(KeepAlive, { max: 2 }, () => h(Page, { key: name.value, name: name.value })))
+  app.mount(document.createElement('div'))
+  async function visit(next: string) {
+    name.value = next
+    await nextTick()
+    await eventually(() => kindOf(client.events.watch(next).value)).toBe('open')
+    pass(60_000)
+  }
+  for (const next of ['jazz', 'rock', 'jazz']) await visit(next)
+  expect(client.events.watch('jazz').value.store?.title.value).toBe('returned')
+  await visit('folk')
+  await eventually(connected).toEqual(['jazz', 'folk'])
+  app.unmount()
 })

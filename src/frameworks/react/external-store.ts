@@ -5,5 +5,6 @@ import { checkPeer } from '../../core/base/peer-version'
 /** @throws InvariantError `argument` if React lacks this hook. */
 export const useSyncExternalStore: typeof react.useSyncExternalStore = (subscribe, read, readServer) => {
   checkPeer('react', '18', react.useSyncExternalStore !== undefined)
-  return react.useSyncExternalStore(subscribe, read, readServer)
+  // When an Activity shows a component again, React 19.2 looks for missed changes only if the last `read` was new.
+  return react.useSyncExternalStore(subscribe, () => read(), readServer)
 }

@@ -1,8 +1,10 @@
 /** Hooks for a store as a whole: opening a room, the status, and pending calls. */
 
-import { useMemo } from 'react'
+import * as react from 'react'
+import { useMemo, useReducer } from 'react'
 import { invariant, show } from '../../core/base/error'
 import type { CallsVerbs } from '../../guarantees/actions/handle'
+import type { KeptRoom } from '../../rooms/client/pool'
 import type { RoomPath } from '../../rooms/client/types'
 import type { StoreStatus } from '../../runtime/status'
 import type { Store } from '../../store/store'
@@ -75,6 +77,8 @@ export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & str
 /**
  * Returns the store of a room. It suspends until the storage is open, and throws a failure to an error boundary.
  *
+ * The store stays usable while an `Activity` hides the component.
+ *
  * @example
  * ```ts
  * import type { RoomPath } from 'meldkit/rooms/client'
@@ -88,10 +92,14 @@ export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & str
  * @see docs/room-client.md#in-components
  */
 export function useRoom<S>(path: RoomPath<S>, room: string): Store<S> {
-  const watched = useMemo(() => roomOf('useRoom', path, room), [path, room])
+  const watched: KeptRoom<S> = useMemo(() => roomOf('useRoom', path, room), [path, room])
   // Only a committed component subscribes. A room that a discarded render opened closes once it is idle.
   const read = () => watched.value
   const state = useSyncExternalStore(watched.subscribe, read, read)
+  const [, render] = useReducer((count: number) => count + 1, 0)
+  // An Activity ends all other effects while it hides the component, and later runs them again with the same store.
+  // Versions without it may skip this cleanup when they remove a suspended component.
+  react.useInsertionEffect(() => ('Activity' in react ? watched.keep?.(render) : undefined), [watched])
   if (state.kind === 'open') return state.store
   // React 18 has no `use`.
   throw state.kind === 'opening' ? state.settled : state.error

@@ -8,7 +8,7 @@ import type { Schema } from '../../schema/schema'
 import { exclusively, finishSignOuts, skipWhenStuck } from './erase'
 import { addressOf, hostOf, nothing, reportLoss, roomKeyOf } from './host'
 import { type AnyOptions, checkClientOptions, type RoomClientOptions } from './options'
-import { newPool, type Pool, withClose } from './pool'
+import { type KeptRoom, newPool, type Pool, withClose } from './pool'
 import type { Unsent } from './room-list'
 import { newSender } from './sender'
 import { signOut } from './sign-out'
@@ -153,11 +153,12 @@ function pathOf(pool: Pool, path: string): RoomPath<Schema> {
       throw state.error
     },
     watch: room =>
-      inspectable({
+      inspectable<KeptRoom<Schema>>({
         get value() {
           return pool.read(at(room), 'user')
         },
         subscribe: listener => pool.hold(at(room), 'user', listener),
+        keep: onReplaced => pool.keep(at(room), onReplaced),
       }),
     discard: room => pool.discard(at(room)),
   } satisfies RoomPath<Schema>)

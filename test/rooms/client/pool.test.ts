@@ -35,7 +35,7 @@ async function start() {
   const device = newDevice()
   const { host, tab } = await device.join()
   const changed = vi.fn()
-  const pool = newPool(host, tab, changed)
+  const pool = newPool({ ...host, options: { ...host.options, paths: {} } }, tab, changed)
   const states: string[] = []
   async function hold(role: 'user' | 'sender' = 'user') {
     const release = pool.hold(address, role, ({ kind }) => void states.push(kind))

@@ -1,4 +1,5 @@
 // Scenarios in which the page changes its own store while the keyboard composes a word, as Android's always does.
+// Firefox drops WebDriver's keys after a page has ended a composition, so these use its own input code (`typeFast`).
 
 import { expect } from 'vitest'
 import { eventually, given, settled } from './checks'
@@ -78,9 +79,9 @@ export const compositionScenarios: Record<string, Scenario> = {
     await alice.page.waitForTimeout(600)
     await replace(room, 6, 11, 'there')
     await settled(room, 'hello there')
-    await alice.press('ControlOrMeta+z')
+    await alice.menu('undo')
     await settled(room, 'hello world')
-    await alice.press('ControlOrMeta+z')
+    await alice.menu('undo')
     await settled(room, 'hello ')
   },
 
@@ -91,7 +92,7 @@ export const compositionScenarios: Record<string, Scenario> = {
     await eventually(alice.stored).toBe('hello, world')
     await replace(room, 0, 1, 'Oh, h')
     await settled(room, 'Oh, hello, world')
-    await alice.type('s')
+    await alice.typeFast('s')
     await settled(room, 'Oh, hello, worlds')
   },
 
@@ -111,7 +112,7 @@ export const compositionScenarios: Record<string, Scenario> = {
       await room.alice.compose('worlds')
     })
     await settled(room, 's')
-    await room.alice.type('o')
+    await room.alice.typeFast('o')
     await settled(room, 'so')
   },
 
@@ -128,7 +129,7 @@ export const compositionScenarios: Record<string, Scenario> = {
     await alice.compose('te')
     await alice.compose('teh')
     await settled(room, 'a te')
-    await alice.type('a')
+    await alice.typeFast('a')
     await settled(room, 'a tea')
   },
 
