@@ -118,6 +118,7 @@ describe.skipIf(!('Activity' in react)).each([
         room.visits.change(visits => visits.increment())
         runs++
       }
+      // biome-ignore lint/correctness/useExhaustiveDependencies: it would not run again for another store.
       useLayoutEffect(visit, [])
       useEffect(visit, [room])
       useEffect(() => {
@@ -138,19 +139,21 @@ describe.skipIf(!('Activity' in react)).each([
   })
 
   test('a status that changed while it was hidden is shown', async () => {
+    const other = newBrowser('ws://127.0.0.1').tab().client
     let render = () => {}
-    function Page({ room }: { room: Room }) {
+    function Page() {
       render = useReducer((count: number) => count + 1, 0)[1]
-      return String(Object.values(useStatus(room).peers).some(peer => peer.isConnected))
+      const { isReady, isSignedOut } = useStatus(other)
+      return [isReady, isSignedOut].join()
     }
-    const { screen, browser, set, leave } = await start(Page)
-    await shows(screen, 'true')
+    const { screen, set } = await start(Page)
+    await shows(screen, 'true,false')
     // React 19.2 forgets its check after a render in which the status is the same.
     await doing(render)
-    await leave()
-    browser.setOnline(false)
+    await set('hidden')
+    await other.signOut()
     await set('visible')
-    await shows(screen, 'false')
+    expect(screen.text()).toBe('true,true')
   })
 
   test('a route that starts hidden sleeps too, and its store closes after it is removed', async () => {
