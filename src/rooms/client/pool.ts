@@ -59,7 +59,7 @@ export interface Pool {
   readonly closeAll: () => Promise<void>
 }
 
-/** What `watch` returns, with the `keep` of its pool. A `RoomPath` that an application has made lacks that. */
+/** The result of `watch`, with the `keep` of its pool. A `RoomPath` that an application has made lacks that. */
 export interface KeptRoom<S> extends WatchedRoom<S> {
   readonly keep?: (onReplaced: () => void) => () => void
 }

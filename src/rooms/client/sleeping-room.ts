@@ -53,7 +53,7 @@ export async function openSleepingRoom(
   }
 
   const options = { ...host.options, paths: { [address.path]: { ...path, page } } }
-  // What a sleeping room knows about its storage may be outdated, as in a tab that is away.
+  // A sleeping room has an outdated count of unsent changes, as in a tab that is away.
   const ownTab: Tab = Object.create(tab, { isAway: { get: () => isAsleep || tab.isAway } })
   const room = await openRoom({ ...host, options }, ownTab, address, purpose)
   return {
