@@ -4,8 +4,7 @@ import * as react from 'react'
 import { useMemo, useReducer } from 'react'
 import { invariant, show } from '../../core/base/error'
 import type { CallsVerbs } from '../../guarantees/actions/handle'
-import type { KeptRoom } from '../../rooms/client/pool'
-import type { RoomPath } from '../../rooms/client/types'
+import type { RoomPath, WatchedRoom } from '../../rooms/client/types'
 import type { StoreStatus } from '../../runtime/status'
 import type { Store } from '../../store/store'
 import { type AnyStatus, roomOf, type WithClientStatus, type WithStatus } from '../live'
@@ -73,6 +72,9 @@ export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & str
   const isIn = (source: WithStatus) => (): boolean => source.status().readOnly.includes(field)
   return useSyncExternalStore(store.subscribeStatus, isIn(store), isIn(server))
 }
+
+/** A room client adds `keep` (rooms/client/pool.ts). */
+type KeptRoom<S> = WatchedRoom<S> & { readonly keep?: (onReplaced: () => void) => () => void }
 
 /**
  * Returns the store of a room. It suspends until the storage is open, and throws a failure to an error boundary.
