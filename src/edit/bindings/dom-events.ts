@@ -130,6 +130,8 @@ export function forwardEvents(
     timer = setTimeout(() => {
       commitComposition(element)
       endSoon()
+      // An EditContext adds nothing to the browser's history, and sends no `textupdate` for this commit.
+      if (listenToContext) updateMenuSoon()
     })
   }
   const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
