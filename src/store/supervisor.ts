@@ -178,7 +178,9 @@ export class Supervisor implements OwnRoom {
     if (this.#waiting !== undefined) return { kind: 'waiting', label }
     const reason = this.#refused ?? this.instance?.disk.failure ?? this.#failure
     if (reason !== undefined) return { kind: 'failing', label, reason }
-    return { kind: this.spares?.isInUse() ? 'waiting' : 'open', label }
+    // The lock may be there already, while the next instance still reads the spares.
+    const isElsewhere = this.spares && (this.spares.isInUse() || !this.instance?.disk.found)
+    return { kind: isElsewhere ? 'waiting' : 'open', label }
   }
 
   /** Called when a write has failed. The instance continues in memory until the storage works again. */
@@ -415,7 +417,8 @@ export class Supervisor implements OwnRoom {
   #refuse(error: unknown): void {
     const isNew = this.#refused === undefined
     this.#refused = messageOf(error)
-    if (isNew) this.#host.onError(error)
+    // A closing store tries once more, and then reports what it could not save.
+    if (isNew && !this.#isEnding) this.#host.onError(error)
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */

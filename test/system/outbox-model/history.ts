@@ -22,6 +22,8 @@ export interface Instance {
   isKilled?: boolean
   /** True if its storage was evicted, and it may not have noticed that yet. */
   isEvicted?: boolean
+  /** True if its tab was suspended or frozen. */
+  hasSlept?: boolean
   /** True for the last opening, when all faults are long over. */
   readonly isLast: boolean
   /** The operation of each call of `onRejected`, if it names one. */

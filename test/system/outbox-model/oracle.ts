@@ -161,7 +161,9 @@ class Oracle {
       return
     }
     const calls = instance.rejections.filter(named => named === operation).length
-    const isReported = calls > 0 || instance.rejections.includes(undefined)
+    // Another tab reports the changes of one that does not run.
+    const isReportedElsewhere = instance.hasSlept === true && change.rejection !== undefined
+    const isReported = calls > 0 || instance.rejections.includes(undefined) || isReportedElsewhere
     if (failure.to === instance && !isReported)
       history.find('untold', `onRejected was not called for ${changeText(change)}`)
     if (calls > 1 && facts.lossesOf(change).length === 0)

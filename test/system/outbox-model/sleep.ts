@@ -93,6 +93,8 @@ export class Sleep {
         world.fire(page, 'freeze')
       }
       process.suspend()
+      const instance = this.cluster.tabs.get(by)?.instance
+      if (instance) instance.hasSlept = true
     }
   }
 
