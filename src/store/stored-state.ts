@@ -4,6 +4,7 @@
  */
 
 import type { NodeEffect, NodeRequest } from '../protocol/kernel/node-event'
+import type { NodeMachine } from '../protocol/node'
 import type { NodeState } from '../protocol/state/node-state'
 import { isOtherUser, OtherUserError, type Owner, storedOwner } from '../runtime/access/owner'
 import type { ErasableSession, StorageSession } from '../runtime/adapter'
@@ -18,25 +19,23 @@ import type { Ownership } from './ownership'
 export type SupervisedHost = StoreHost & { readonly ownership: Ownership | undefined }
 
 interface Loaded {
+  readonly node: NodeMachine
   readonly state: NodeState
   readonly effects: readonly NodeEffect[]
-  /** Returns the requests that pass the rest of the state to another node, such as rows and calls. */
-  readonly handOver: () => readonly NodeRequest[]
 }
 
-/** Returns the state that a node with this name would start with. */
-export function loadState(
-  { plan, options, clock }: StoreHost,
-  name: string,
-  session: StorageSession,
-  previous?: NodeState,
-): Loaded {
+/** Returns the state that a node with this name would start with, and the effects of that start. */
+export function loadState(host: StoreHost, name: string, session: StorageSession, previous?: NodeState): Loaded {
+  const { plan, options, clock } = host
   const node = nodeMaker(plan, options, false, undefined).node({ id: name })
-  const moment = { ...momentOf(clock), random: 0 }
-  const start = { kind: 'start', members: options.members ?? [], epoch: 0, previous } as const
-  const { state, effects } = node.step(node.initial, { ...start, ...recordsOf(session), ...moment })
-  const handOver = () => node.partsIn(state).flatMap(part => part.handOver?.(state, moment.monotonicMs) ?? [])
-  return { state, effects, handOver }
+  const start = { kind: 'start', members: options.members ?? [], epoch: 0, previous, random: 0 } as const
+  return { node, ...node.step(node.initial, { ...start, ...recordsOf(session), ...momentOf(clock) }) }
+}
+
+/** Returns the requests that pass the rest of a database to another node, such as its rows and calls. */
+function handOver(host: StoreHost, name: string, session: StorageSession): readonly NodeRequest[] {
+  const { node, state } = loadState(host, name, session)
+  return node.partsIn(state).flatMap(part => part.handOver?.(state, host.clock.monotonicMs()) ?? [])
 }
 
 /** The records of a spare. */
@@ -58,8 +57,8 @@ export interface Merged {
   state: NodeState | undefined
   owner: Owner
   room: string | undefined
-  /** The requests that pass on the rest of each database. */
-  readonly requests: Map<StorageSession, readonly NodeRequest[]>
+  /** For each database, a function that returns the requests which pass on its rest. */
+  readonly requests: Map<StorageSession, () => readonly NodeRequest[]>
   /** The rejections that the merge has revealed, among effects that do not matter. */
   readonly effects: NodeEffect[]
   /** The spares that were not merged completely, with the reason. They must be kept. */
@@ -85,8 +84,8 @@ export function mergeDatabases(
   function add(session: StorageSession): NodeState {
     const room = storedRoom(session, merged.room, host.options)
     const claim = ownership.claim(session, merged.owner)
-    const { state, effects, handOver } = loadState(host, name, claim.session, merged.state)
-    merged.requests.set(session, handOver().map(asCopy))
+    const { state, effects } = loadState(host, name, claim.session, merged.state)
+    merged.requests.set(session, () => handOver(host, name, claim.session))
     merged.effects.push(...effects)
     merged.room ??= room
     merged.owner = claim.owner
@@ -108,6 +107,3 @@ export function mergeDatabases(
     }
   return merged
 }
-
-/** The database stays, at least for a while. So another store may load the same calls from it. */
-const asCopy = (request: NodeRequest) => ({ ...request, isCopy: true })

@@ -311,6 +311,7 @@ export class Supervisor implements OwnRoom {
     const from = { state: instance?.shell.state, room: this.room }
     const merged = found && mergeDatabases(host, this.#nameOf(undefined), found, from)
     const target = held ?? found?.own?.session
+    const copied = [...(merged?.requests ?? [])].flatMap(([source, requests]) => (source === target ? [] : requests()))
     const stored = target && storedRoom(target, merged?.room ?? this.room, host.options)
     const claim = target && host.ownership?.claim(target, merged?.owner)
     const session = claim?.session ?? target
@@ -332,10 +333,12 @@ export class Supervisor implements OwnRoom {
       if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)
       else next.disk.keep(roomRecord(room))
     }
-    const copied = [...(merged?.requests ?? [])].flatMap(([source, requests]) => (source === target ? [] : requests))
     const kept = instance ? retire(instance, name, host.clock.monotonicMs()) : []
     this.instance = next
-    for (const [i, request] of [...copied, ...kept].entries()) next.shell.insist(`handover ${i}`, request)
+    // Other tabs may have the same data in their databases, in an older or a newer version.
+    const copy = (merged || this.spares?.isInUse()) && { isCopy: true }
+    for (const [i, request] of [...copied, ...kept].entries())
+      next.shell.insist(`handover ${i}`, { ...request, ...copy })
     if (merged) next.shell.report(merged.effects)
     this.spares?.started(found, merged)
     host.questions?.ended('The store restarted. Retry with the same operation id.')

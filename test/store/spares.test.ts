@@ -2,8 +2,19 @@
 
 import { addWinsSet, eventual, gCounter, lwwMap } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
-import { discardWork, handOverWork, OtherUserError, open, pendingChanges, rulesOf } from 'meldkit/store'
+import {
+  action,
+  actionsOf,
+  callsOf,
+  discardWork,
+  handOverWork,
+  OtherUserError,
+  open,
+  pendingChanges,
+  rulesOf,
+} from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
 import { textIn } from '../system/outbox-model/frame-text'
 import { edit, notesIn, schema, type Tab } from './notes'
 import { onPhone, type Phone } from './spare-stories'
@@ -145,7 +156,7 @@ describe('beside a suspended holder', () => {
       await sleeper(w)
       const process = w.process('wrapped')
       const inner = w.storage.storage(process)
-      const storage = { ...inner, open: (whenFree: never) => inner.open(whenFree) }
+      const storage: typeof inner = { ...inner, open: whenFree => inner.open(whenFree) }
       const second = await w.wait(open(schema, { storage, clock: process.clock }))
       expect([await w.add(second, 'new'), w.storage.spares()]).toEqual(['unknown', []])
     }),
@@ -352,6 +363,79 @@ test(
     await w.pass(30_000)
     expect([holder.cards.value.size, pendingChanges(holder).length, w.storage.spares()]).toEqual([0, 3, []])
     expect([...w.storage.records.values()].map(textIn).join()).not.toContain('secret')
+  }),
+)
+
+test(
+  "a filter that is older than a spare's data keeps its rows, and is incomplete until the server has sent the rest",
+  onPhone(async w => {
+    const rows = { ...schema, cards: eventual(lwwMap<number>()) }
+    const server = await w.serve(rows)
+    server.cards.change(cards => cards.set('a', 1))
+    w.line.heal()
+    const options = { disk: w.storage, peers: [w.line], onDemand: ['cards'] }
+    const holder = await w.open(rows, options)
+    const all = holder.cards.rows({})
+    all.subscribe(() => {})
+    await w.pass(1000)
+    w.suspend(holder)
+    const second = await w.open(rows, options)
+    await w.pass(100_000)
+    server.transaction('eventual', ({ cards, count }) => void [cards.set('b', 2), count.increment()])
+    await w.pass(1000)
+    w.line.cut()
+    await w.close(second)
+    w.wake(holder)
+    w.fire(holder, 'visible')
+    await w.pass(1000)
+    const shown = () => [holder.count.value, [...all.value.value.keys()].sort(), all.value.isComplete]
+    expect(shown()).toEqual([1, ['a'], false])
+    w.line.heal()
+    await w.pass(1000)
+    expect(shown()).toEqual([1, ['a', 'b'], true])
+  }),
+)
+
+test(
+  'a window that is loaded beside a suspended holder stays complete in an offline reload',
+  onPhone(async w => {
+    const rows = { ...schema, cards: eventual(lwwMap<{ rank: number }>()) }
+    const server = await w.serve(rows)
+    for (const rank of [2, 3, 4]) server.cards.change(cards => cards.set(`c${rank}`, { rank }))
+    w.line.heal()
+    async function openList() {
+      const tab = await w.open(rows, { disk: w.storage, peers: [w.tabs, w.line], onDemand: ['cards'] })
+      const list = tab.cards.rows({ sortBy: 'rank', limit: 2 })
+      list.subscribe(() => {})
+      await w.pass(2000)
+      return { tab, shown: () => [list.value.keys, list.value.total, list.value.isComplete] }
+    }
+    w.suspend((await openList()).tab)
+    const second = await openList()
+    server.cards.change(cards => cards.set('c1', { rank: 1 }))
+    await w.pass(1000)
+    w.line.cut()
+    await w.close(second.tab)
+    expect((await openList()).shown()).toEqual([['c1', 'c2'], 4, true])
+  }),
+)
+
+test(
+  'a queued call is saved beside a holder that is suspended afterwards, and runs once',
+  onPhone(async w => {
+    const actions = actionsOf(schema)({ bump: action(z.object({}), ({ edit }) => void edit.count.increment()) })
+    const server = await w.serve(schema, { actions, authorize: () => ({ write: true, actions: ['bump'] }) })
+    const [holder, second] = [await w.tab(), await w.tab()]
+    await w.pass(1000)
+    w.suspend(holder)
+    void callsOf<typeof actions>(second).bump({}, { otherwise: 'queue' })
+    await w.pass(3000)
+    for (const tab of [second, holder]) w.crash(tab)
+    await w.pass(10)
+    w.line.heal()
+    await w.tab()
+    await w.pass(3000)
+    expect(server.count.value).toBe(1)
   }),
 )
 

@@ -23,7 +23,7 @@ import type { DataClass } from '../base/data-class'
 import { commonDots, hasDots } from '../base/ledger'
 import { confirmedOf, followerOf } from '../kernel/outbox-context'
 import { pendingOf, startNewWriter } from '../outbox/client/shown'
-import { type Filter, type Filters, isInside, isOrdered, matches, rankOf } from '../selection/filter'
+import { type Filter, type Filters, isCovered, isInside, isOrdered, matches, rankOf } from '../selection/filter'
 import { filterSetOf, selectedRow } from '../selection/filter-set'
 import { changedCells, liveRow } from '../selection/version'
 import { dotsOf } from '../state/entry'
@@ -49,6 +49,7 @@ import {
   cachedMaps,
   filtersOf,
   newIn,
+  noFilters,
   onlyIn,
   type Patch,
   type RowsContext,
@@ -124,7 +125,10 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
 }
 
 /** The rows of another tab, of an import, or of the node that this one replaces. */
-export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
+export interface Offered extends Pick<Cache, 'table' | 'loaded' | 'position'> {
+  /** The confirmed dots of that store, if the two may not have loaded each other's filters, because one slept. */
+  readonly seenApart?: CausalContext | undefined
+}
 
 /**
  * Adds the rows of another store of the same user. Of a row that both should have, the later version stays, also if
@@ -160,13 +164,29 @@ export function combine(draft: Draft, offered: Offered): void {
   const { outbox } = followerOf(context, of)
   mergeEntries(draft, outbox, commonDots(outbox.dots, confirmedOf(context, of).seen), id => older.has(id))
   const broken = isNewer ? brokenWindows(draft, own, offered, pinned) : brokenWindows(draft, offered, own, pinned)
-  const isWhole = ({ id }: Filter): boolean => !broken.has(id)
+  const isCurrent = currentIn(draft, offered)
+  const isWhole = (filter: Filter): boolean => !broken.has(filter.id) && isCurrent(filter)
   const left = [...loaded.values()].filter(isWhole)
-  const added = isNewer ? newIn(offered.loaded, loaded) : onlyIn(offered.loaded, loaded).filter(isWhole)
+  const added = isNewer
+    ? newIn(offered.loaded, loaded).filter(isCurrent)
+    : onlyIn(offered.loaded, loaded).filter(isWhole)
+  if (offered.seenApart) setCache(context, of, { startSeen: confirmedOf(context, of).seen })
   setCache(context, of, {
     loaded: added.length === 0 && left.length === loaded.size ? loaded : filtersOf([...left, ...added]),
     position: Math.max(position, offered.position),
   })
+}
+
+/**
+ * Returns a test for the filters that one of two caches has loaded with all confirmed changes. Any other could show a
+ * part of a transaction.
+ */
+function currentIn({ context, of }: Draft, { seenApart, loaded }: Offered): (filter: Filter) => boolean {
+  if (seenApart === undefined) return () => true
+  const own = context.rows[of]
+  const hasAll = (seen: CausalContext | undefined) => seen && contextLeq(confirmedOf(context, of).seen, seen)
+  const current = [hasAll(own.startSeen) ? own.loaded : noFilters, hasAll(seenApart) ? loaded : noFilters]
+  return filter => current.some(filters => isCovered(filter, filters))
 }
 
 /**

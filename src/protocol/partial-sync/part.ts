@@ -56,6 +56,8 @@ interface HandOver {
   readonly to: 'rows'
   readonly rows: RowsState
   readonly lacks: readonly string[]
+  /** True if a spare takes part in the start. */
+  readonly isCopy?: true
 }
 
 type Request =
@@ -227,7 +229,8 @@ function request(
       for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
     // The rows of another user, or of another read list, do not count.
     if (body.lacks.join() === context.partial.lacks.join())
-      for (const of of classes) updateRows(context, settings, of, body.rows[of])
+      for (const of of classes)
+        updateRows(context, settings, of, { ...body.rows[of], seenApart: body.isCopy && body.rows[of].seen })
   }
   reply(context, operation, ok({ kind: 'changed', operation: undefined }))
 }

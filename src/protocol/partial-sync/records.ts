@@ -167,7 +167,8 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
   const record = isExact ? start.records.get(staleKey(of)) : undefined
   const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
   const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
-  setCache(context, of, { table, loaded, position, stale, disk, seen: syncedOf(context, of).seen })
+  const { seen } = syncedOf(context, of)
+  setCache(context, of, { table, loaded, position, stale, disk, seen, startSeen: seen })
 }
 
 /** The content of the records `rows/<class>/…`. */

@@ -72,6 +72,8 @@ export interface Cache {
   readonly seen: CausalContext
   readonly first: number
   readonly lacks: readonly string[] | undefined
+  /** The confirmed dots to which the loaded filters belong while a node merges its databases at its start. */
+  readonly startSeen?: CausalContext | undefined
   readonly disk: CacheDisk
   readonly progress: Progress | undefined
   /** True if it has answered `compare` since its last patch. */

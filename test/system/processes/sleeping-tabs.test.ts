@@ -110,7 +110,7 @@ test.skipIf(isMissing).each(Object.keys(stoppings).flatMap(how => ['open', 'room
     const second = await newTab()
     const hasNotes = (...notes: string[]) =>
       expect
-        .poll(async () => (await second.evaluate<string>('notes()')).split(' '), patience)
+        .poll(async () => (await second.evaluate<string>('notes()')).split(/[ ,]/), patience)
         .toEqual(expect.arrayContaining(notes))
     await hasNotes('old')
     expect(await second.evaluate('add("new")')).toBe('ok')
@@ -128,10 +128,11 @@ test.skipIf(isMissing).each(Object.keys(stoppings).flatMap(how => ['open', 'room
     await expect.poll(() => notesIn(room), patience).toBe(all)
     for (const page of [first, second]) await shows(page, all)
 
-    for (const page of [second, first]) await page.close()
-    const later = await newTab()
-    await shows(later, all)
-    await expect.poll(() => databasesOf(later), patience).toEqual(databases)
+    await second.close()
+    await first.bringToFront()
+    await expect.poll(() => databasesOf(first), patience).toEqual(databases)
+    await first.close()
+    await shows(await newTab(), all)
     expect([notesIn(room), errors]).toEqual([all, []])
   },
 )
