@@ -187,7 +187,9 @@ export function spareFinder(host: SupervisedHost, spares: Spares, store: Supervi
     release(isSaved) {
       const done = merged
       merged = []
-      return isSaved ? Promise.all(done.map(({ session }) => erase(session))) : closeAll(done)
+      if (!isSaved) return closeAll(done)
+      // A tab that is suspended while it reads a spare delays its deletion.
+      return Promise.all(done.map(({ label, session }) => inTime(label, () => erase(session), nothing)))
     },
   }
 }

@@ -59,7 +59,7 @@ test.each([0, 3])('a database of version %i is upgraded once, and keeps records 
     { key: 'a', value: undefined },
   ])
   await session.close()
-  expect([connections.size, commit.mock.calls]).toEqual([0, [[{ durability: 'strict' }]]])
+  expect([connections.size, commit.mock.calls]).toEqual([0, [[undefined], [{ durability: 'strict' }]]])
   expect([[...(await open()).records], state.version]).toEqual([[['b', value]], version + 1])
   for (const connection of connections) connection.onversionchange?.()
   await storage().delete?.()
@@ -85,7 +85,7 @@ test.each(['strict', 'relaxed'] as const)('a %s storage has the id of its tab on
   await session.write([{ key: 'a', value }])
   expect([session.uncopiedId, commit.mock.calls]).toEqual([
     durability === 'strict' ? 'tab' : undefined,
-    [[{ durability }]],
+    [[undefined], [{ durability }]],
   ])
 })
 

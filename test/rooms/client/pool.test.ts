@@ -23,6 +23,7 @@ function fakeRoom() {
       probe: vi.fn(),
     },
     ...{ hasLoaded: yes(), isHolder: yes(), canClose: yes(), isSaved: yes(), isSaving: yes() },
+    loadedKey: (): string | undefined => (room.hasLoaded() ? 'p:a' : undefined),
     poll: () => new Promise(resolve => setTimeout(resolve, 1000)),
     close: vi.fn(async () => {}),
   }

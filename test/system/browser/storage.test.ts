@@ -3,6 +3,7 @@
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import type { Storage, StorageSession } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { sparesOf } from '../../../src/runtime/persistence/spares'
 import { fresh, tab } from './support'
 
 const bytes = (...numbers: number[]) => new Uint8Array(numbers)
@@ -94,4 +95,32 @@ test('a database without the object store gets it, once other code has closed it
   const session = await sessionOf(indexedDbStorage(name))
   await session.write([{ key: 'a', value: bytes(1) }])
   await session.close()
+})
+
+test('spares are listed for their own storage, read without their lock, and deleted with it', async () => {
+  const name = fresh('spares')
+  const storage = indexedDbStorage(name)
+  const { main, list, add } = sparesOf(storage)!
+  const databases = async () => (await indexedDB.databases()).filter(each => each.name?.includes(name)).length
+  expect([await main.openUnlocked(), await databases()]).toEqual([undefined, 0])
+
+  const [kept, erased] = [await add('a').open(), await add('b').open()]
+  await kept.write([{ key: 'k', value: bytes(1) }])
+  await erased.erase()
+  await expect(add('b').open()).rejects.toMatchObject({ code: 'locked' })
+  await erased.close()
+  const other = await sparesOf(indexedDbStorage(`x ${name}`))!
+    .add('c')
+    .open()
+  const found = await list()
+  const copy = await found[0]!.openUnlocked()
+  await copy!.close()
+  expect([found.length, copy!.records.get('k')]).toEqual([1, bytes(1)])
+
+  await kept.close()
+  await expect(kept.erase()).rejects.toMatchObject({ code: 'closed' })
+  await storage.delete!()
+  expect([await list(), await databases()]).toEqual([[], 1])
+  await other.erase()
+  await other.close()
 })
