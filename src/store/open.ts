@@ -92,7 +92,7 @@ export async function openWithParts(
   }
   // The engines check their types without the observer, since that is no operation of the application.
   await (context.engines?.around(begin, copy) ?? begin())
-  if (copy.keepRows && plan.guarantees.includes('strong')) strongCode.get().keepRows(context)
+  if (copy.onDemand && plan.guarantees.includes('strong')) strongCode.get().keepRows(context)
   const store = storeOf(context)
   return { store: observed?.observedStore(store, schema, options) ?? store, context }
 }

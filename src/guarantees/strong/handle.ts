@@ -195,7 +195,7 @@ const saveableIn =
     show: data => shown(context, target, data),
   })
 
-/** Applies the option `keepRows` to the strong maps of a store that has just opened. */
+/** Lets a store that has just opened keep the rows of strong maps for its saved filters, and those of closed tabs. */
 function keepRows(context: StoreContext): void {
   const { plan, options, strong, onError } = context
   for (const field of strong ? [] : fieldsWith(plan, 'strong'))

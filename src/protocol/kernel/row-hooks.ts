@@ -17,6 +17,8 @@ export type RestartSync = (context: StepContext, of: DataClass) => void
 export interface RowsHooks {
   /** Starts to send rows to a peer whose `follow` was accepted. */
   serve(context: StepContext, peer: string, follow: Follow, restartSync: RestartSync | undefined): void
+  /** Stops sending rows to a peer that has sent `unfollow`, and loading them for it. */
+  endServing(context: StepContext, peer: string): void
   /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
   /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */

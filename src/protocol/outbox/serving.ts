@@ -18,6 +18,7 @@ import {
   upstreamOf,
 } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
+import { rowsHooks } from '../kernel/row-hooks'
 import { receiveSyncMessage } from '../replicated/part'
 import { type Contact, newContact, type TimerName } from '../state/outbox-state'
 import type { Body, Hello } from '../wire/outbox-messages'
@@ -40,6 +41,7 @@ import { receiveList } from './tabs/held-entries'
 import { receiveAsNeighbor, tendNeighbors } from './tabs/neighbors'
 import { meetTab, tabsPart } from './tabs/part'
 import { mustWait, needsDecided, submitToAll } from './tabs/send-entries'
+import { checkAnswer, endSilence } from './tabs/silent-tabs'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
@@ -48,6 +50,7 @@ function route(context: StepContext, settings: OutboxSettings, contact: Contact,
   const { event, isDirect, isSink, source } = contact
   const from = event.peer
   if (message.to === 'outbox') {
+    if (endSilence(context, from)) arrangeAll(context, settings)
     if (event.hasOutbox && !receiveList(context, from, message.body)) receiveBody(context, settings, from, message.body)
     return
   }
@@ -101,8 +104,10 @@ function receiveFromFollower(context: StepContext, settings: OutboxSettings, fro
   if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
   if (!isFollowerPeer(contactOf(context, from))) return
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
-  else if (body.kind === 'unfollow') closeSink(context, settings, from)
-  else if ('of' in body) {
+  else if (body.kind === 'unfollow') {
+    closeSink(context, settings, from)
+    rowsHooks(context)?.endServing(context, from)
+  } else if ('of' in body) {
     const receive = isAuthority(context) ? receiveAsAuthority : receiveAsNeighbor
     receive({ context, settings, from, of: body.of }, body)
   }
@@ -134,6 +139,7 @@ function timerOut(context: StepContext, settings: OutboxSettings, name: TimerNam
       break
     default:
       if (name === 'tab') tickFirstCopy(context)
+      else if (name === 'answer') checkAnswer(context)
       if (isFollower(context)) arrangeAll(context, settings)
   }
 }

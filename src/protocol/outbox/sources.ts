@@ -24,6 +24,7 @@ import { isFollowing } from './client/roles'
 import type { OutboxSettings } from './common/settings'
 import { hasSecondServer, isSecondServer } from './peers/several-sources'
 import { mayFollow } from './tabs/first-copy'
+import { expectAnswer } from './tabs/silent-tabs'
 
 /** Chooses the upstream, and then starts or ends the sync with each peer. */
 export function chooseSources(context: StepContext, settings: OutboxSettings): void {
@@ -45,6 +46,7 @@ export function chooseSources(context: StepContext, settings: OutboxSettings): v
       if (name === upstream) endLinks(context, settings)
       if (isServer(context.outbox, contactOf(context, name))) listForEdge(context, name)
       follow(context, settings, name)
+      if (name === upstream) expectAnswer(context, name)
     } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
       endLink(context, settings, name)
   }
@@ -86,7 +88,7 @@ function bestUpstream(context: StepContext, settings: OutboxSettings): string | 
 function rankOf(context: StepContext, settings: OutboxSettings, contact: Contact): number {
   const { hello, event } = contact
   if (!isServer(context.outbox, contact))
-    return !context.outbox.decides && canBeUpstream(context, settings, hello) ? 1 : 0
+    return !context.outbox.decides && !contact.wait?.isSilent && canBeUpstream(context, settings, hello) ? 1 : 0
   const reachesAuthority = hello?.path.length !== 0 && !hello?.path.includes(context.self)
   const closeness = isAuthorityPeer(contact) ? 2 : Number(reachesAuthority)
   return 2 + 3 * (event.writable ?? 0) + closeness

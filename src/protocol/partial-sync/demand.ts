@@ -18,6 +18,7 @@ import {
   baseOf,
   byClass,
   confirmedOf,
+  contactOf,
   followerOf,
   isSourceOpen,
   ownerOf,
@@ -25,6 +26,7 @@ import {
   shownOf,
   upstreamOf,
 } from '../kernel/outbox-context'
+import { pendingDots } from '../outbox/client/shown'
 import { refusalsOf, withinBudget } from '../selection/budget'
 import { basicOf, type Filter, type Filters, filterOf, isCovered, longestOf } from '../selection/filter'
 import type { NodeState } from '../state/node-state'
@@ -35,6 +37,7 @@ import { pinnedRows } from './cache'
 import { reportedRows, rowsPerBucket } from './compare'
 import { knowsWindows } from './earlier-releases'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
+import { withNeighbors } from './neighbor-dots'
 import { resumesFor } from './progress'
 import { forwardRefusals, sourcesOf } from './servable'
 import {
@@ -109,16 +112,26 @@ const hasSameFilters = (rows: RowsState, before: RowsState | undefined): boolean
   rows.written === before.written &&
   classes.every(of => haveSameIds(rows[of].loaded, before[of].loaded))
 
-/** Returns the filters to load, by precedence. A new filter displaces only those without a subscriber. */
+/**
+ * Returns the filters to load, by precedence. A new filter displaces only those without a subscriber, and those of
+ * neighbors, which have a budget of their own.
+ */
 function demandOf(context: RowsContext, settings: RowsSettings): Filter[] {
   const { theirs, sinks, parked, asked } = context.rows
   const { used, idle } = ownFilters(context.rows)
   const ofNeighbors = [...theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])
   const ofSinks = [...sinks].flatMap(([peer, sink]) => sourcesOf(context, peer, sink).map(([, source]) => source))
   const ofParked = [...parked.values()].flatMap(({ patches }) => [...(patches.at(-1)?.served.values() ?? [])])
-  const needed = [...used, ...ofNeighbors, ...ofSinks]
-  const running = needed.filter(({ id }) => asked?.filters.has(id))
-  return onDemandAmong(settings, [...running, ...needed, ...ofParked, ...idle])
+  const runningFirst = (filters: Filter[]): Filter[] => [
+    ...filters.filter(({ id }) => asked?.filters.has(id)),
+    ...filters,
+  ]
+  return onDemandAmong(settings, [
+    ...runningFirst([...used, ...ofSinks]),
+    ...runningFirst(ofNeighbors),
+    ...ofParked,
+    ...idle,
+  ])
 }
 
 /** An earlier release gets the conditions that it knows. This store then applies the rest to more rows. */
@@ -148,10 +161,12 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
     const maps = mapsOf(settings, of)
     const pinned = pinnedRows({ context, settings, of, maps })
     const { state } = baseOf(context, of)
-    return unionOf(pinned.values(), ([map, key]) => {
+    const inRows = unionOf(pinned.values(), ([map, key]) => {
       const cell = champGet(cellsIn(state, map), key)
       return cell === undefined ? emptyContext() : dotsIn(map.cell, cell).dots
     })
+    // A cut may count a pending change already, which another tab or the last connection has delivered.
+    return pinned.size > 0 ? joinContexts(inRows, pendingDots(context, settings[of])) : inRows
   }
   const dots = byClass(pinnedDots)
   return { kind: 'want', round, onDemand: settings.onDemand, filters: [...filters.values()], held, dots }
@@ -170,7 +185,7 @@ export function requestRows(
   const before = earlier.rows
   const isSame = hasSameFilters(context.rows, before) && theirs === before?.theirs && !context.hasNewDemand
   if (isSame && asked?.round === round) return
-  const demand = demandOf(context, settings)
+  const demand = withNeighbors(context, demandOf(context, settings))
   const refused = refusalsOf(demand)
   const admitted = demand.filter(({ id }) => !refused.has(id))
   const filters = filtersOf(knownTo(context, upstream, admitted))
@@ -239,7 +254,7 @@ export function informNeighbors(
   earlier: NodeState & Partial<WithRows>,
 ): void {
   const { contacts, decides } = context.outbox
-  if (decides || settings.onDemand.length === 0) return
+  if (decides || settings.allOnDemand.length === 0) return
   const neighbors = [...contacts].flatMap(([name, contact]) => (sharesRows(context, settings, contact) ? name : []))
   const { rows } = context
   if (neighbors.length + rows.informed.length === 0) return
@@ -248,6 +263,12 @@ export function informNeighbors(
   if (uninformed.length === 0 && neighbors.length === rows.informed.length) return
   const { used, idle } = ownFilters(rows)
   const own = withinBudget(onDemandAmong(settings, [...used, ...idle]))
+  // A tab loads the filters of strong maps only once this store has gone. They may name rows that only its user knows.
+  const strong = withinBudget(
+    [...used, ...idle].filter(
+      ({ field }) => !settings.onDemand.includes(field) && settings.allOnDemand.includes(field),
+    ),
+  )
   const isLoaded = (filter: Filter): boolean =>
     [filter, basicOf(filter)].some(({ id }) => rows[classOf(settings, filter) as DataClass].loaded.has(id))
   for (const name of uninformed) {
@@ -255,7 +276,10 @@ export function informNeighbors(
     sendFirst(context, name, {
       kind: 'interest',
       loaded: known.filter(isLoaded),
-      loading: known.filter(each => !isLoaded(each)),
+      loading: [
+        ...known.filter(each => !isLoaded(each)),
+        ...knownTo(context, name, contactOf(context, name).event.isTab ? strong : []),
+      ],
     })
   }
   setRows(context, { informed: neighbors })

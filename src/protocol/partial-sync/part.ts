@@ -33,9 +33,9 @@ import { afterRepair, beforeRepair, keepForRepair, staleRowsOf } from './repairs
 import { cacheBytesOf, doWork, scheduleWork } from './selectors'
 import { deferHello, deliverHellos, sendPatches } from './send'
 import { canResume, expireSeries, park } from './series'
-import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
+import { endServing, mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
-import { endIdle, inheritFilters, restoreFilters, shareFilters, subscribe } from './subscriptions'
+import { adoptFilters, endIdle, inheritFilters, restoreFilters, shareFilters, subscribe } from './subscriptions'
 
 /** Some filters gain a subscriber, or lose one. */
 export interface RowsRequest {
@@ -88,8 +88,8 @@ export function rowsPart(settings: RowsSettings): Part {
     },
     timer: (context, [, name, id]) => runTimer(context, settings, name, id),
     intercept: deferHello,
-    connected: (context, { peer }) => forget(context, peer),
-    disconnected: forget,
+    connected: (context, { peer }) => forget(context, settings, peer),
+    disconnected: (context, peer) => forget(context, settings, peer),
     beforeEvent(context: RowsContext, before) {
       context.outboxBefore = before.outbox
     },
@@ -110,6 +110,7 @@ export function rowsPart(settings: RowsSettings): Part {
 function hooksOf(settings: RowsSettings): RowsHooks {
   return {
     serve: (context, ...rest) => serve(context as RowsContext, settings, ...rest),
+    endServing,
     mention,
     canResume,
     isHeld: (context, peer) =>
@@ -125,7 +126,9 @@ function hooksOf(settings: RowsSettings): RowsHooks {
     receivedParts: context => (context as RowsContext).rows.patches.map(({ parts }) => parts.length),
     isCaughtUp(context) {
       const { patches, informed, theirs } = (context as RowsContext).rows
-      return patches.length === 0 && informed.every(name => theirs.has(name) && this.hasRowsOf(context, name))
+      // An earlier release announces nothing if only its strong maps load on demand.
+      const awaited = settings.onDemand.length > 0 ? informed : []
+      return patches.length === 0 && awaited.every(name => theirs.has(name) && this.hasRowsOf(context, name))
     },
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
@@ -235,8 +238,9 @@ function request(
   reply(context, operation, ok({ kind: 'changed', operation: undefined }))
 }
 
-function forget(context: RowsContext, peer: string): void {
+function forget(context: RowsContext, settings: RowsSettings, peer: string): void {
   park(context, peer)
+  adoptFilters(context, settings, peer)
   const { sinks, theirs, informed, repairs, due } = context.rows
   const isOther = (name: string): boolean => name !== peer
   context.hasNewDemand ||= sinks.has(peer)

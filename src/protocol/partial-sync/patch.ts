@@ -41,6 +41,7 @@ import {
   versionOfCells,
   withCells,
 } from './fields'
+import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
 import { ensureSelector, versionOf } from './selectors'
 import { prepareFilters, type Serving } from './servable'
@@ -233,6 +234,7 @@ export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stre
 
   // The follower's next timestamps must be later than those of the deletions that it has missed.
   if (mode !== 'offer' && !hasPatch) addLatestWriter(writers, step.now)
+  for (const id of neighborWriters(serving, step.now.seen)) writers.add(id)
   const diffed = withRowDiffs(step.type, stream.base ?? step.before, step.now, updates, step.editBytesMax)
   const content = diffed
     ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
@@ -306,6 +308,7 @@ function streamAfter(
     needed,
     unsent: emptyContext(),
     sent: joinContexts(sent, dotsBy(now.seen, unsent.ids)),
+    searched: now.seen,
     series,
     comparison: { state: 'none' },
   }

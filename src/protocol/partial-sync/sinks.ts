@@ -126,6 +126,14 @@ export function serve(
   context.hasNewDemand = true
 }
 
+/** Ends the streams of a peer. Its `want` stays, because that of its next handshake overtakes `unfollow`. */
+export function endServing(context: RowsContext, peer: string): void {
+  if (context.rows.sinks.get(peer)?.streams === undefined) return
+  park(context, peer)
+  setSink(context, peer, { streams: undefined, queue: [], isHeld: false, hellos: [] })
+  context.hasNewDemand = true
+}
+
 /**
  * Returns the marked maps that a peer may read. Undefined if neither store has a marker, so that it needs no patches.
  */
@@ -167,6 +175,7 @@ function newStream(
     needed: seen,
     unsent,
     sent: seen,
+    searched: seen,
     series: undefined,
     comparison: { state: 'none' },
   }

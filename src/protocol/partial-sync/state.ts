@@ -182,6 +182,8 @@ export interface Stream {
   /** The dots that it must learn even if it may read none of their rows: those still to send, and those sent. */
   readonly unsent: CausalContext
   readonly sent: CausalContext
+  /** The dots among which its patches have looked for the changes of its neighbors (`neighbor-dots.ts`). */
+  readonly searched: CausalContext
   readonly series: Series | undefined
   readonly comparison: Comparison
 }

@@ -77,6 +77,24 @@ export function inheritFilters(context: Context, settings: RowsSettings, previou
   setFilters(context, settings, filters, keepMsDefault)
 }
 
+/**
+ * Keeps the filters of a neighbor that goes away, as a start would: it may be reloading. Some of them may have been idle
+ * for long, so they do not get the whole time of `keepRows` again.
+ */
+export function adoptFilters(context: Context, settings: RowsSettings, neighbor: string): void {
+  const { theirs, own } = context.rows
+  const { loaded = [], loading = [] } = theirs.get(neighbor) ?? {}
+  const usedMs = context.moment.wallMs - Math.max(0, settings.keepMs - keepMsDefault)
+  const filters = [...loaded, ...loading].reverse().flatMap(filter => {
+    const known = own.get(filter.id) ?? { subscribers: 0, usedMs }
+    if (!isOnDemand(settings, filter) || known.subscribers > 0 || known.usedMs > usedMs) return []
+    return { filter, subscribers: 0, usedMs }
+  })
+  if (filters.length === 0) return
+  setFilters(context, settings, filters, keepMsDefault)
+  evict(context, settings)
+}
+
 /** Stores filters, and sets the timers of the idle ones to at least `leastMs`. */
 function setFilters(context: Context, settings: RowsSettings, filters: readonly OwnFilter[], leastMs: number): void {
   const { wallMs } = context.moment

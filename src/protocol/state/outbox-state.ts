@@ -96,6 +96,7 @@ export type TimerName =
   | 'kept'
   | 'authors'
   | 'tab'
+  | 'answer'
 
 export interface ClassOutbox {
   readonly ledger: Ledger
@@ -260,6 +261,8 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
   readonly isDirect: boolean
   /** Set while this node follows it. */
   readonly source: Source | undefined
+  /** Set once this node has chosen a tab as its upstream. */
+  readonly wait?: AnswerWait
   /** True while it follows this node. */
   readonly isSink: boolean
   /** Its `follow`, while this node cannot answer yet. */
@@ -283,6 +286,15 @@ export interface Upload {
   readonly bytesAfter: number
   /** Until then, parts may still be in flight to an earlier release, whose connection does not report that. */
   readonly dueMs: number
+}
+
+/** The wait for a tab's answer to `follow` (`outbox/tabs/silent-tabs.ts`). */
+export interface AnswerWait {
+  readonly round: number
+  /** The number of waits that it has missed on this connection. */
+  readonly misses: number
+  /** True from a miss until its next message. It cannot be the upstream meanwhile. */
+  readonly isSilent: boolean
 }
 
 export interface Source {

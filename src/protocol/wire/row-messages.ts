@@ -18,7 +18,7 @@ export interface Want {
   readonly onDemand: readonly string[]
   readonly filters: readonly Filter[]
   readonly held: readonly Digests[]
-  /** The dots in the rows that its pending changes build on. */
+  /** The dots of its pending changes, and of the rows that they build on. */
   readonly dots: Readonly<Record<DataClass, CausalContext>>
 }
 
