@@ -44,7 +44,7 @@ import {
 import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
 import { ensureSelector, versionOf } from './selectors'
-import { prepareFilters, type Serving } from './servable'
+import { outdatedRows, prepareFilters, type Serving } from './servable'
 import {
   cachedMaps,
   filtersOf,
@@ -185,11 +185,12 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
     const selection = select(selector, change, rule, given, last?.selection)
     const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
     const finer = comparison.state === 'answered' ? comparison.maps.find(each => each.map === map.name) : undefined
+    const withdrawn = last && outdatedRows(serving, map, last)
     const update = last
-      ? nextUpdate(reader, serving, last, selection, writers)
+      ? nextUpdate(reader, serving, last, selection, writers, withdrawn)
       : firstUpdate(reader, serving, selection, digests, finer)
     if (update !== undefined) updates.push(update)
-    holdings.set(map, last?.selection === selection && !last.withdrawn ? last : { selection })
+    holdings.set(map, last?.selection === selection && last.withdrawn === withdrawn ? last : { selection, withdrawn })
     return selection.filters
   })
   const isServed = ({ id, cut }: Filter): boolean => served.has(id) && isSameCut(cut, served.get(id)?.cut)

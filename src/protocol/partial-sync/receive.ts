@@ -15,7 +15,7 @@ import type { DataClass } from '../base/data-class'
 import { fieldSet, withoutFields } from '../base/field-set'
 import { hasDots, unionOf } from '../base/ledger'
 import { partFor } from '../kernel/effects'
-import { confirmedOf, disconnect, syncedOf } from '../kernel/outbox-context'
+import { confirmedOf, contactOf, disconnect, isAuthorityPeer, syncedOf } from '../kernel/outbox-context'
 import { rebuildShown, setReplica } from '../outbox/client/shown'
 import { write } from '../replicated/class-data'
 import { schemasOf } from '../state/schema-state'
@@ -47,6 +47,16 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
   }
 }
 
+/**
+ * Returns true if a patch only ends filters, and this store has asked for one of them again meanwhile. An authority then
+ * sends that filter next, and both patches together leave its rows in place.
+ */
+function isCrossed(context: RowsContext, { from, parts, edits, end }: Patch): boolean {
+  if (!end?.removed.some(({ id }) => context.rows.asked?.filters.has(id))) return false
+  const hasNews = edits !== undefined || end.added.length > 0 || parts.some(({ seen }) => hasDots(seen))
+  return !hasNews && isAuthorityPeer(contactOf(context, from))
+}
+
 /** Returns the first patch of a class that can be applied now. */
 function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
   const { patches } = context.rows
@@ -54,10 +64,12 @@ function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
   // Outdated patches wait for the current one, unless a resumed download brings the other fields of their version.
   const hasNewFields = context.rows[of].seen !== replica.seen
   const waiting: string[] = []
-  for (const { from, of: other, end, isOutdated } of patches) {
+  for (const each of patches) {
+    const { from, of: other, end, isOutdated } = each
     if (other !== of || waiting.includes(from)) continue
     if (!(end && peers.get(from)?.out && contextLeq(end.needs, replica.seen))) waiting.push(from)
-    else if (!isOutdated || hasNewFields) return patches.find(patch => patch.from === from && patch.of === of)
+    else if (hasNewFields || !(isOutdated || isCrossed(context, each)))
+      return patches.find(patch => patch.from === from && patch.of === of)
   }
   return undefined
 }

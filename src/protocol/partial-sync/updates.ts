@@ -102,14 +102,15 @@ export const offeredUpdate = (map: RowMap, cells: Cells): RowUpdate => updateOf(
 /** The rows of one map that a follower has after a patch. */
 export interface Holding {
   readonly selection: Selection
-  /** The selected rows that it lacks, because they were withdrawn from a repeated patch. */
-  readonly withdrawn?: ReadonlySet<string>
+  /** The selected rows that it lacks: they were withdrawn from a repeated patch, or the sender merely keeps them. */
+  readonly withdrawn?: ReadonlySet<string> | undefined
 }
 
 /**
  * Returns a follower's update for the changed rows, filters and rights, or undefined if they do not affect it.
  *
  * @param writers gains the writers of deletions, so that the follower's next stamps are later.
+ * @param outdated the rows to withdraw, or to leave withdrawn.
  */
 export function nextUpdate(
   reader: Reader,
@@ -117,6 +118,7 @@ export function nextUpdate(
   { selection: before, withdrawn }: Holding,
   after: Selection,
   writers: Set<ReplicaId>,
+  outdated?: ReadonlySet<string>,
 ): RowUpdate | undefined {
   const { map, isStripped } = reader
   const cells = change.to.cellsOf(map.name)
@@ -137,10 +139,17 @@ export function nextUpdate(
       if (hasEdits && was !== undefined) update.held.push([key, formOf(reader, was)])
     }
   }
-  eachMoved(selector, change, before, after, (key, was, now) => withdrawn?.has(key) || add(key, was, now))
+  eachMoved(
+    selector,
+    change,
+    before,
+    after,
+    (key, was, now) => withdrawn?.has(key) || outdated?.has(key) || add(key, was, now),
+  )
+  for (const key of outdated ?? []) if (!withdrawn?.has(key)) add(key, undefined, undefined)
   for (const key of withdrawn ?? []) {
     const cell = champGet(cells, key)
-    if (has(change.to, after, key, cell)) add(key, undefined, cell)
+    if (!outdated?.has(key) && has(change.to, after, key, cell)) add(key, undefined, cell)
   }
   return update
 }

@@ -219,6 +219,8 @@ export function keptSelection(context: StoreContext, map: LoadedMap, filter: Fil
   let count = 0
   /** Outlasts the selection that it came from, while there are subscribers. */
   let last: KnownRows | undefined
+  /** The limit of the latest shorter window that has stood in. */
+  let lastLimit = 0
   let saved: { readonly name: string; readonly live: LiveHandle<LoadedRows> } | undefined
   function savedValue(name: string): KnownRows | undefined {
     if (!context.state<WithLastValues>().lastValues.has(name)) return undefined
@@ -231,7 +233,11 @@ export function keptSelection(context: StoreContext, map: LoadedMap, filter: Fil
     const equal = [name, selectionName(basicOf(filter))].map(known).find(({ value }) => value)
     const other = equal || filter.limit === undefined ? undefined : kept.longestLike(name)
     if (other === undefined) return equal
-    return limitIn(other) > limitIn(name) ? known(other) : { kind: 'pending', value: known(other).value }
+    if (limitIn(other) > limitIn(name)) return known(other)
+    // The window that stood in so far may have ended. A still shorter one would take rows away.
+    if (last?.value && limitIn(other) < lastLimit) return undefined
+    lastLimit = limitIn(other)
+    return { kind: 'pending', value: known(other).value }
   }
   return {
     read() {
