@@ -168,7 +168,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
 
   test('counts a pending change once that the server accepted while this tab was offline', () =>
     inWorld({}, async world => {
-      const { tab, tabs, at, watch, set } = await trackerIn(world, name)
+      const { tab, tabs, at, room, watch, set } = await trackerIn(world, name)
       const [near, far] = [withLatency(at.line(), 30), withLatency(at.line(), 30)]
       const first = await tab({ peers: [tabs, near] })
       const second = await tab({ peers: [tabs, far] })
@@ -179,6 +179,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       await world.pass(40)
       world.crash(second)
       await world.pass(1000)
+      await set(room, 'i8', 9)
       near.heal()
       await world.pass(5000)
       expect(seen).toEqual(['loading', 'i0,i1 of 9', 'i1 of 9', 'i1,i2 of 9'])
