@@ -30,7 +30,8 @@ type Equalities<Row> = { readonly [Name in keyof Row]?: Extract<Row[Name], Scala
  * - An invalid filter throws. One that exceeds a limit fails alone: it has a `reason`, and loads once it fits. For an
  *   eventual or causal map, `onError` receives that reason too.
  * - A client can have 1,000 filters besides plain lists of `keys`, and 4 MiB of filters. The limits of its windows can
- *   add up to 50,000. Tabs share these numbers, and so do the clients of an edge server with `onDemand`.
+ *   add up to 50,000. The clients of an edge server with `onDemand` share these numbers. Tabs hold each other's rows
+ *   as far as those fit.
  * - A store keeps the latest 2,000 filters without a subscriber. At most 100 of them have no `keys`, and 200 are on
  *   strong maps. Their windows have about 20,000 rows in all.
  * - The last 1,000 rows that an undo history may need stay loaded.
