@@ -108,7 +108,9 @@ export function serve(
 ): void {
   // A client that has taken this edge for an authority follows again when it learns better. Rows would only delay that.
   if (context.outbox.isEdge && isFollower(context) && classes.some(of => follow.sessions[of] !== 0)) return
-  const mode = follow.isMutual && isFollower(context) && !hasUpstream(context) ? 'offer' : 'first'
+  // A neighbor may have asked before this store reached its server. It has sent no `want`, which would mean all rows.
+  const isOffer = follow.isMutual && isFollower(context) && !(context.outbox.decides && hasUpstream(context))
+  const mode = isOffer ? 'offer' : 'first'
   const { want, resumes } = context.rows.sinks.get(peer) ?? newSink
   const queue: Sink['queue'][number][] = []
   const streams = byClass(of => {

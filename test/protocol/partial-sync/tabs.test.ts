@@ -169,6 +169,8 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
   test('counts a pending change once that the server accepted while this tab was offline', () =>
     inWorld({}, async world => {
       const { tab, tabs, at, room, watch, set } = await trackerIn(world, name)
+      // While a client with the same rights stays connected, the server goes on skipping dots for all of them.
+      await world.open(schema, { name: 'phone', credentials: 'ann', onDemand: [name], peers: [at.line()] })
       const [near, far] = [withLatency(at.line(), 30), withLatency(at.line(), 30)]
       const first = await tab({ peers: [tabs, near] })
       const second = await tab({ peers: [tabs, far] })
@@ -176,7 +178,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       await world.pass(1000)
       near.cut()
       await set(second, 'i0', 50)
-      await world.pass(40)
+      while (room[name].value.get('i0')?.rank !== 50) await world.pass(1)
       world.crash(second)
       await world.pass(1000)
       await set(room, 'i8', 9)
@@ -224,6 +226,25 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       list.subscribe(() => {})
       await world.pass(1000)
       expect([list.value.keys, list.value.reason, shown(second)]).toEqual([['i8'], undefined, 'i0,i1 of 9'])
+    }))
+
+  test('loads no further rows for a tab that has asked just before the server answered', () =>
+    inWorld({}, async world => {
+      const { tab, tabs, at, counts, watch, mapOf } = await trackerIn(world, name)
+      const line = withLatency(at.line(), 400)
+      const first = await tab({ peers: [tabs, line] })
+      watch(first)
+      await world.pass(5000)
+      line.cut()
+      line.heal()
+      while (counts.connections < 2) await world.pass(10)
+      await world.pass(500)
+      const { peer, sleep } = sleeper(tabs)
+      await world.open(schema, { name: 'second', onDemand: [name], peers: [peer] })
+      await world.pass(50)
+      sleep()
+      await world.pass(5000)
+      expect(mapOf(first).value.size).toBe(2)
     }))
 
   test('reaches a new tab offline beside a suspended one, which catches up when it wakes', () =>
