@@ -263,7 +263,7 @@ export function informNeighbors(
   if (uninformed.length === 0 && neighbors.length === rows.informed.length) return
   const { used, idle } = ownFilters(rows)
   const own = withinBudget(onDemandAmong(settings, [...used, ...idle]))
-  // A tab loads the filters of strong maps only once this store has gone. They may name rows that only its user knows.
+  // Only tabs get the filters on strong maps, which may name private rows. They load them once this store has left.
   const strong = withinBudget(
     [...used, ...idle].filter(
       ({ field }) => !settings.onDemand.includes(field) && settings.allOnDemand.includes(field),

@@ -48,8 +48,8 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
 }
 
 /**
- * Returns true if a patch only ends filters, and this store has asked for one of them again meanwhile. An authority then
- * sends that filter next, and both patches together leave its rows in place.
+ * Returns true if a patch only ends filters, and this store has asked for one of them again meanwhile. An authority
+ * then sends that filter next, and both patches together leave its rows in place.
  */
 function isCrossed(context: RowsContext, { from, parts, edits, end }: Patch): boolean {
   if (!end?.removed.some(({ id }) => context.rows.asked?.filters.has(id))) return false

@@ -78,7 +78,7 @@ export function inheritFilters(context: Context, settings: RowsSettings, previou
 }
 
 /**
- * Keeps the filters of a neighbor that goes away, as a start would: it may be reloading. Some of them may have been idle
+ * Keeps the filters of a neighbor that goes away, as a start would: it may be reloading. Some may have been idle
  * for long, so they do not get the whole time of `keepRows` again.
  */
 export function adoptFilters(context: Context, settings: RowsSettings, neighbor: string): void {

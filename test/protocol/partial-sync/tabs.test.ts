@@ -130,7 +130,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect(shown(first)).toBe('loading')
     }))
 
-  test('drops the rows of a suspended tab once it is gone', () =>
+  test('drops the rows of a suspended tab once it is disconnected', () =>
     inWorld({}, async world => {
       const { tab, tabs, line, watch, shown } = await trackerIn(world, name)
       const { peer, sleep } = sleeper(tabs)

@@ -26,7 +26,7 @@ export function expectAnswer(context: StepContext, name: string): void {
   startTimer(context, 'answer', answerMs << Math.min(misses, doublingsMax))
 }
 
-/** Marks the upstream as silent if it has not answered. It gets no `unfollow` yet, so that a late answer still comes. */
+/** Marks the upstream as silent if it has not answered. It gets no `unfollow` yet, so it can answer late. */
 export function checkAnswer(context: StepContext): void {
   const { event, source, wait } = upstreamOf(context) ?? {}
   if (event === undefined || wait === undefined || source?.round !== wait.round || source.isOpen) return
