@@ -87,7 +87,7 @@ const protocolFolders: Stack = {
   },
   'outbox/tabs': {
     holds: 'clients that sync through each other',
-    offers: ['neighbors', 'send-entries', 'held-entries', 'first-copy', 'part', 'filters'],
+    offers: ['neighbors', 'send-entries', 'held-entries', 'first-copy', 'silent-tabs', 'part', 'filters'],
   },
   outbox: { holds: 'the part that dispatches events by role, and the lazy modules' },
   'partial-sync': { holds: 'syncing single rows' },
