@@ -1,6 +1,6 @@
 // A suspended tab keeps the lock of the storage. Other tabs then save to spares, which later stores merge.
 
-import { addWinsSet, eventual, gCounter, lwwMap } from 'meldkit'
+import { addWinsSet, causal, eventual, gCounter, lwwMap } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import {
   action,
@@ -417,6 +417,27 @@ test(
     w.line.cut()
     await w.close(second.tab)
     expect((await openList()).shown()).toEqual([['c1', 'c2'], 4, true])
+  }),
+)
+
+test(
+  'a new tab shows the loaded rows of a suspended one, also if a map has none',
+  onPhone(async w => {
+    const rows = { cards: eventual(lwwMap<number>()), replies: causal(lwwMap<number>()) }
+    const server = await w.serve(rows)
+    server.cards.change(cards => cards.set('a', 1))
+    w.line.heal()
+    async function openLists() {
+      const tab = await w.open(rows, { disk: w.storage, peers: [w.tabs, w.line], onDemand: ['cards', 'replies'] })
+      const lists = [tab.cards.rows({}), tab.replies.rows({})]
+      for (const list of lists) list.subscribe(() => {})
+      await w.pass(2000)
+      return { tab, shown: lists.map(({ value }) => [value.value.size, value.isComplete]).join(' ') }
+    }
+    const first = await openLists()
+    w.suspend(first.tab)
+    w.line.cut()
+    expect([first.shown, (await openLists()).shown]).toEqual(['1,true 0,true', '1,true 0,true'])
   }),
 )
 

@@ -5,6 +5,7 @@
 
 import { ok } from '../../core/base/outcome'
 import { classes, type DataClass } from '../base/data-class'
+import { sameFields } from '../base/field-set'
 import { reply } from '../kernel/effects'
 import type { ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import { isConnected, isFollower } from '../kernel/outbox-context'
@@ -12,6 +13,7 @@ import type { Part } from '../kernel/part'
 import type { RowsHooks } from '../kernel/row-hooks'
 import { type Filter, filterOf, isCovered } from '../selection/filter'
 import type { NodeState } from '../state/node-state'
+import { fieldsOf, lacksOf } from '../state/partial-state'
 import { type RowsBody, type RowsMessage, rowsCodec } from '../wire/row-messages'
 import { answerComparison, receiveComparison } from './compare'
 import {
@@ -231,8 +233,8 @@ function request(
     for (const map of settings.maps)
       for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
     // The rows of another user, or of another read list, do not count.
-    if (body.lacks.join() === context.partial.lacks.join())
-      for (const of of classes)
+    for (const of of classes)
+      if (sameFields(fieldsOf(context, settings[of], body.lacks), lacksOf(context, settings[of])))
         updateRows(context, settings, of, { ...body.rows[of], seenApart: body.isCopy && body.rows[of].seen })
   }
   reply(context, operation, ok({ kind: 'changed', operation: undefined }))

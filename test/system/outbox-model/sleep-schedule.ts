@@ -32,7 +32,10 @@ export function withSleep(schedule: Schedule, { below, pick, has }: Dice, change
     const call = (by: string): Step[] =>
       schedule.isApp && has('calls') ? maybe({ do: 'call', by, isQueued: true, plan: 'nothing', afterMs: 0 }) : []
     const work = (by: string): Step[] => [change(by), ...call(by), ...maybe(change(by))]
-    const end = (by: string): Step => ({ do: has('client crashes') ? pick(['close', 'leave', 'crash']) : 'close', by })
+    const end = (by: string, how = pick(['close', 'leave', 'crash'] as const)): Step => ({
+      do: has('client crashes') ? how : 'close',
+      by,
+    })
     const offline = (...steps: Step[]): Step[] =>
       has('cuts') && below(4) > 0 ? [{ do: 'cut', user }, ...steps, { do: 'heal', user }] : steps
     const asleep = (): Step[] => [...work(first), ...maybe(wait(5, 100)), { do: 'suspend holder', user, how: how() }]
@@ -52,12 +55,13 @@ export function withSleep(schedule: Schedule, { below, pick, has }: Dice, change
           ...maybe(...work(second), { do: 'stay', by: second }, ...maybe(end(second))),
           back(),
         ),
-      // The next holder ends while it merges the spare.
+      // The next holder is killed while it merges the spare.
       () =>
         offline(
+          ...all.map(by => end(by)),
           ...[...asleep(), ...work(second), wait(3000), end(second), end(first)],
-          { do: 'disk delay', user, ms: pick([1, 30, 600]) },
-          ...[{ do: 'start', by: first } as const, wait(1, 20), end(first)],
+          { do: 'disk delay', user, ms: pick([30, 600]) },
+          ...[{ do: 'start', by: first } as const, wait(1, 20, 20), end(first, 'crash')],
         ),
     ])()
   }

@@ -4,6 +4,8 @@
 // 2. No spare is left once one tab has started alone.
 
 import { pendingChanges } from 'meldkit/store'
+import { contextBehind } from '../../../src/runtime/context'
+import type { OpenStore } from '../../../src/store/open-store'
 import type { Process } from '../../support/world/time'
 import type { World } from '../../support/world/world'
 import { type Cluster, userOf } from './cluster'
@@ -36,10 +38,7 @@ export class Sleep {
 
   /** Returns true if a tab saves to a spare. */
   hasSpare(by: string): boolean {
-    const process = this.world.processOf(this.pageOf(by)!)
-    return this.disksOf(userOf(by))
-      .slice(1)
-      .some(({ holder }) => holder === process)
+    return (contextBehind(this.cluster.tabs.get(by)!.store) as OpenStore).supervisor.spares?.isInUse() === true
   }
 
   private disksOf(user: string) {

@@ -3,7 +3,7 @@
 import { contextLeq } from '../../../clocks/causal-context'
 import { deltaOf } from '../../../replica/replica'
 import type { DataClass } from '../../base/data-class'
-import { sameFields } from '../../base/field-set'
+import { noFields, sameFields } from '../../base/field-set'
 import { hasDots } from '../../base/ledger'
 import { baseOf, confirmedOf, followerOf, setClass, setFollower } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
@@ -39,7 +39,9 @@ export function compareTakenOver(
     settings.oldStorage().deferMerge(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
   // If the two disagree, keep the one with changes that the server may lack.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
-  const winner = !canMerge && !isQuarantined && hasDots(memory.seen) && isNewer ? memory : stored
+  // Without any change, memory may still know which fields and rows a server sends, and a new storage does not.
+  const isInformed = hasDots(memory.seen) || sameFields(stored.lacks, noFields)
+  const winner = !canMerge && !isQuarantined && isInformed && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger
   setClass(context, of, { ledger })
   // If the stored ledger stays, a void that this store has reported arrives again.
