@@ -55,7 +55,7 @@ export function saveUndo(recorder: Recorder): void {
 function startSaving(recorder: Recorder): () => void {
   const { context, tracks } = recorder
   const saving: Saving = { recorder, stored: new Map(), stale: [] }
-  /** The first is the database whose journals the store continues. The others were merged into it. */
+  /** The first is the database whose journals the store continues. The rest were merged into it. */
   const sources: Source[] = []
   /** The number of sources that each field has loaded. */
   const loaded = new WeakMap<Track, number>()

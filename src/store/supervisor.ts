@@ -152,7 +152,9 @@ export class Supervisor implements OwnRoom {
     await peers.stop('closed').catch(onError)
     await this.#atMost(saved(this.instance))
     const unsavedNow = () => unsavedError(plan, this.instance, this.storage(), elsewhere, isOverdue)
-    if (this.#waiting === undefined ? this.storage().kind === 'failing' : !isSaving(this.instance)) {
+    // A page that was left has made its final write.
+    const mayRetry = !this.#isAway || this.#waiting !== undefined || this.storage().kind === 'failing'
+    if (this.#host.options.storage && mayRetry && !isSaving(this.instance)) {
       await this.#atMost(this.#lastTry(() => lacksCalls || unsavedNow() !== undefined).catch(nothing))
       await this.#atMost(saved(this.instance))
     }

@@ -226,6 +226,22 @@ describe('a holder', () => {
     }),
   )
 
+  test.each([0, 1, 2, 3, 4, 6, 8])(
+    'that is closed %i ms into merging a spare saves its last edit',
+    onPhone(async (w, ms: number) => {
+      const holder = await sleeper(w)
+      const second = await w.tab({ peers: [] })
+      await w.add(second, 'new')
+      await w.close(second)
+      w.wake(holder)
+      w.fire(holder, 'visible')
+      await w.pass(ms)
+      edit(holder, 'last')
+      await w.close(holder)
+      expect(notesIn(await w.tab())).toBe('last new old')
+    }),
+  )
+
   test.each(['crashes', 'has a full disk'])(
     'that %s before it has saved a spare keeps it',
     onPhone(async (w, fault: string) => {

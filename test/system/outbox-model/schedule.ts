@@ -39,7 +39,7 @@ export const firstSeedOfApps = 5_000_001
 export const firstSeedWithWindows = 6_000_001
 /** Seeds from this one on also undo and redo in editors. */
 export const firstSeedWithEditors = 7_000_001
-/** Seeds from this one on have storages with spares, and suspend their tabs. They extend the schedules of other seeds. */
+/** Seeds from this one on have storages with spares, and suspend their tabs. They extend earlier schedules. */
 export const firstSeedWithSleep = 8_000_001
 const extendedBySleep = [firstSeedOfApps, 1, firstSeedOfApps + 500_000, firstSeedWithSwitches, firstSeedWithEditors]
 

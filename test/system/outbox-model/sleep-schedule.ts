@@ -59,7 +59,7 @@ export function withSleep(schedule: Schedule, { below, pick, has }: Dice, change
       () =>
         offline(
           ...all.map(by => end(by)),
-          ...[...asleep(), ...work(second), wait(3000), end(second), end(first)],
+          ...[...asleep(), ...work(second), wait(3000), end(second), end(first, 'crash')],
           { do: 'disk delay', user, ms: pick([30, 600]) },
           ...[{ do: 'start', by: first } as const, wait(1, 20, 20), end(first, 'crash')],
         ),
