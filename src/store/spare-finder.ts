@@ -138,9 +138,11 @@ export function spareFinder(host: SupervisedHost, spares: Spares, store: Supervi
     if (unusable.has(label)) return
     unusable.add(label)
     if (error instanceof OtherUserError) return
-    const cause = messageOf(error)
-    const text = `The storage ${label} may have changes of another tab, but cannot be merged. It is kept. ${cause}`
-    host.onError(new StorageError('damaged', explained('spare', text), error))
+    const message = explained(
+      'spare',
+      `The storage ${label} may have changes of another tab, but cannot be merged. It is kept. ${messageOf(error)}`,
+    )
+    host.onError(new StorageError('damaged', message, error))
   }
 
   return {

@@ -104,9 +104,9 @@ export function spareKeeper(host: SupervisedHost, store: Supervised, controls: C
 
   const takeSpare = () =>
     controls.enqueue(async () => {
+      stopWatch()
       const found = isInMemory() ? await finder.forWaiting(true) : undefined
       if (found) await controls.replace(found)
-      stopWatch()
     })
 
   const catchUp = (readsAll = true) =>

@@ -54,6 +54,17 @@ test(
   }),
 )
 
+test(
+  'a spare is listed in a form that release 0.3 counts as an unsent room, and erases',
+  onPhone(async w => {
+    await leaveSpare(w)
+    const [key, record] = [...w.storage.beside('rooms:ann').records].at(-1)!
+    expect(key).toMatch(/^~[\w-]{11}\/docs:doc$/)
+    expect(JSON.parse(new TextDecoder().decode(record))).toMatchObject({ isOpen: true })
+    expect(w.storage.spares()).toEqual([w.storage.spare(`rooms:ann:${key}`)])
+  }),
+)
+
 test.each(['the woken holder', 'a later tab'])(
   '%s signs out only once the server has the changes of a spare',
   onPhone(async (w, which: string) => {

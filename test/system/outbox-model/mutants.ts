@@ -58,7 +58,7 @@ export const replacing =
 export const mutants: readonly Mutant[] = [
   {
     name: 'a spare is deleted before its data is saved elsewhere',
-    seed: firstSeedWithSleep,
+    seed: firstSeedWithSleep + 25,
     kind: 'lost',
     apply: replacing(spareFinder, 'spareFinder', real => (...args) => {
       const finder = real(...args)
@@ -72,7 +72,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a tab never suspects the holder of its storage',
-    seed: firstSeedWithSleep,
+    seed: firstSeedWithSleep + 1,
     kind: 'stalled',
     apply: replacing(holderWatch, 'watchHolder', real => (clock, instance) => real(clock, instance, () => {})),
   },
