@@ -313,7 +313,9 @@ export class Supervisor implements OwnRoom {
     const from = { state: instance?.shell.state, room: this.room }
     const merged = found && mergeDatabases(host, this.#nameOf(undefined), found, from)
     const target = held ?? found?.own?.session
-    const copied = [...(merged?.requests ?? [])].flatMap(([source, requests]) => (source === target ? [] : requests()))
+    // The calls get the order of the merged changes, in which each database precedes those that were merged before it.
+    const sources = [...(merged?.requests ?? [])].reverse()
+    const copied = sources.flatMap(([source, requests]) => (source === target ? [] : requests()))
     const stored = target && storedRoom(target, merged?.room ?? this.room, host.options)
     const claim = target && host.ownership?.claim(target, merged?.owner)
     const session = claim?.session ?? target

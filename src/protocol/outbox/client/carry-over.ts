@@ -13,7 +13,7 @@ import {
 } from '../../../clocks/causal-context'
 import { merge } from '../../../replica/merge'
 import { deltaOf, replicaOf } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
+import type { AnyCrdt, Schemas } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { commonDots, hasDots, hasMissing, type Ledger } from '../../base/ledger'
@@ -70,16 +70,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   }: TakenOver = isPlain
     ? { stored: ours.outbox, memory: theirs.outbox }
     : settings.settling().compareTakenOver(context, settings, of, previous)
-  const append = (to: Outbox, from: Outbox): Outbox =>
-    allEntries(type, from, schemasOf(context)).reduce(
-      (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
-      to,
-    )
-  // A blank from an edge server is not final. The original entry must stay, so that its rejection is reported and later
-  // entries are rebased.
-  const outbox = contextsDisjoint(first.voids, standingDots(second))
-    ? append(first, second)
-    : [second, first].reduce(append, emptyOutbox(endOf(first)))
+  const outbox = joinOutboxes(type, schemasOf(context), first, second, stored.seen)
   const replica = winner ? replicaOf(stored.id, winner, winner.log) : merge(type, stored, deltaOf(memory))
   if (replica.state !== stored.state || replica.seen !== stored.seen) {
     setReplica(context, settings[of], replica)
@@ -100,6 +91,29 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   })
   rebuildShown(context, settings[of])
   markDirty(context, settings[of], true)
+}
+
+/** Appends the entries of `second` to `first`. `decided` has the dots that the owner of `first` has from its server. */
+function joinOutboxes(
+  type: AnyCrdt,
+  schemas: Schemas | undefined,
+  first: Outbox,
+  second: Outbox,
+  decided: CausalContext,
+): Outbox {
+  const entriesOf = (outbox: Outbox) => allEntries(type, outbox, schemas)
+  const append = (to: Outbox, entries: readonly Entry[]): Outbox =>
+    entries.reduce((all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)), to)
+  const empty = emptyOutbox(endOf(first))
+  // A blank from an edge server is not final. The original entry must stay, so that its rejection is reported and later
+  // entries are rebased.
+  if (!contextsDisjoint(first.voids, standingDots(second)))
+    return append(empty, [...entriesOf(second), ...entriesOf(first)])
+  const hasLeft = !contextLeq(commonDots(second.dots, decided), first.dots)
+  if (!hasLeft || contextLeq(first.dots, decided)) return append(first, entriesOf(second))
+  // An entry that has left `first` must not return behind later ones. They would leave with it, ahead of their calls.
+  const all = [...entriesOf(first), ...entriesOf(second)]
+  return append(empty, [...all.filter(({ delta }) => contextLeq(dotsOf(delta), decided)), ...all])
 }
 
 /**
