@@ -66,6 +66,8 @@ interface Side {
   readonly accept: Accept
   /** The functions that close this side's connections. */
   readonly open: Set<() => void>
+  /** Called when a frame reaches the device, even while the process is suspended. */
+  readonly onFrame?: (frame: Uint8Array) => void
 }
 
 const retryMs = 200
@@ -95,11 +97,14 @@ function connect(
   type State = (typeof ends)[number]
   const closers = new Map<State, () => void>()
 
-  function deliver(to: State, run: () => void): void {
+  function deliver(to: State, run: () => void, frame?: Uint8Array): void {
     to.dueMs = Math.max(to.dueMs, Math.max(time.now(), Math.ceil(to.freeMs)) + path.latencyMs)
     if (time.now() > load.busyUntilMs + pauseMs) load.busySinceMs = time.now()
     load.busyUntilMs = Math.max(load.busyUntilMs, to.dueMs)
-    time.after(to.dueMs - time.now(), () => to.side.process.deliver(() => to.isOpen && run()))
+    time.after(to.dueMs - time.now(), () => {
+      if (frame && to.isOpen && to.side.process.isAlive()) to.side.onFrame?.(frame)
+      to.side.process.deliver(() => to.isOpen && run())
+    })
   }
 
   function finish(end: State, reason: string, code?: CloseCode): void {
@@ -131,7 +136,7 @@ function connect(
       send(frame) {
         const copy = frame.slice()
         other.freeMs = Math.max(other.freeMs, time.now()) + frame.length / bytesPerMs()
-        if (end.isOpen) deliver(other, () => other.handlers?.frame(copy))
+        if (end.isOpen) deliver(other, () => other.handlers?.frame(copy), copy)
       },
     })
   })
@@ -172,17 +177,8 @@ export function address(time: Time, hasRoles: boolean): Address {
     function dial(process: Process, host: TransportHost): () => void {
       let isStopped = false
       let load = noLoad(time)
-      const accept: Accept = end => {
-        const handlers = acceptBy(host, 'line', false)(end)
-        return {
-          closed: (reason, code) => handlers.closed(reason, code),
-          frame(frame) {
-            self.onFrame(frame, load)
-            handlers.frame(frame)
-          },
-        }
-      }
-      const client: Side = { process, accept, open: new Set() }
+      const accept = acceptBy(host, 'line', false)
+      const client: Side = { process, accept, open: new Set(), onFrame: frame => self.onFrame(frame, load) }
       const retry = (ms: number): void => void process.clock.after(ms, attempt, false)
       function attempt(): void {
         const far = server

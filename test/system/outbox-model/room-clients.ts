@@ -77,6 +77,7 @@ export class RoomClients {
     history.signOuts.push({ user, atMs: world.now() })
     // Each open store counts as surviving, because the sign-out has promised that the server has all its changes.
     for (const other of [...this.tabs.keys()].filter(other => userOf(other) === user)) {
+      if (cluster.sleep) await cluster.sleep.show(other)
       await this.end(other, 'close')
       cluster.tabs.delete(other)
     }
