@@ -19,7 +19,8 @@ export type SleepStep =
 
 /** @param change draws an allowed change. */
 export function withSleep(schedule: Schedule, { below, pick, has }: Dice, change: (by: string) => Step): Schedule {
-  const users = schedule.users.map(user => ({ ...user, tabs: Math.max(2, user.tabs) }))
+  // On a hub, a new tab trusts other users until it has met its server. So those users have only one.
+  const users = schedule.users.map(user => ({ ...user, isOnHub: false, tabs: Math.max(2, user.tabs) }))
   const wait = (...times: number[]): Step => ({ do: 'wait', ms: pick(times) })
   const maybe = (...steps: Step[]): Step[] => (below(2) === 0 ? steps : [])
   const how = () => pick(['without an event', 'without an event', 'with an event', 'in a write'] as const)
