@@ -50,7 +50,7 @@ async function beforeTimers({ alice }: Room, run: () => Promise<void>): Promise<
   await run().finally(() => resume.evaluate(resume => resume()))
 }
 
-export const compositionScenarios: Record<string, Scenario> = {
+const interrupted: Record<string, Scenario> = {
   async 'Send clears the editor during a composition, and the next word starts empty'(room) {
     const { alice } = room
     await composing(room)
@@ -142,3 +142,16 @@ export const compositionScenarios: Record<string, Scenario> = {
     await settled(room, 'hello world')
   },
 }
+
+/** Firefox accepts WebDriver's keys again once the input method itself has ended a composition. */
+const withCleanup =
+  (run: Scenario): Scenario =>
+  async room => {
+    await run(room)
+    await room.alice.compose('x')
+    await room.alice.compose('')
+  }
+
+export const compositionScenarios: Record<string, Scenario> = Object.fromEntries(
+  Object.entries(interrupted).map(([name, run]) => [name, withCleanup(run)]),
+)
