@@ -35,7 +35,7 @@ import type { StoreContext } from '../runtime/context'
 import { storedName } from '../runtime/persistence/identity'
 import { logWarning } from '../runtime/platform'
 import type { UserMismatch } from '../runtime/status'
-import { loadState } from './stored-state'
+import { loadState } from './load-state'
 
 /** The user of a room client. The server may know that user under another id, which the store then learns. */
 export interface ClientUser {

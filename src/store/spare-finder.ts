@@ -14,7 +14,7 @@ import { withCode } from '../runtime/lazy'
 import { tryWriting } from '../runtime/persistence/disk'
 import { newName } from '../runtime/persistence/identity'
 import { isLocked } from '../runtime/persistence/spares'
-import { type Databases, type Merged, mergeDatabases, type ReadSpare, type SupervisedHost } from './stored-state'
+import { type Databases, type Merged, mergeDatabases, type ReadSpare, type SupervisedHost } from './merge-databases'
 
 /** The initial and the maximum wait for a read. A tab that is suspended inside a transaction blocks its database. */
 const readMsMin = 2000
@@ -122,7 +122,8 @@ export function spareFinder(host: SupervisedHost, spares: Spares, store: Supervi
   }
 
   function isNew(databases: Databases, trial: Merged | undefined): boolean {
-    const [stored, state] = [trial?.state, store.instance?.shell.state]
+    const stored = trial?.state
+    const state = store.instance?.shell.state
     if (stored === undefined) return false
     if (state === undefined || callsIn(databases).some(key => !knownCalls.has(key))) return true
     return classes.some(of => !contextLeq(shownOf(stored, of).seen, shownOf(state, of).seen))

@@ -9,9 +9,9 @@ import { sparesOf } from '../runtime/persistence/spares'
 import { soon } from '../runtime/platform'
 import { type HolderWatch, hasTab, watchHolder } from './holder-watch'
 import { topologyOf } from './make-node'
+import type { Merged, ReadSpare, SupervisedHost } from './merge-databases'
 import { isSaving, saved } from './node-instance'
 import { type Found, spareFinder } from './spare-finder'
-import type { Merged, ReadSpare, SupervisedHost } from './stored-state'
 
 /** A tab that was closed sends no message to a suspended one, so its spare is found by polling. */
 const pollMs = 30_000

@@ -38,10 +38,10 @@ import { afterTurn, type PageEvent, quietly, soon } from '../runtime/platform'
 import type { StorageStatus } from '../runtime/status'
 import { faultReason } from '../runtime/waiters'
 import { features } from './features'
+import { mergeDatabases, type SupervisedHost } from './merge-databases'
 import { isSaving, retire, saved, startInstance, unsavedError } from './node-instance'
 import { closeAll, closeQuietly, type Found } from './spare-finder'
 import { type SpareKeeper, spareKeeper } from './spare-keeper'
-import { mergeDatabases, type SupervisedHost } from './stored-state'
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000

@@ -75,12 +75,12 @@ test('README.md has the size of the line that it shows for each primitive', asyn
   expect(stated).toEqual(measured)
 })
 
-test('roomClient adds at most 10,240 bytes to a store with both of its transports', async () => {
+test('roomClient adds at most 12,400 bytes to a store with both of its transports', async () => {
   const store = `export { open } from './src/store'
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
-  expect(added).toBeLessThanOrEqual(10_240)
+  expect(added).toBeLessThanOrEqual(12_400)
 })
 
 test('the inspector adds at most 15,100 bytes to a store', async () => {

@@ -8,7 +8,7 @@
 
 import type { NetworkEvent, Transport } from '../adapter'
 import type { StoreHost } from '../host'
-import { momentOf, quietly } from '../platform'
+import { momentOf, noPage, type PageEvents, quietly } from '../platform'
 import { repeating } from '../timers'
 import { retestMs } from './heartbeat'
 import { isTabLabel } from './link-options'
@@ -25,8 +25,12 @@ export interface NetworkWatch {
   readonly stop: () => void
 }
 
-/** Returns true if a sleep may break a transport's connections. A server leaves the tests to its clients. */
-export const mayBeLost = ({ role, label }: Transport): boolean => role !== 'server' && !isTabLabel(`${label}`)
+/**
+ * Returns true if a sleep may break a transport's connections. A server leaves the tests to its clients, and equal
+ * peers outside a page are servers.
+ */
+export const mayBeLost = ({ role, label }: Transport, page: PageEvents): boolean =>
+  role === 'client' || (role === undefined && page !== noPage && !isTabLabel(`${label}`))
 
 export function watchNetwork({ clock, page, onError }: StoreHost, links: NodeLinks): NetworkWatch {
   const listeners = new Set<(event: NetworkEvent) => void>()

@@ -107,7 +107,7 @@ export class Peers implements LinkEvents, ShellPeers {
       connected: connection => this.links.connected(connection),
       subscribeNetwork: listener => this.#watchNetwork().subscribe(listener),
     }
-    if (peers.some(mayBeLost)) this.#watchNetwork()
+    if (peers.some(transport => mayBeLost(transport, this.#host.page))) this.#watchNetwork()
     const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
     // Unlike `flatMap`, `map` leaves no spare capacity. A server keeps this array for each room.
     this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)

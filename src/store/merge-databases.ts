@@ -1,36 +1,19 @@
 /**
- * Loads the state of a node from records, without running that node, and merges the states of several databases. The
- * steps are pure, so nothing is written, and a failure leaves the store as it was.
+ * Merges the databases of a storage. The steps are pure, so nothing is written, and a failure leaves the store as it
+ * was.
  */
 
 import type { NodeEffect, NodeRequest } from '../protocol/kernel/node-event'
-import type { NodeMachine } from '../protocol/node'
 import type { NodeState } from '../protocol/state/node-state'
 import { isOtherUser, OtherUserError, type Owner, storedOwner } from '../runtime/access/owner'
 import type { ErasableSession, StorageSession } from '../runtime/adapter'
 import type { StoreHost } from '../runtime/host'
 import { NotLoadedError } from '../runtime/lazy'
-import { recordsOf } from '../runtime/persistence/disk'
 import { storedRoom } from '../runtime/persistence/identity'
-import { momentOf } from '../runtime/platform'
-import { nodeMaker } from './make-node'
+import { loadState } from './load-state'
 import type { Ownership } from './ownership'
 
 export type SupervisedHost = StoreHost & { readonly ownership: Ownership | undefined }
-
-interface Loaded {
-  readonly node: NodeMachine
-  readonly state: NodeState
-  readonly effects: readonly NodeEffect[]
-}
-
-/** Returns the state that a node with this name would start with, and the effects of that start. */
-export function loadState(host: StoreHost, name: string, session: StorageSession, previous?: NodeState): Loaded {
-  const { plan, options, clock } = host
-  const node = nodeMaker(plan, options, false, undefined).node({ id: name })
-  const start = { kind: 'start', members: options.members ?? [], epoch: 0, previous, random: 0 } as const
-  return { node, ...node.step(node.initial, { ...start, ...recordsOf(session), ...momentOf(clock) }) }
-}
 
 /** Returns the requests that pass the rest of a database to another node, such as its rows and calls. */
 function handOver(host: StoreHost, name: string, session: StorageSession): readonly NodeRequest[] {
