@@ -24,22 +24,32 @@ import { champGet } from '../../core/collections/champ'
 import { logItems } from '../../core/collections/log'
 import { classes, type DataClass } from '../../protocol/base/data-class'
 import { commonDots } from '../../protocol/base/ledger'
+import { hasMarkedMaps } from '../../protocol/base/row-markers'
 import { followerOf, isFollower, setOutbox, shownOf } from '../../protocol/kernel/outbox-context'
 import { knownBy, unsentDots } from '../../protocol/outbox/client/queries'
 import { type Entry as Change, dotsOf } from '../../protocol/state/entry'
 import type { NodeOptions } from '../../protocol/state/node-state'
-import { openPage, type Page } from '../../protocol/state/pages'
+import { openPage, type Page, standingDots } from '../../protocol/state/pages'
 import { schemasOf } from '../../protocol/state/schema-state'
 import { byClass } from '../../schema/schema'
 import { type Arriving, type CallsContext, type Entry, routeOf } from './calls'
 import type { Dots } from './messages'
 
-/** Returns true if some change before a call has reached neither the server nor, if one is named, this tab. */
+/**
+ * Returns true if some change before a call has reached neither the server nor, if one is named, this tab. For a tab
+ * with only some rows, the server must have saved it: that tab could not return a change that the server loses.
+ */
 export function isBehindChanges(context: CallsContext, options: NodeOptions, { after }: Entry, tab?: string): boolean {
   return classes.some(of => {
-    if (after === undefined || !context.outbox[of].follower?.hasPending) return false
+    const { follower } = context.outbox[of]
+    const needsSaved = tab !== undefined && hasMarkedMaps(context.partial.lacks)
+    if (after === undefined || follower === undefined || !(follower.hasPending || needsSaved)) return false
     const dots = tab === undefined ? after[of] : subtractContexts(after[of], knownBy(context as never, of, tab))
-    return !contextsDisjoint(dots, unsentDots(context as never, options, of))
+    const unsaved = () => subtractContexts(standingDots(follower.outbox), follower.durable)
+    return (
+      !contextsDisjoint(dots, unsentDots(context as never, options, of)) ||
+      (needsSaved && !contextsDisjoint(dots, unsaved()))
+    )
   })
 }
 

@@ -213,7 +213,7 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
 
 describe.skipIf(only !== undefined)('schedules with tabs that sleep', () => {
   /** The first few have all that the second test lists. */
-  const seeds = new Set([...seedsFrom(firstSeedWithSleep, byDepth(5, 25, 2000))])
+  const seeds = new Set([8_000_014, ...seedsFrom(firstSeedWithSleep, byDepth(5, 25, 2000))])
   let result: Search
   beforeAll(async () => {
     result = await search(seeds)
