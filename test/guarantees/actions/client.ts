@@ -79,7 +79,8 @@ export function client({ level = 6, isVolatile = false, roundTripMs = 0 } = {}) 
   const outbox = { role: 'follower', upstream: 'server', contacts, eventual: pending, causal: classOutbox(), fence }
   const moment = { wallMs: 0, monotonicMs: 5000 }
   const traffic = { isBusy: (_: string, lane: string) => busy.has(lane) }
-  const context = stepContext({ calls: noCalls() }, { outbox, eventual, causal: classState(), moment, traffic })
+  const state = { outbox, eventual, causal: classState(), partial: { lacks: [] }, moment, traffic }
+  const context = stepContext({ calls: noCalls() }, state)
   const part = callsPart({ isVolatile } as never)
   const log = stepContext({})
   const messages: ((ActionsMessage | CallsMessage) & { peer: string })[] = []
