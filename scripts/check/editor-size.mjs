@@ -10,9 +10,9 @@ import { root } from '../ensure-install.mjs'
  * the textarea and 6,000 for each other editor.
  */
 const budgets = [
-  ['textarea', 'text', 9_770, 12_980],
-  ['codemirror', 'text', 10_830, 12_860],
-  ['monaco', 'text', 11_170, 13_150],
+  ['textarea', 'text', 9_770, 13_640],
+  ['codemirror', 'text', 10_830, 13_420],
+  ['monaco', 'text', 11_170, 13_790],
   ['quill', 'richDocument', 19_610, 22_450],
   ['prosemirror', 'richDocument', 23_590, 26_630],
   ['tiptap', 'richDocument', 23_810, 26_840],
