@@ -66,7 +66,7 @@ describe('the calls of a client', () => {
     const data = { sync: { replica }, disk: { saved: emptyContext() } }
     const context = stepContext(
       { calls: noCalls() },
-      { outbox, eventual: data, causal: data, traffic: { isBusy: () => server.isSlow } },
+      { partial: { lacks: [] }, outbox, eventual: data, causal: data, traffic: { isBusy: () => server.isSlow } },
     )
     const part = callsPart({ isVolatile } as never)
     const advance = () => part.followUp!(context)
