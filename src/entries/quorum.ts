@@ -68,7 +68,7 @@ export {
   staleReadProbability,
   type WarsLatencies,
 } from '../quorum/estimates/staleness'
-export { type KvBackend, type KvPage, memoryBackend } from '../quorum/kv/backend'
+export type { BucketBackend, BuiltInBackend, Inspection, KvBackend, KvPage } from '../quorum/kv/backend'
 export type { KvCallOptions, KvListOptions, ListableQuorumKv, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
 export {
   type PlannedQuorum,
@@ -77,6 +77,7 @@ export {
   planQuorum,
   type ServerLatency,
 } from '../quorum/kv/plan-quorum'
+export { memoryBackend } from '../quorum/kv/shell/memory-backend'
 export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
 export { quorumKv } from '../quorum/kv/shell/quorum-kv'
 export { redisBackend } from '../quorum/kv/shell/redis-backend'

@@ -10,6 +10,8 @@ import { requestLimit } from './request-limit'
 
 /** The access of one attempt to a backend. */
 export interface Session extends KvBackend {
+  /** Queues any other request. `method` is the function that it resembles. */
+  readonly submit: <Answer>(method: KeyMethod, run: () => Promise<Answer>) => Promise<Answer>
   /** Returns true if a request is unanswered, or was until just now. Work on markers counts for all sessions. */
   readonly isPending: () => boolean
   readonly hasLostRequest: () => boolean
@@ -200,6 +202,7 @@ export function backendQueue(backend: KvBackend, now: () => number, onRoom: () =
       return {
         get,
         compareAndSet,
+        submit: (method, run) => submit(sender, method, run),
         isPending: () => [sender, shared].some(each => each.pending > 0 || now() - each.answeredMs < inspectMs),
         hasLostRequest: () => sender.lost > 0 || shared.lost > lostBefore,
         close() {

@@ -1,4 +1,4 @@
-/** The servers of a `quorumKv`: the contract of one backend, its check, and a backend in memory. */
+/** The servers of `quorumKv` and `buckets`: the contracts of one backend, and the checks of its answers. */
 
 import { isWellFormed } from '../../clocks/replica-id'
 import { show } from '../../core/base/error'
@@ -29,35 +29,57 @@ export interface KvPage {
   readonly cursor?: string | undefined
 }
 
-export type ScanKeys = NonNullable<KvBackend['scanKeys']>
-export type KeyMethod = 'get' | 'compareAndSet'
+/**
+ * A backend that can also remove keys, and shows when its server may have lost data. `buckets` and `purge` need it.
+ *
+ * Test your own with `backendLaws` from `meldkit/laws`.
+ *
+ * @see docs/buckets.md#your-own-backend
+ */
+export interface BucketBackend extends KvBackend {
+  /**
+   * Reads a key together with the server's life and clock. It must not answer from a cache.
+   *
+   * @param other A second key to read. It may be read at another moment, or from another node.
+   */
+  readonly inspect: (key: string, other?: string) => Promise<Inspection>
+  /**
+   * Like `compareAndSet`, but resolves to false if the key's `life` has changed. Without `next`, it removes the key.
+   *
+   * Both checks and the write are one atomic step. `expected` and `next` are never both `undefined`, and never empty.
+   */
+  readonly replace: (
+    key: string,
+    expected: string | undefined,
+    next: string | undefined,
+    life: string,
+  ) => Promise<boolean>
+  readonly scanKeys: (prefix: string, cursor?: string) => Promise<KvPage>
+}
+
+/** What `inspect` finds on a server. */
+export interface Inspection {
+  /** The key's text, or `undefined` if it has none. */
+  readonly text: string | undefined
+  /** The text of the second key, if one was given and has a text. */
+  readonly other?: string | undefined
+  /**
+   * Identifies the server's current run. It must change to a new text whenever the key may have lost a write: after a
+   * restart, a failover, a restore or a flush. Each change makes stored values a little larger.
+   */
+  readonly life: string
+  /** The server's clock, in whole milliseconds since 1970. */
+  readonly now: number
+}
 
 /**
- * Creates a `quorumKv` backend that keeps its data in memory, for tests and examples.
- *
- * @example
- * ```ts
- * import { memoryBackend } from 'meldkit/quorum'
- *
- * const backend = memoryBackend()
- * await backend.compareAndSet('door', undefined, 'open') // => true
- * await backend.compareAndSet('door', undefined, 'shut') // => false
- * ```
- *
- * @see docs/quorums.md#backends
+ * The type of the built-in backends. They have all functions of a `BucketBackend`, and are one wherever that type is
+ * expected. Elsewhere the two extra functions are optional, so a variable that holds one also accepts any `KvBackend`.
  */
-export function memoryBackend(): KvBackend {
-  const texts = new Map<string, string>()
-  return {
-    get: async key => texts.get(key),
-    async compareAndSet(key, expected, next) {
-      if (texts.get(key) !== expected) return false
-      texts.set(key, next)
-      return true
-    },
-    scanKeys: async prefix => ({ keys: [...texts.keys()].filter(key => key.startsWith(prefix)) }),
-  }
-}
+export interface BuiltInBackend extends KvBackend, Partial<Pick<BucketBackend, 'inspect' | 'replace'>> {}
+
+export type ScanKeys = NonNullable<KvBackend['scanKeys']>
+export type KeyMethod = 'get' | 'compareAndSet'
 
 /** Rejects answers of the wrong type. */
 export function checkedBackend(backend: KvBackend): KvBackend {
@@ -71,6 +93,29 @@ export function checkedBackend(backend: KvBackend): KvBackend {
       const isSet: unknown = await backend.compareAndSet(key, expected, next)
       if (typeof isSet === 'boolean') return isSet
       throw new Error(`The backend's compareAndSet must resolve to true or false, got ${show(isSet)}.`)
+    },
+  }
+}
+
+/** Returns the functions of a `BucketBackend` that a backend lacks. */
+export const missingFunctions = (backend: KvBackend): readonly string[] =>
+  ['get', 'compareAndSet', 'scanKeys', 'inspect', 'replace'].filter(name => typeof Object(backend)[name] !== 'function')
+
+/** Like `checkedBackend`, for the two functions that a `BucketBackend` adds. */
+export function checkedLives(backend: BucketBackend): Pick<BucketBackend, 'inspect' | 'replace'> {
+  return {
+    async inspect(key, otherKey) {
+      const found: unknown = await backend.inspect(key, otherKey)
+      const { text = null, other = null, life, now } = Object(found) as Readonly<Record<string, unknown>>
+      const hasTexts = (text === null || typeof text === 'string') && (other === null || typeof other === 'string')
+      if (hasTexts && typeof life === 'string' && Number.isSafeInteger(now) && (now as number) >= 0)
+        return { text: text ?? undefined, other: other ?? undefined, life, now: now as number }
+      throw new Error(`The backend's inspect must resolve to { text, life, now }, got ${show(found)}.`)
+    },
+    async replace(key, expected, next, life) {
+      const isSet: unknown = await backend.replace(key, expected, next, life)
+      if (typeof isSet === 'boolean') return isSet
+      throw new Error(`The backend's replace must resolve to true or false, got ${show(isSet)}.`)
     },
   }
 }

@@ -34,7 +34,7 @@ export interface Batch<Call extends BatchCall> {
   readonly inDoubt: Set<Call>
 }
 
-/** The number of clients whose last proposal a key remembers. */
+/** The number of clients whose last proposal a key of `quorumKv` remembers. */
 export const writersMax = 128
 
 /** Returns the register to propose, and notes each call's verdict under the proposal's number. */
@@ -43,6 +43,7 @@ export function propose<Call extends BatchCall>(
   found: Register,
   writer: string,
   number: number,
+  rowsMax: number = writersMax,
 ): Register {
   // 1. Keep the verdicts that the found register already includes.
   const row = found.rows.find(each => each.writer === writer)
@@ -71,7 +72,7 @@ export function propose<Call extends BatchCall>(
 
   // 3. Store the proposal's number. It is new, so `applyOnce` never declines it.
   if (inDoubt.size === 0) return found
-  const options = { id: operationId(writer, number), since: Infinity, rowsMax: writersMax }
+  const options = { id: operationId(writer, number), since: Infinity, rowsMax }
   const applied = applyOnce(found, () => ({ value, result: null }), options)
   if (applied.kind === 'lost') throw new Error('quorumKv: two clients have the same id. `newId` must never repeat.')
   return applied.state

@@ -167,8 +167,9 @@ export function kvClient<Value>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions,
   defaults: KvPlatform,
+  rowsMax?: number,
 ): ListableQuorumKv<Value> {
-  const cluster = clusterOf(backends, options, defaults)
+  const cluster = clusterOf(backends, options, defaults, rowsMax)
   const defaultDeadlineMs = deadlineOf(options.deadline ?? '10s')
   const queues = new Map<string, KeyQueue>()
   const resumable = new Map<OperationId, Call>()
@@ -176,7 +177,7 @@ export function kvClient<Value>(
   /** The keys and servers that are being healed in the background. */
   const healing = new Set<string>()
   const scan = scanOf(cluster, markers)
-  const list = listOf(cluster, scan, hasValue)
+  const list = listOf('quorumKv', cluster)
 
   function limitsOf({ deadline = defaultDeadlineMs, signal }: KvCallOptions = {}): StepLimits {
     return { deadlineMs: deadlineOf(deadline), signal }
@@ -323,7 +324,9 @@ export function kvClient<Value>(
     async list(options = {}) {
       const isValid = hasOnly(options, ['prefix', 'limit', 'cursor', 'deadline', 'signal'])
       checkThat(isValid, 'quorumKv: list takes { prefix, limit, cursor, deadline, signal }', options)
-      return list(options, limitsOf(options))
+      checkScannable(cluster, 'list', 'Add it: see docs/quorums.md#your-own-backend.')
+      const limits = limitsOf(options)
+      return list(options, { scan: (prefix, after) => scan(prefix, after, limits), has: key => hasValue(key, limits) })
     },
     async repair(first = {}, options = {}) {
       const parts = { cluster, markers, scan, heal }
@@ -364,6 +367,7 @@ function clusterOf(
   given: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions,
   defaults: KvPlatform,
+  rowsMax: number | undefined,
 ): Cluster {
   const entries = Object.entries(given ?? {})
   const n = checkWhole('quorumKv: the number of backends', entries.length, 1, quorumMembersMax)
@@ -400,6 +404,7 @@ function clusterOf(
     needed: Math.max(read, write),
     formerNames,
     writer,
+    rowsMax,
     observer,
     now,
     random,

@@ -13,6 +13,8 @@ interface ClusterOptions extends Pick<RunOptions<never, never, never>, 'now' | '
   readonly needed: number
   readonly formerNames: readonly string[]
   readonly writer: string
+  /** The number of clients whose last proposal a key remembers. Default: `writersMax`. */
+  readonly rowsMax?: number | undefined
   readonly observer: AdmissionObserver | undefined
 }
 
@@ -39,7 +41,7 @@ export function newCluster(given: readonly (readonly [string, KvBackend])[], opt
   return { ...options, backends, scanners, gate, monotonicMs, nextNumber: () => ++number }
 }
 
-function monotonicClock(now: () => number): Cluster['monotonicMs'] {
+export function monotonicClock(now: () => number): Cluster['monotonicMs'] {
   let lastWallMs = Infinity
   let timeMs = 0
   return (reachedMs = 0) => {
@@ -55,7 +57,7 @@ function monotonicClock(now: () => number): Cluster['monotonicMs'] {
   }
 }
 
-export function notify({ observer }: Cluster, report: (observer: AdmissionObserver) => void): void {
+export function notify({ observer }: Pick<Cluster, 'observer'>, report: (observer: AdmissionObserver) => void): void {
   try {
     if (observer !== undefined) report(observer)
   } catch {
@@ -64,7 +66,11 @@ export function notify({ observer }: Cluster, report: (observer: AdmissionObserv
 }
 
 /** Resolves after `ms`, or earlier when one of the promises does. */
-export async function pause({ sleep }: Cluster, ms: number, ...until: readonly Promise<unknown>[]): Promise<void> {
+export async function pause(
+  { sleep }: Pick<Cluster, 'sleep'>,
+  ms: number,
+  ...until: readonly Promise<unknown>[]
+): Promise<void> {
   const [over, end] = deferred()
   await Promise.race([sleep(ms, over), ...until]).finally(end)
 }

@@ -240,7 +240,7 @@ export function keyQueue(
       graceMs: 4 * roundTripMs,
       propose(found) {
         refuseLate()
-        return propose(batch, found, writer, number)
+        return propose(batch, found, writer, number, cluster.rowsMax)
       },
     })
     if (typeof by === 'string') return by

@@ -6,9 +6,9 @@ import type { RunOutcome } from '../protocols/run-operation'
 import { checkThat, checkWhole } from '../systems/checks'
 import type { KvPage } from './backend'
 import type { Cluster } from './cluster'
-import { checkScannable, type KeyWindow, type Scan } from './scan'
+import type { KeyWindow } from './scan'
 import { stringsAfter } from './server-records'
-import { keysMax, type StepLimits } from './steps'
+import { keysMax } from './steps'
 
 /** Selects a page of keys. */
 export interface KvRange {
@@ -25,18 +25,26 @@ const keptMax = 8
 const keptMs = 60_000
 
 /** A cursor has a unique id, the prefix, and the last key that was read. */
-function lastKeyOf(cursor: string, prefix: string): string {
+function lastKeyOf(name: string, cursor: string, prefix: string): string {
   const parts = typeof cursor === 'string' ? stringsAfter('', cursor) : undefined
   const isValid = parts?.length === 3 && parts[1] === prefix
-  checkThat(isValid, 'quorumKv: the cursor must come from a page of list with the same prefix', cursor)
+  checkThat(isValid, `${name}: the cursor must come from a page of list with the same prefix`, cursor)
   return parts[2] as string
 }
 
+/** The requests behind one page. */
+export interface KeySource {
+  /** Resolves to the first keys that have a record, start with `prefix` and sort after `after`. */
+  readonly scan: (prefix: string, after: string | undefined) => Promise<RunOutcome<KeyWindow>>
+  /** Resolves to true if a key has a value. */
+  readonly has: (key: string) => Promise<RunOutcome<boolean>>
+}
+
+/** @param name Starts the messages about invalid arguments. */
 export function listOf(
-  cluster: Cluster,
-  scan: Scan,
-  hasValue: (key: string, limits: StepLimits) => Promise<RunOutcome<boolean>>,
-): (range: KvRange, limits: StepLimits) => Promise<RunOutcome<KvPage>> {
+  name: string,
+  cluster: Pick<Cluster, 'writer' | 'nextNumber' | 'monotonicMs'>,
+): (range: KvRange, source: KeySource) => Promise<RunOutcome<KvPage>> {
   /** The rest of a window, by the cursor that continues with it. This saves a scan for most pages. */
   const kept = new Map<string | undefined, KeyWindow & { readonly untilMs: number }>()
 
@@ -52,15 +60,14 @@ export function listOf(
     if (kept.size > keptMax) kept.delete(kept.keys().next().value)
   }
 
-  return async ({ prefix = '', limit = 1000, cursor }, limits) => {
+  return async ({ prefix = '', limit = 1000, cursor }, { scan, has }) => {
     const isText = typeof prefix === 'string' && isWellFormed(prefix)
-    checkThat(isText, 'quorumKv: the prefix must be a well-formed string', prefix)
-    checkWhole('quorumKv: the limit', limit, 1, 10_000)
-    const after = cursor === undefined ? undefined : lastKeyOf(cursor, prefix)
-    checkScannable(cluster, 'list', 'Add it: see docs/quorums.md#your-own-backend.')
+    checkThat(isText, `${name}: the prefix must be a well-formed string`, prefix)
+    checkWhole(`${name}: the limit`, limit, 1, 10_000)
+    const after = cursor === undefined ? undefined : lastKeyOf(name, cursor, prefix)
 
     const rest = take(cursor)
-    const scanned: RunOutcome<KeyWindow> = rest === undefined ? await scan(prefix, after, limits) : ok(rest)
+    const scanned: RunOutcome<KeyWindow> = rest === undefined ? await scan(prefix, after) : ok(rest)
     if (scanned.kind !== 'ok') return scanned
     const { keys: found, hasMore } = scanned.value
     const keys: string[] = []
@@ -69,7 +76,7 @@ export function listOf(
     while (done < found.length && keys.length < limit) {
       // The more keys were deleted, the further it pays to read ahead.
       const batch = found.slice(done, done + Math.min(keysMax, limit - keys.length + (done - keys.length)))
-      for (const read of await Promise.all(batch.map(key => hasValue(key, limits)))) {
+      for (const read of await Promise.all(batch.map(key => has(key)))) {
         if (keys.length === limit) break
         if (read.kind !== 'ok') return read
         if (read.errors !== undefined) errors = { ...errors, ...read.errors }

@@ -27,6 +27,9 @@ export const markerKey = '~server'
 /** The backend key of the list of servers that the data was written with. See `members.ts`. */
 export const membersKey = '~members'
 
+/** The backend key with which Redis and PostgreSQL backends notice that their server was emptied. See `Inspection`. */
+export const lifeKey = '~life'
+
 /** Returns the backend key of a user's key. Keys with one leading `~` are internal. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
 

@@ -36,7 +36,7 @@ export function checkScannable({ backends, scanners, needed }: Cluster, what: st
 }
 
 /** Keeps the smallest of the keys that it receives. */
-function smallestKeys(after: string | undefined): { add: (key: string) => void; window: () => KeyWindow } {
+export function smallestKeys(after: string | undefined): { add: (key: string) => void; window: () => KeyWindow } {
   let kept = new Set<string>()
   let firstDropped: string | undefined
   function window(): KeyWindow {

@@ -5,7 +5,7 @@ import { isOverloaded } from '../../../src/core/base/admission'
 import { failed, ok } from '../../../src/core/base/outcome'
 import type { ScanKeys } from '../../../src/quorum/kv/backend'
 import type { Cluster } from '../../../src/quorum/kv/cluster'
-import { listOf } from '../../../src/quorum/kv/list'
+import { type KeySource, type KvRange, listOf } from '../../../src/quorum/kv/list'
 import type { Markers } from '../../../src/quorum/kv/markers'
 import { type RepairParts, repair } from '../../../src/quorum/kv/repair'
 import { type Scan, scanOf } from '../../../src/quorum/kv/scan'
@@ -47,9 +47,10 @@ describe('list', () => {
   function listing(keys: string, size?: number) {
     const { cluster, clock } = setUp()
     const scan = windowsOf([...keys], size)
-    const hasValue = vi.fn<Parameters<typeof listOf>[2]>(async () => ok(true))
-    const list = listOf(cluster, scan, hasValue)
-    const page = async (limit: number, cursor?: string) => okValue(await list({ limit, cursor }, limits))
+    const hasValue = vi.fn<KeySource['has']>(async () => ok(true))
+    const listPage = listOf('quorumKv', cluster)
+    const list = (range: KvRange) => listPage(range, { scan: (...given) => scan(...given, limits), has: hasValue })
+    const page = async (limit: number, cursor?: string) => okValue(await list({ limit, cursor }))
     return { list, page, scan, hasValue, clock }
   }
 
@@ -85,11 +86,11 @@ describe('list', () => {
 
   test('passes on the errors of servers, and fails if a key cannot be read', async () => {
     const { list, hasValue } = listing('AB')
-    expect(await list({}, limits)).not.toHaveProperty('errors')
+    expect(await list({})).not.toHaveProperty('errors')
     for (const errors of [{ a: 1 }, { b: 2 }]) hasValue.mockResolvedValueOnce({ ...ok(true), errors })
-    expect((await list({}, limits)).errors).toEqual({ a: 1, b: 2 })
+    expect((await list({})).errors).toEqual({ a: 1, b: 2 })
     hasValue.mockResolvedValueOnce(failed('down'))
-    expect(await list({}, limits)).toEqual(failed('down'))
+    expect(await list({})).toEqual(failed('down'))
   })
 })
 

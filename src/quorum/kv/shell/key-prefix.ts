@@ -10,6 +10,7 @@ import { show } from '../../../core/base/error'
 import { majorityOf } from '../../systems/standard'
 import { deferred, type KvBackend } from '../backend'
 import { markerKey } from '../record'
+import { warn } from './platform'
 import { type AnyRedisClient, getText, send } from './redis-driver'
 
 interface Evidence {
@@ -85,8 +86,7 @@ export function prefixChoice(client: AnyRedisClient, prefix: string): PrefixChoi
   function warnOnce(): void {
     if (hasWarned) return
     hasWarned = true
-    const { console } = globalThis as unknown as { readonly console: { warn(text: string): void } }
-    console.warn(
+    warn(
       `redisBackend: ignoring the keyPrefix ${show(keyPrefix)}, because unprefixed data is under ${show(prefix)}. ` +
         'Clients with another keyPrefix share that data. To separate them, see docs/quorums.md#key-prefixes.',
     )

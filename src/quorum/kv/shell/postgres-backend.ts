@@ -1,5 +1,5 @@
 /**
- * One PostgreSQL server as a backend of `quorumKv`, through the application's own client.
+ * One PostgreSQL server as a backend of `quorumKv` and `buckets`, through the application's own client.
  *
  * Keys and texts are `bytea`, because `text` cannot hold NUL and depends on the database's encoding. The primary key
  * is a hash, because an index entry is limited to about 2,700 bytes.
@@ -9,7 +9,8 @@ import { isWellFormed } from '../../../clocks/replica-id'
 import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
-import type { KvBackend } from '../backend'
+import type { BucketBackend, BuiltInBackend } from '../backend'
+import { lifeKey } from '../record'
 
 /** The part of a pg `Pool` or `Client`, of PGlite or of postgres.js that `postgresBackend` uses. */
 export type PostgresBackendClient =
@@ -22,12 +23,21 @@ const serializationFailure = '40001'
 /** The errors of `CREATE TABLE IF NOT EXISTS` when another session has just created the table. */
 const createdElsewhere: readonly unknown[] = ['23505', '42P07', '42710']
 
+interface InspectedRow {
+  readonly record: Uint8Array | null
+  readonly other: Uint8Array | null
+  readonly life: string | null
+  readonly now: string
+}
+
+const textOf = (bytes: Uint8Array | null): string | undefined => (bytes === null ? undefined : decodeUtf8(bytes))
 const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: unknown }).code
 
 /**
- * Creates a `quorumKv` backend from a pg `Pool` or `Client`, PGlite or postgres.js, and creates its table on first use.
+ * Creates a backend for `quorumKv` or `buckets` from a pg `Pool` or `Client`, PGlite or postgres.js.
  *
- * PostgreSQL must be version 11 or newer, and the connection must not be inside a transaction.
+ * It creates its table on first use. PostgreSQL must be version 11 or newer, and the connection must not be inside a
+ * transaction.
  *
  * @param options.table The table's name, taken literally and found through `search_path`. Default: `'meldkit_kv'`.
  *
@@ -41,7 +51,10 @@ const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: 
  *
  * @see docs/quorums.md#backends
  */
-export function postgresBackend(client: PostgresBackendClient, options: { readonly table?: string } = {}): KvBackend {
+export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>(
+  client: PostgresBackendClient,
+  options: { readonly table?: string } = {},
+): Backend {
   const { table = 'meldkit_kv' } = options
   invariant('query' in Object(client) || 'unsafe' in Object(client), 'argument', () => {
     return `postgresBackend: expected a pg Pool or Client, PGlite or postgres.js, got ${kindOf(client)}.`
@@ -86,7 +99,32 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
   const scan = `SELECT encode(hash, 'hex') AS cursor, (CASE WHEN position($1::bytea IN key) = 1 THEN key END) AS key
     FROM ${name} WHERE hash > decode(encode($2::bytea, 'escape'), 'hex') ORDER BY hash LIMIT ${scanRows}`
 
-  return {
+  // The start time changes with each restart and failover. A marker row gets a new transaction id when it is inserted
+  // again: after the table was emptied, and by a restore from a dump.
+  const life = `(SELECT extract(epoch FROM pg_postmaster_start_time()) || '/' || xmin
+    FROM ${name} WHERE hash = sha256('${lifeKey}'))`
+  const inspect = (other: string): string => `SELECT (${select}) AS record, ${other} AS other, ${life} AS life,
+    floor(extract(epoch FROM now()) * 1000)::text AS now`
+  const [inspectOne, inspectTwo] = [inspect('NULL'), inspect(`(${select.replace('$1', '$2')})`)]
+  const isAlive = `${life} = encode($2::bytea, 'escape')`
+  const isUnchanged = `hash = sha256($1) AND record = $3 AND ${isAlive}`
+  const insertIfAlive = `INSERT INTO ${name} (hash, key, record) SELECT sha256($1), $1, $3::bytea WHERE ${isAlive}
+    ON CONFLICT DO NOTHING RETURNING 1`
+  const updateIfAlive = `UPDATE ${name} SET record = $4 WHERE ${isUnchanged} RETURNING 1`
+  const deleteIfAlive = `DELETE FROM ${name} WHERE ${isUnchanged} RETURNING 1`
+
+  /** Resolves to true if the statement has changed a row. */
+  async function swap(sql: string, ...texts: readonly string[]): Promise<boolean> {
+    try {
+      return (await query(sql, ...texts)).length === 1
+    } catch (error) {
+      // Above READ COMMITTED, a lost race is an error.
+      if (codeOf(error) === serializationFailure) return false
+      throw error
+    }
+  }
+
+  const backend: BucketBackend = {
     async scanKeys(prefix, cursor = '') {
       const rows = (await query(scan, prefix, cursor)) as readonly { cursor: string; key: Uint8Array | null }[]
       const keys = rows.flatMap(({ key }) => (key === null ? [] : [decodeUtf8(key)]))
@@ -96,15 +134,21 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
       const [row] = (await query(select, key)) as readonly { readonly record: Uint8Array }[]
       return row && decodeUtf8(row.record)
     },
-    async compareAndSet(key, expected, next) {
-      try {
-        const rows = await (expected === undefined ? query(insert, key, next) : query(update, key, next, expected))
-        return rows.length === 1
-      } catch (error) {
-        // Above READ COMMITTED, a lost race is an error.
-        if (codeOf(error) === serializationFailure) return false
-        throw error
+    compareAndSet: (key, expected, next) =>
+      expected === undefined ? swap(insert, key, next) : swap(update, key, next, expected),
+    async inspect(key, other) {
+      for (let tries = 0; tries < 3; tries++) {
+        const rows = await (other === undefined ? query(inspectOne, key) : query(inspectTwo, key, other))
+        const { life, ...row } = rows[0] as InspectedRow
+        if (life !== null) return { text: textOf(row.record), other: textOf(row.other), life, now: Number(row.now) }
+        await swap(insert, lifeKey, 'meldkit-life-1')
       }
+      throw new Error(`The table ${name} keeps losing the key "${lifeKey}".`)
+    },
+    replace(key, expected, next, life) {
+      const sql = expected === undefined ? insertIfAlive : next === undefined ? deleteIfAlive : updateIfAlive
+      return swap(sql, key, life, ...[expected, next].filter(text => text !== undefined))
     },
   }
+  return backend as BuiltInBackend as Backend
 }

@@ -1,16 +1,9 @@
 /** `quorumKv` with this machine's clock, timers and random ids. */
-import { toBase64Url } from '../../../codec/byte-values'
 import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
 import { kvClient, type ListableQuorumKv, type QuorumKvOptions } from '../client'
 import { linkPrefixChoices } from './key-prefix'
-
-/** The main entry point imports this file, and compiles without the types of browsers and Node. */
-interface Globals {
-  readonly setTimeout: (run: () => void, ms: number) => unknown
-  readonly clearTimeout: (timer: unknown) => void
-  readonly crypto: { readonly getRandomValues: (into: Uint8Array) => Uint8Array }
-}
+import { systemPlatform } from './platform'
 
 /**
  * Creates a linearizable key-value store over your own servers, which keeps working while a quorum of them is up.
@@ -46,17 +39,7 @@ export function quorumKv<Value = Json>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions = {},
 ): ListableQuorumKv<Value> {
-  const here = globalThis as unknown as Globals
-  const kv = kvClient<Value>(backends, options, {
-    now: () => Date.now(),
-    random: () => Math.random(),
-    newId: () => toBase64Url(here.crypto.getRandomValues(new Uint8Array(12))),
-    sleep: (ms, over) =>
-      new Promise<void>(resolve => {
-        const timer = here.setTimeout(resolve, ms)
-        void over.then(() => here.clearTimeout(timer))
-      }),
-  })
+  const kv = kvClient<Value>(backends, options, systemPlatform)
   linkPrefixChoices(Object.values(backends))
   return kv
 }

@@ -1,12 +1,12 @@
-/** One Redis server or Redis Cluster as a backend of `quorumKv`, through the application's own client. */
+/** One Redis server or Redis Cluster as a backend of `quorumKv` and `buckets`, through the application's own client. */
 
 import { isWellFormed } from '../../../clocks/replica-id'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
-import type { KvBackend } from '../backend'
-import { markerKey } from '../record'
+import type { BucketBackend, BuiltInBackend } from '../backend'
+import { lifeKey, markerKey } from '../record'
 import { choiceKey, prefixChoice } from './key-prefix'
-import { getText, type RedisBackendClient, type RedisBackendCluster, scanPage, send } from './redis-driver'
+import { getText, isCluster, type RedisBackendClient, type RedisBackendCluster, scanPage, send } from './redis-driver'
 
 /** Redis runs a script atomically. GET returns false for a missing key, which is expected if there is no ARGV[2]. */
 const swapScript = `if redis.call('GET', KEYS[1]) ~= (ARGV[2] or false) then return 0 end
@@ -14,7 +14,32 @@ redis.call('SET', KEYS[1], ARGV[1])
 return 1`
 
 /**
- * Creates a `quorumKv` backend from an ioredis or node-redis client or cluster, which needs `appendfsync always`.
+ * Computes the server's life. The replication id changes with each restart and promotion, but not with a flush.
+ *
+ * A flush removes the marker in KEYS[2]. A server that cannot store a new one, as a full one, gets a new life each time.
+ * In a cluster, a script can only use keys of one slot, so the node's count of flushes replaces the marker.
+ */
+const lifeScript = `local mark
+if KEYS[2] then
+  mark = redis.call('GET', KEYS[2])
+  if not mark then mark = table.concat(redis.call('TIME'), '.') redis.pcall('SET', KEYS[2], mark) end
+else
+  local stats = redis.call('INFO', 'commandstats')
+  mark = (stats:match('_flushall:calls=%d+') or '') .. (stats:match('_flushdb:calls=%d+') or '')
+end
+local life = redis.call('INFO', 'replication'):match('master_replid:(%x+)') .. mark
+`
+const inspectScript = `${lifeScript}local time = redis.call('TIME')
+return {life, time[1], time[2], redis.call('GET', KEYS[1]) or '', KEYS[3] and redis.call('GET', KEYS[3]) or ''}`
+/** An empty argument stands for a missing key. */
+const replaceScript = `${lifeScript}if life ~= ARGV[3] or (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
+if ARGV[2] == '' then redis.call('DEL', KEYS[1]) else redis.call('SET', KEYS[1], ARGV[2]) end
+return 1`
+
+/**
+ * Creates a backend for `quorumKv` or `buckets` from an ioredis or node-redis client or cluster.
+ *
+ * `quorumKv` and strong buckets need `appendfsync always`.
  *
  * @param options.prefix Put before every key, after the client's `keyPrefix`. Default: `'meldkit:kv:'`.
  *
@@ -36,10 +61,10 @@ return 1`
  *
  * @see docs/quorums.md#backends
  */
-export function redisBackend(
+export function redisBackend<Backend extends BuiltInBackend = BuiltInBackend>(
   client: RedisBackendClient | RedisBackendCluster,
   options: { readonly prefix?: string } = {},
-): KvBackend {
+): Backend {
   const { prefix = 'meldkit:kv:' } = options
   invariant('call' in Object(client) || 'sendCommand' in Object(client), 'argument', () => {
     return `redisBackend: expected an ioredis or node-redis client, got ${kindOf(client)}.`
@@ -47,7 +72,16 @@ export function redisBackend(
   checkThat(typeof prefix === 'string' && isWellFormed(prefix), 'redisBackend: the prefix must be a string', prefix)
   const choice = prefixChoice(client, prefix)
   const baseOf = (): Promise<string> | string => choice?.base() ?? prefix
-  return {
+  const isSharded = isCluster(client)
+
+  /** Runs a script that starts with `lifeScript`. */
+  function withLife(script: string, base: string, keys: readonly string[], ...args: string[]): Promise<unknown> {
+    const [key = '', ...others] = keys.map(each => base + each)
+    const all = isSharded ? [key] : [key, base + lifeKey, ...others]
+    return send(client, key, 'eval', script, `${all.length}`, ...all, ...args)
+  }
+
+  const backend: BucketBackend = {
     ...(choice && { [choiceKey]: choice }),
     async get(key) {
       const base = await baseOf()
@@ -62,5 +96,18 @@ export function redisBackend(
       return Number(await send(client, stored, 'eval', swapScript, '1', stored, ...texts)) === 1
     },
     scanKeys: async (start, cursor) => scanPage(client, await baseOf(), start, cursor),
+    async inspect(key, other) {
+      const base = await baseOf()
+      const [reply, apart] = await Promise.all([
+        withLife(inspectScript, base, other === undefined ? [key] : [key, other]),
+        isSharded && other !== undefined ? getText(client, base + other) : undefined,
+      ])
+      const [life = '', seconds, micros, text, beside] = (reply as readonly unknown[]).map(String)
+      const now = Number(seconds) * 1000 + Math.floor(Number(micros) / 1000)
+      return { text: text || undefined, other: beside || apart, life, now }
+    },
+    replace: async (key, expected, next, life) =>
+      Number(await withLife(replaceScript, await baseOf(), [key], expected ?? '', next ?? '', life)) === 1,
   }
+  return backend as BuiltInBackend as Backend
 }

@@ -21,6 +21,9 @@ export type AnyRedisClient = RedisBackendClient | RedisBackendCluster
 
 const slotCount = 16_384
 
+export const isCluster = (client: AnyRedisClient): boolean =>
+  'masters' in client || typeof (client as { nodes?: unknown }).nodes === 'function'
+
 /** Sends a command to the primary that has the key. Raw commands bypass the client-side cache of node-redis. */
 export function send(client: AnyRedisClient, key: string, command: string, ...args: string[]): Promise<unknown> {
   // ioredis also has a `sendCommand`, with other arguments.
