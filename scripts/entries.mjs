@@ -4,6 +4,7 @@
 /** The source of each entry point, by the name that users import. */
 export const entries = {
   meldkit: 'src/index.ts',
+  'meldkit/buckets': 'src/buckets/index.ts',
   'meldkit/check': 'src/lab/check/index.ts',
   'meldkit/clocks': 'src/entries/clocks.ts',
   'meldkit/collections': 'src/entries/collections.ts',

@@ -138,6 +138,7 @@ const toDeclarations = [
   ...namesOf('protocol/sync', syncFolders),
   'schema',
 ]
+const toBuckets = [...toCodec, 'types', 'replica', 'quorum', 'schema', 'schema/migrate/lens']
 const toProtocol = [...toDeclarations, ...namesOf('protocol', protocolFolders)]
 const toGuarantees = [...toProtocol, ...namesOf('guarantees', guaranteeFolders)]
 const toStore = [...toGuarantees, 'runtime', 'guarantees/handles', 'store']
@@ -211,6 +212,15 @@ export const folders: Readonly<Record<string, Folder>> = {
   'schema/initial': { holds: 'the initial content of fields', mayImport: toDeclarations },
   'schema/migrate': { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
   'schema/rows': { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'schema/initial'] },
+  'buckets/core': {
+    holds: 'the records of bucket keys, and all decisions about them',
+    mayImport: [...toBuckets, 'buckets/types'],
+  },
+  buckets: {
+    holds: 'the requests, deadlines and retries of buckets',
+    mayImport: [...toBuckets, 'quorum/kv', 'quorum/kv/shell', 'buckets/core'],
+    impure: true,
+  },
   'guarantees/planner': { holds: 'predictions and advice', mayImport: toDeclarations },
   ...stack('protocol', protocolFolders, toDeclarations),
   runtime: {

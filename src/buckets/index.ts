@@ -1,0 +1,22 @@
+/**
+ * Replicated keys on your own Redis or PostgreSQL servers, with a guarantee for each bucket. It needs no store, and no
+ * process that keeps running.
+ *
+ * @packageDocumentation
+ */
+
+export { buckets } from './buckets'
+export type {
+  Bucket,
+  BucketCallOptions,
+  BucketChange,
+  BucketChangeOptions,
+  BucketLevel,
+  BucketListOptions,
+  BucketOutcome,
+  BucketSchema,
+  Buckets,
+  BucketsOptions,
+  RepairCounts,
+  RepairOptions,
+} from './types'
