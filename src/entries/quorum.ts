@@ -69,7 +69,15 @@ export {
   type WarsLatencies,
 } from '../quorum/estimates/staleness'
 export type { BucketBackend, BuiltInBackend, Inspection, KvBackend, KvPage } from '../quorum/kv/backend'
-export type { KvCallOptions, KvListOptions, ListableQuorumKv, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
+export type {
+  KvCallOptions,
+  KvListOptions,
+  KvPurgeOptions,
+  ListableQuorumKv,
+  PurgeableQuorumKv,
+  QuorumKv,
+  QuorumKvOptions,
+} from '../quorum/kv/client'
 export {
   type PlannedQuorum,
   type PlanQuorumOptions,
@@ -77,6 +85,7 @@ export {
   planQuorum,
   type ServerLatency,
 } from '../quorum/kv/plan-quorum'
+export type { KvPurged } from '../quorum/kv/purge'
 export { memoryBackend } from '../quorum/kv/shell/memory-backend'
 export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
 export { quorumKv } from '../quorum/kv/shell/quorum-kv'

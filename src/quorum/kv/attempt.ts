@@ -25,7 +25,7 @@ export interface RoundOptions {
   /** The round's ballot is above this counter. */
   readonly counter: number
   /**
-   * The largest accepted ballot seen so far. A larger one ends the round, because it may have healed a server that
+   * The largest accepted ballot of this attempt. A larger one ends the round, because it may have healed a server that
    * had promised this round's ballot and was then emptied.
    */
   readonly newest: Ballot

@@ -17,6 +17,7 @@ import { type Cluster, newCluster } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
 import { type KvRange, listOf } from './list'
 import { markersOf } from './markers'
+import { type KvPurged, purge } from './purge'
 import { decodeValue, encodeValue } from './record'
 import { repair } from './repair'
 import { checkScannable, scanOf } from './scan'
@@ -107,7 +108,7 @@ export interface QuorumKv<Value = Json> {
 /** Options of `list`. The deadline applies to each request and key, not to the whole page. */
 export interface KvListOptions extends KvRange, Omit<KvCallOptions, 'operation'> {}
 
-/** The store that `quorumKv` returns: a `QuorumKv` that also finds its own keys. */
+/** A `QuorumKv` that also finds its own keys. */
 export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
   /**
    * Lists one page of the keys that have a value, in ascending order.
@@ -145,6 +146,27 @@ export interface ListableQuorumKv<Value = Json> extends QuorumKv<Value> {
   ) => Promise<RunOutcome<readonly string[]>>
 }
 
+/** Options of `purge`. The deadline applies to each request, not to the whole run. */
+export interface KvPurgeOptions extends Omit<KvCallOptions, 'operation'> {
+  /** The wait before each of the two steps. No call may take longer, including its resumptions. Default: `'1d'`. */
+  readonly grace?: Duration
+}
+
+/** The store that `quorumKv` returns: a `ListableQuorumKv` that also frees the space of deleted keys. */
+export interface PurgeableQuorumKv<Value = Json> extends ListableQuorumKv<Value> {
+  /**
+   * Removes the records of deleted keys from the servers. Call it regularly, from any process.
+   *
+   * @remarks
+   * A key is gone after three runs that are each more than `grace` apart. A fourth removes the note that timed them.
+   *
+   * All servers must be up, and an emptied one needs `repair` first. Other clients and other runs can keep working.
+   *
+   * @see docs/quorums.md#removing-deleted-keys
+   */
+  readonly purge: (options?: KvPurgeOptions) => Promise<RunOutcome<KvPurged>>
+}
+
 /** The clock, timers and randomness of the platform. */
 export type KvPlatform = Required<Pick<QuorumKvOptions, 'now' | 'random' | 'sleep' | 'newId'>>
 
@@ -168,8 +190,10 @@ export function kvClient<Value>(
   options: QuorumKvOptions,
   defaults: KvPlatform,
   rowsMax?: number,
-): ListableQuorumKv<Value> {
+): PurgeableQuorumKv<Value> {
   const cluster = clusterOf(backends, options, defaults, rowsMax)
+  /** A copy, so that `purge` uses the same servers even if the caller changes the object. */
+  const given = { ...backends }
   const defaultDeadlineMs = deadlineOf(options.deadline ?? '10s')
   const queues = new Map<string, KeyQueue>()
   const resumable = new Map<OperationId, Call>()
@@ -183,13 +207,14 @@ export function kvClient<Value>(
     return { deadlineMs: deadlineOf(deadline), signal }
   }
 
-  function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {
+  function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string, counter = 0): Call {
     const call: Call = {
       id: operationId(cluster.writer, cluster.nextNumber()),
       method,
       key,
       change,
       heals,
+      counter,
       isRead: method === 'get' || method === 'repair',
       verdicts: new Map(),
       firstPlace: Infinity,
@@ -200,7 +225,7 @@ export function kvClient<Value>(
       misses: 0,
       errors: new Map(),
       settle(verdict, by) {
-        call.final = described(outcomeOf(call, verdict, by), outcome => withErrors(outcome, call.errors))
+        call.final = described(outcomeOf(call, verdict, by, rowsMax), outcome => withErrors(outcome, call.errors))
         queues.get(key)?.remove(call)
         call.running?.end(call.final)
       },
@@ -282,8 +307,8 @@ export function kvClient<Value>(
     })
   }
 
-  function heal(key: string, server: string, limits: StepLimits): Promise<RunOutcome<boolean>> {
-    const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server)
+  function heal(key: string, server: string, limits: StepLimits, counter?: number): Promise<RunOutcome<boolean>> {
+    const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server, counter)
     return start(call, limits) as Promise<RunOutcome<boolean>>
   }
 
@@ -335,6 +360,11 @@ export function kvClient<Value>(
       checkThat(isValid, 'quorumKv: repair needs an array or iterator of all keys, or only its options', first)
       checkScannable(cluster, 'repair without keys', 'Add it, or pass all keys to repair.')
       return repair(parts, undefined, limitsOf({ ...first, ...options }))
+    },
+    async purge(options = {}) {
+      const isValid = hasOnly(options, ['grace', 'deadline', 'signal'])
+      checkThat(isValid, 'quorumKv: purge takes { grace, deadline, signal }', options)
+      return purge({ backends: given, cluster, markers, heal }, duration(options.grace ?? '1d'), limitsOf(options))
     },
   }
 }
@@ -416,9 +446,9 @@ function deadlineOf(deadline: Duration): number {
   return checkWhole('quorumKv: the deadline in milliseconds', duration(deadline), 1, 0x7fffffff)
 }
 
-function outcomeOf(call: Call, verdict: Verdict, by: readonly string[]): RunOutcome<unknown> {
+function outcomeOf(call: Call, verdict: Verdict, by: readonly string[], rowsMax = writersMax): RunOutcome<unknown> {
   if (verdict.kind === 'applied') return ok(verdict.result, { got: by.length, by })
   if (verdict.kind === 'threw') return failed(escapeControls(`The update failed: ${messageOf(verdict.error)}`))
-  const reason = `${writersMax} other clients have written the key since this call may have. Read the key to find out.`
+  const reason = `${rowsMax} other clients have written the key since this call may have. Read the key to find out.`
   return unknown(call.id, reason)
 }

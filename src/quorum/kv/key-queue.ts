@@ -1,7 +1,7 @@
 /** Runs one client's calls on one key: admission, attempts, backoff and taking turns, until no call is waiting. */
 
 import { overloaded, type Timing } from '../../core/base/admission'
-import { isBelow, isSameBallot, noBallot } from '../protocols/acceptor'
+import { type Ballot, isBelow, isSameBallot, noBallot } from '../protocols/acceptor'
 import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
 import { deferred, timeoutError } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
@@ -18,6 +18,8 @@ export interface QueuedCall extends BatchCall, Timing {
    * The server that lost its data, if this call restores (heals) the key there. Its result is true if that succeeded.
    */
   readonly heals: string | undefined
+  /** A ballot counter that the call's round must exceed, because a slow server has promised it. */
+  readonly counter?: number
   /** True if other calls have delayed it. */
   hasWaited: boolean
   /** When the call joined the queue, by the clock that clients share. */
@@ -71,7 +73,6 @@ export function keyQueue(
   /** Present while the key waits at the gate. */
   let queued: (Applicant & { sinceMs: number; deadlineAtMs: number; readonly cancel: () => void }) | undefined
   let counter = 0
-  let newest = noBallot
   let roundTripMs = 1
   /** The failed attempts since the last success, counted by cause. */
   let setbacks = noSetbacks()
@@ -177,6 +178,8 @@ export function keyQueue(
       hasSlot = false
       gate.leave()
     }
+    // Ballots start again after a purge, so one that an earlier attempt saw may be above all current ones.
+    let newest = noBallot
     const listener: AttemptListener = {
       onError,
       onStuck: leave,
@@ -193,7 +196,7 @@ export function keyQueue(
     attempt = current
     let setback: Setback | undefined
     try {
-      setback = await tryOnce(current)
+      setback = await tryOnce(current, () => newest)
       if (hasSlot) gate.record(work, monotonicMs() - startMs, setback === undefined)
     } finally {
       current.close()
@@ -204,7 +207,7 @@ export function keyQueue(
     startAfresh()
   }
 
-  async function tryOnce(current: Attempt): Promise<Setback | undefined> {
+  async function tryOnce(current: Attempt, newest: () => Ballot): Promise<Setback | undefined> {
     // 1. Read all servers. Only calls that began before the read may use its result.
     const reads = [...waiting].filter(isGet)
     const startMs = now()
@@ -236,7 +239,7 @@ export function keyQueue(
     const by = await current.round({
       number,
       counter: counter + setbacks.conflict,
-      newest,
+      newest: newest(),
       graceMs: 4 * roundTripMs,
       propose(found) {
         refuseLate()
@@ -307,6 +310,7 @@ export function keyQueue(
 
   return {
     add(call) {
+      counter = Math.max(counter, call.counter ?? 0)
       waiting.add(call)
       holdBack(call)
       if (!isRunning) void run()

@@ -42,6 +42,15 @@ export function userKey(stored: string): string | undefined {
 /** Returns the backend key of the ticket with which clients take turns on a user's key. See `key-queue.ts`. */
 export const turnKey = (key: string): string => `~turn:${key}`
 
+const notePrefix = '~purge:'
+
+/** Returns the backend key under which `purge` notes since when a user's key is unchanged. See `purge-rules.ts`. */
+export const noteKey = (key: string): string => notePrefix + key
+
+/** Returns the user's key of a note's backend key, or nothing for any other. */
+export const notedKey = (stored: string): string | undefined =>
+  stored.startsWith(notePrefix) ? stored.slice(notePrefix.length) : undefined
+
 /** Returns the JSON of a value. Throws if it is not JSON or bytes. */
 export const encodeValue = (value: unknown): string => JSON.stringify(withoutBytes(checkValue(value)))
 

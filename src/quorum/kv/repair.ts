@@ -4,6 +4,7 @@ import { failed, ok } from '../../core/base/outcome'
 import type { RunOutcome } from '../protocols/run-operation'
 import type { Cluster } from './cluster'
 import type { Markers } from './markers'
+import { notedKey, userKey } from './record'
 import type { Scan } from './scan'
 import { keysMax, type StepLimits, stepsOf } from './steps'
 
@@ -37,7 +38,8 @@ export async function repair(
 
   async function* scanned(): AsyncIterable<string> {
     for (let after: string | undefined; ; ) {
-      const window = await scan('', after, limits)
+      // A call may have counted on a record that `purge` has just removed. The key's note outlasts such calls.
+      const window = await scan('', after, limits, stored => userKey(stored) ?? notedKey(stored))
       if (window.kind !== 'ok') {
         failure = window
         return

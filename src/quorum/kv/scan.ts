@@ -1,8 +1,8 @@
 /**
  * Finds the keys that have a record, including deleted ones, in sorted windows of a bounded size.
  *
- * An acknowledged write is on a write quorum, and records are never removed. So any read quorum of servers that have
- * kept their data has its key. Servers return keys in any order, so each window takes a complete scan.
+ * An acknowledged write is on a write quorum, and only records without a value are removed. So any read quorum of
+ * servers that have kept their data has its key. Servers return keys in any order, so each window takes a complete scan.
  */
 
 import { overloaded } from '../../core/base/admission'
@@ -20,8 +20,16 @@ export interface KeyWindow {
   readonly hasMore: boolean
 }
 
-/** Resolves to the first keys that start with `prefix` and sort after `after`. */
-export type Scan = (prefix: string, after: string | undefined, limits: StepLimits) => Promise<RunOutcome<KeyWindow>>
+/** Returns the user's key that a backend key stands for, if any. */
+type KeyOf = (stored: string) => string | undefined
+
+/** Resolves to the first keys that start with `prefix` and sort after `after`. By default, only records count. */
+export type Scan = (
+  prefix: string,
+  after: string | undefined,
+  limits: StepLimits,
+  keyOf?: KeyOf,
+) => Promise<RunOutcome<KeyWindow>>
 
 const windowMax = 50_000
 /** The number of scans that a client runs at a time. Deadlines bound the queue of waiting scans. */
@@ -65,7 +73,7 @@ export function scanOf(cluster: Cluster, markers: Markers): Scan {
   }
 
   /** Resolves to true if the server has kept its data. */
-  async function scanServer(server: string, prefix: string, add: (key: string) => void, { ask }: Steps) {
+  async function scanServer(server: string, prefix: string, keyOf: KeyOf, add: (key: string) => void, { ask }: Steps) {
     const scanKeys = scanners.get(server)
     if (scanKeys === undefined) throw new Error('The backend has no scanKeys.')
     const before = await ask(() => markers.check(server))
@@ -74,7 +82,7 @@ export function scanOf(cluster: Cluster, markers: Markers): Scan {
     do {
       const page = await ask(() => scanKeys(recordKey(prefix), cursor))
       lacksMarker &&= !page.keys.includes(markerKey)
-      for (const key of page.keys.map(userKey)) if (key?.startsWith(prefix)) add(key)
+      for (const key of page.keys.map(keyOf)) if (key?.startsWith(prefix)) add(key)
       cursor = page.cursor
     } while (cursor !== undefined)
     const { id } = await ask(() => markers.check(server))
@@ -83,7 +91,12 @@ export function scanOf(cluster: Cluster, markers: Markers): Scan {
     return before.state !== 'emptied'
   }
 
-  async function scanQuorum(prefix: string, after: string | undefined, steps: Steps): Promise<RunOutcome<KeyWindow>> {
+  async function scanQuorum(
+    prefix: string,
+    after: string | undefined,
+    keyOf: KeyOf,
+    steps: Steps,
+  ): Promise<RunOutcome<KeyWindow>> {
     const { add, window } = smallestKeys(after)
     const [decided, decide] = deferred<boolean>()
     const errors = new Map<string, unknown>()
@@ -92,7 +105,7 @@ export function scanOf(cluster: Cluster, markers: Markers): Scan {
     let hasFailure = false
     async function count(server: string): Promise<void> {
       try {
-        if (await scanServer(server, prefix, add, steps)) intact++
+        if (await scanServer(server, prefix, keyOf, add, steps)) intact++
         else errors.set(server, new Error('The backend has lost its data. Start all backends, and call repair.'))
         scanned++
       } catch (error) {
@@ -107,14 +120,16 @@ export function scanOf(cluster: Cluster, markers: Markers): Scan {
     return steps.failure(`Fewer than ${needed} of ${backends.size} backends listed their keys.`, errors)
   }
 
-  return async (prefix, after, limits) => {
+  return async (prefix, after, limits, keyOf = userKey) => {
     const steps = stepsOf(cluster, markers.members, limits)
     const [started, start] = deferred()
     turns.add(start)
     advance()
     try {
       const [turn] = await Promise.allSettled([steps.ask(() => started)])
-      return turn.status === 'rejected' ? steps.failure(overloaded('quorumKv')) : await scanQuorum(prefix, after, steps)
+      return turn.status === 'rejected'
+        ? steps.failure(overloaded('quorumKv'))
+        : await scanQuorum(prefix, after, keyOf, steps)
     } finally {
       steps.end()
       turns.delete(start)

@@ -2,7 +2,7 @@
  * One key on one server as a CASPaxos acceptor, and whether its answers count towards a quorum.
  *
  * The servers run no protocol code. The client computes the acceptor's answer from a server's record, and the answer
- * counts once compare-and-set has stored the acceptor's next state. Ballots only grow, so a record never repeats.
+ * counts once compare-and-set has stored the acceptor's next state. Ballots are unique, so a record never repeats.
  *
  * Each server has a marker, which shows whether it has lost its data (`markers.ts`). A record starts as provisional,
  * because the request that creates it may arrive after such a loss. A missing or provisional record counts only if the

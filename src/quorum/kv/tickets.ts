@@ -39,6 +39,10 @@ export function firstTicket(texts: readonly (string | undefined)[], nowMs: numbe
   return first
 }
 
+/** Returns true for a ticket that was released or has expired. */
+export const isLeftover = (text: string | undefined, nowMs: number): boolean =>
+  text === released || (parseTicket(text) !== undefined && firstTicket([text], nowMs) === undefined)
+
 /** Writes a ticket over the text that was seen. Resolves to false if another client was faster, and never rejects. */
 export async function claimTurn(
   backend: KvBackend,

@@ -1,9 +1,10 @@
 /** `quorumKv` with this machine's clock, timers and random ids. */
 import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
-import { kvClient, type ListableQuorumKv, type QuorumKvOptions } from '../client'
+import { kvClient, type PurgeableQuorumKv, type QuorumKvOptions } from '../client'
 import { linkPrefixChoices } from './key-prefix'
 import { systemPlatform } from './platform'
+import { warningOfUnknownOptions } from './unknown-options'
 
 /**
  * Creates a linearizable key-value store over your own servers, which keeps working while a quorum of them is up.
@@ -38,8 +39,8 @@ import { systemPlatform } from './platform'
 export function quorumKv<Value = Json>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions = {},
-): ListableQuorumKv<Value> {
+): PurgeableQuorumKv<Value> {
   const kv = kvClient<Value>(backends, options, systemPlatform)
   linkPrefixChoices(Object.values(backends))
-  return kv
+  return warningOfUnknownOptions(kv, options)
 }
