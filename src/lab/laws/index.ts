@@ -1,10 +1,11 @@
 /**
- * Property tests for application invariants, replicated data types and engines. Requires the package fast-check.
+ * Property tests for application invariants, replicated data types, engines and backends. Requires the package fast-check.
  *
  * @packageDocumentation
  */
 
 export { plainOf } from '../../codec/plain'
+export { type BackendSubject, backendLaws } from './backend-laws'
 export {
   assertLaws,
   type CheckOptions,
