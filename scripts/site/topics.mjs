@@ -82,6 +82,13 @@ const primitives = [
     },
   },
   {
+    title: 'Buckets',
+    summary: 'Keep many keys on your own Redis or PostgreSQL servers, with a guarantee for each bucket.',
+    guide: 'docs/buckets.md',
+    first: ['buckets', 'Bucket', 'BucketsOptions'],
+    pattern: /^meldkit\/buckets /,
+  },
+  {
     title: 'Lazy views',
     summary: 'Derive memoized values from large maps, and recompute only the rows that changed.',
     guide: 'docs/views.md',

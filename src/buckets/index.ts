@@ -6,12 +6,12 @@
  */
 
 export { buckets } from './buckets'
+export type { BucketLevel } from './core/bucket'
 export type {
   Bucket,
   BucketCallOptions,
   BucketChange,
   BucketChangeOptions,
-  BucketLevel,
   BucketListOptions,
   BucketOutcome,
   BucketSchema,

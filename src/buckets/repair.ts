@@ -76,7 +76,9 @@ export async function repair(
     const options = { deadline: run.deadlineMs, ...(run.signal && { signal: run.signal }) }
     note(await kv.repair(options))
     await repairAll(consensusPrefix, userKey)
-    // PURGE
+    const purged = await kv.purge({ ...options, grace: run.graceMs })
+    note(purged)
+    if (purged.kind === 'ok') for (const name of ['removed', 'waiting'] as const) counts[name] += purged.value[name]
   }
   onProgress?.({ ...counts })
   if (run.signal?.aborted) return failed(abortedReason)

@@ -10,6 +10,7 @@ import type { Eventual } from '../schema/fields/eventual'
 import type { Quorum } from '../schema/fields/quorum'
 import type { Strong } from '../schema/fields/strong'
 import type { AnyCausalCrdt, AnyCrdt, Edit, Value } from '../types/contract'
+import type { BucketLevel } from './core/bucket'
 
 /** The buckets by name, each with the guarantee and the data type of its keys. */
 export interface BucketSchema {
@@ -34,9 +35,6 @@ export interface BucketsOptions<S extends BucketSchema = BucketSchema>
   /** Returns an id that must never repeat, even in another process. Default: 96 random bits. */
   readonly newId?: () => string
 }
-
-/** The number of servers that a call waits for. */
-export type BucketLevel = 'one' | 'majority' | 'all' | number
 
 /** Options of one call on a bucket. */
 export interface BucketCallOptions {

@@ -214,7 +214,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   'schema/rows': { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'schema/initial'] },
   'buckets/core': {
     holds: 'the records of bucket keys, and all decisions about them',
-    mayImport: [...toBuckets, 'buckets/types'],
+    mayImport: toBuckets,
   },
   buckets: {
     holds: 'the requests, deadlines and retries of buckets',
@@ -363,7 +363,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
   'lab/laws': {
     holds: 'laws and their runners',
-    mayImport: [...toLab, 'schema/initial'],
+    mayImport: [...toLab, 'schema/initial', 'quorum/kv/backend'],
     packages: { 'fast-check': 'lab/laws' },
   },
   'lab/cli': { holds: 'the command line', mayImport: [...toLab, 'lab/laws', 'guarantees/planner'], impure: true },
@@ -391,6 +391,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
       'edit',
       'inspect',
       'lab/check',
+      'buckets',
       'lab/laws',
       'lab/simulate',
       'frameworks/react',

@@ -11,7 +11,9 @@ import type { Slot } from '../../schema/migrate/lens'
 import { type AnyCausalCrdt, type AnyCrdt, checkType } from '../../types/contract'
 import { orMap } from '../../types/or-map'
 import { type Layout, layoutOf } from '../../types/shape'
-import type { BucketLevel } from '../types'
+
+/** The number of servers that a call waits for. */
+export type BucketLevel = 'one' | 'majority' | 'all' | number
 
 /** What all buckets of one instance share. */
 export interface Settings {

@@ -41,7 +41,7 @@ const noRecord: KeyRecord = { ...noVersion, writer: '', life: '', count: 0, tags
 const prefix = 'meldkit-bucket-1'
 const form = /^meldkit-bucket-1 (\d{1,15}) (\d{1,15}) (\d{1,15}) ([\w-]*) ([\w-]*) ([\w-]*) ([\w-]*)$/
 /** Merging can make a value larger than any change may, and it must still be read. */
-const decodeLimits = { sizeMax: 2 ** 30 }
+const decodeLimits = { sizeMax: 1 << 30 }
 
 /** Hashes a text to at most 16 characters of base64url. */
 export function digest(text: string, length: number): string {
