@@ -1,19 +1,17 @@
-/** `buckets`: checks the arguments of all calls, and assembles the parts with this machine's clock and randomness. */
+/** `buckets`: assembles the parts with this machine's clock and randomness, and makes a handle for each bucket. */
 
 import { isWellFormed } from '../clocks/replica-id'
-import { type Duration, duration, isDuration } from '../core/base/duration'
-import { invariant, show } from '../core/base/error'
+import type { Duration } from '../core/base/duration'
+import { show } from '../core/base/error'
 import { once } from '../core/base/memo'
-import { didYouMean } from '../core/base/nearest-name'
-import { type BucketBackend, type BuiltInBackend, missingFunctions } from '../quorum/kv/backend'
+import type { BucketBackend, BuiltInBackend } from '../quorum/kv/backend'
 import { linkPrefixChoices } from '../quorum/kv/shell/key-prefix'
 import { systemPlatform, warn } from '../quorum/kv/shell/platform'
-import type { StepLimits } from '../quorum/kv/steps'
 import type { RunOutcome } from '../quorum/protocols/run-operation'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
-import { quorumMembersMax } from '../quorum/systems/quorums'
 import type { Migrating } from '../schema/schema'
 import type { AnyCrdt } from '../types/contract'
+import { checkBackends, checkOptions, limitsOf, millisecondsOf, timerOf } from './arguments'
 import { consensusKeys, consensusOf } from './consensus-keys'
 import { type BucketPlan, planOf, sizeOf } from './core/bucket'
 import type { Applied, Recipe } from './core/commit'
@@ -178,48 +176,4 @@ function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: nu
       return keys.list({ prefix, limit, cursor }, sizeFor(options, plan.reads), limitsOf(options, deadlineMs))
     },
   }
-}
-
-function checkOptions(what: string, options: object, names: readonly string[]): void {
-  checkThat(typeof options === 'object' && options !== null, `${what}: the options must be an object`, options)
-  for (const name of Object.keys(options))
-    invariant(names.includes(name), 'argument', () => {
-      return `${what}: ${show(name)} is unknown.${didYouMean(name, names) || ` Expected one of: ${names.join(', ')}.`}`
-    })
-}
-
-function checkBackends(
-  backends: Readonly<Record<string, BuiltInBackend>>,
-): asserts backends is Record<string, BucketBackend> {
-  const entries = Object.entries(backends ?? {})
-  const isNamed = !Array.isArray(backends) && missingFunctions(backends as never).includes('get')
-  checkThat(isNamed, 'buckets: give each backend a name, as in { main: backend }', backends)
-  checkWhole('buckets: the number of backends', entries.length, 1, quorumMembersMax)
-  for (const [name, backend] of entries) {
-    const missing = missingFunctions(backend)
-    const remedy = 'Wrap a client in redisBackend or postgresBackend, or see docs/buckets.md#your-own-backend.'
-    invariant(
-      missing.length === 0,
-      'argument',
-      () => `buckets: the backend ${show(name)} lacks ${missing.join(', ')}. ${remedy}`,
-    )
-    const [first] = entries.find(([, other]) => other === backend) ?? []
-    invariant(first === name, 'argument', () => {
-      return `buckets: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
-    })
-  }
-}
-
-function millisecondsOf(name: string, length: Duration, max = Number.MAX_SAFE_INTEGER): number {
-  checkThat(isDuration(length), `buckets: ${name} must be a duration such as "30s" or "1d"`, length)
-  return checkWhole(`buckets: ${name} in milliseconds`, duration(length), 1, max)
-}
-
-/** A longer timer would fire at once. */
-const timerOf = (name: string, length: Duration): number => millisecondsOf(name, length, 0x7fffffff)
-
-function limitsOf({ deadline, signal }: Omit<BucketCallOptions, 'level'>, usualMs: number): StepLimits {
-  const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
-  checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
-  return { deadlineMs: deadline === undefined ? usualMs : timerOf('deadline', deadline), signal }
 }

@@ -177,9 +177,7 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
     const requests = keyRequests(call, plan, key)
     const counted: (keyof RepairCounts)[] = []
     const end = (isComplete: boolean) => {
-      const { done: _, ...failure } = call.finish<never>(
-        failed(call.reason('A key could not be repaired on all servers.')),
-      )
+      const { done: _, ...failure } = call.finish<never>(failed(call.reason(tooFew(all.length, plan))))
       return isComplete ? { counted } : { counted, failure }
     }
     // An expired key takes three steps in one run: it is deleted, copied and settled. A rival may add some.

@@ -1,5 +1,6 @@
 /** One run of `repair`: streams the keys of each server in turn, and lets their buckets repair them. */
 
+import { show } from '../core/base/error'
 import { escapeControls } from '../core/base/log-text'
 import { failed, ok } from '../core/base/outcome'
 import { userKey } from '../quorum/kv/record'
@@ -47,7 +48,8 @@ export async function repair(
     const { counted, failure } = await keys.repair(path.slice(slash + 1), run).catch(asFailure)
     for (const name of new Set(counted)) counts[name]++
     if (failure !== undefined) counts.failed++
-    note(failure)
+    if (failure?.kind === 'failed')
+      note({ ...failure, reason: `The key ${show(path)} was not repaired. ${failure.reason}` })
     if (++counts.checked % progressEvery === 0) onProgress?.({ ...counts })
   }
 
@@ -59,7 +61,7 @@ export async function repair(
       }
       await Promise.all(Array.from({ length: keysMax }, work))
     }
-    for (const server of servers.all) {
+    for (const server of run.awake) {
       const failure = await scanServer(servers, server, prefix, run, repairPage)
       if (failure !== undefined) run.awake.delete(server)
       note(failure)

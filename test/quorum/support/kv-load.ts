@@ -1,7 +1,7 @@
-// Servers of finite capacity for `quorumKv`, and callers that do not wait for their outcomes.
+// Servers of finite capacity for `quorumKv` and `buckets`, and callers that do not wait for their outcomes.
 
 import type { Outcome } from 'meldkit'
-import { type KvBackend, memoryBackend, type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
+import { type BucketBackend, memoryBackend, type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
 import { never, seeded } from './kv'
 
 export interface PoolOptions {
@@ -53,7 +53,7 @@ export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolO
   function pool() {
     const freeAtMs: number[] = []
     const state = {
-      data: memoryBackend(),
+      data: memoryBackend<BucketBackend>(),
       roundTripMs,
       pausedUntilMs: 0,
       isDown: false,
@@ -61,7 +61,7 @@ export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolO
       unanswered: 0,
       writes: 0,
     }
-    async function serve(key: string, isWrite: boolean): Promise<KvBackend> {
+    async function serve(key: string, isWrite: boolean): Promise<BucketBackend> {
       if (state.isDown) throw new Error('The server is down.')
       state.unanswered++
       if (isWrite) state.writes++
@@ -73,7 +73,10 @@ export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolO
       state.unanswered--
       return state.data
     }
-    const backend: KvBackend = {
+    const backend: BucketBackend = {
+      inspect: async (key, other) => (await serve(key, false)).inspect(key, other),
+      replace: async (key, ...rest) => (await serve(key, true)).replace(key, ...rest),
+      scanKeys: async (...range) => (await serve('', false)).scanKeys(...range),
       get: async key => (await serve(key, false)).get(key),
       compareAndSet: async (key, expected, next) => (await serve(key, true)).compareAndSet(key, expected, next),
     }

@@ -1,0 +1,79 @@
+/** Checks the backends and the options of `buckets` and of its calls. */
+
+import { type Duration, duration, isDuration } from '../core/base/duration'
+import { invariant, show } from '../core/base/error'
+import { didYouMean } from '../core/base/nearest-name'
+import { sharedListener } from '../core/base/shared-listener'
+import { type BucketBackend, type BuiltInBackend, missingFunctions } from '../quorum/kv/backend'
+import type { StepLimits } from '../quorum/kv/steps'
+import type { AbortSignalLike } from '../quorum/protocols/run-operation'
+import { checkThat, checkWhole } from '../quorum/systems/checks'
+import { quorumMembersMax } from '../quorum/systems/quorums'
+import type { BucketCallOptions } from './types'
+
+export function checkOptions(what: string, options: object, names: readonly string[]): void {
+  checkThat(typeof options === 'object' && options !== null, `${what}: the options must be an object`, options)
+  for (const name of Object.keys(options))
+    invariant(names.includes(name), 'argument', () => {
+      return `${what}: ${show(name)} is unknown.${didYouMean(name, names) || ` Expected one of: ${names.join(', ')}.`}`
+    })
+}
+
+export function checkBackends(
+  backends: Readonly<Record<string, BuiltInBackend>>,
+): asserts backends is Record<string, BucketBackend> {
+  const entries = Object.entries(backends ?? {})
+  const isNamed = !Array.isArray(backends) && missingFunctions(backends as never).includes('get')
+  checkThat(isNamed, 'buckets: give each backend a name, as in { main: backend }', backends)
+  checkWhole('buckets: the number of backends', entries.length, 1, quorumMembersMax)
+  for (const [name, backend] of entries) {
+    const missing = missingFunctions(backend)
+    const remedy = 'Wrap a client in redisBackend or postgresBackend, or see docs/buckets.md#your-own-backend.'
+    invariant(
+      missing.length === 0,
+      'argument',
+      () => `buckets: the backend ${show(name)} lacks ${missing.join(', ')}. ${remedy}`,
+    )
+    const [first] = entries.find(([, other]) => other === backend) ?? []
+    invariant(first === name, 'argument', () => {
+      return `buckets: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
+    })
+  }
+}
+
+export function millisecondsOf(name: string, length: Duration, max = Number.MAX_SAFE_INTEGER): number {
+  checkThat(isDuration(length), `buckets: ${name} must be a duration such as "30s" or "1d"`, length)
+  return checkWhole(`buckets: ${name} in milliseconds`, duration(length), 1, max)
+}
+
+/** A longer timer would fire at once. */
+export const timerOf = (name: string, length: Duration): number => millisecondsOf(name, length, 0x7fffffff)
+
+const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
+  signal.addEventListener('abort', notify)
+  return () => signal.removeEventListener('abort', notify)
+})
+
+/** Returns a signal that takes any number of listeners without a warning. A repair adds one for each key in progress. */
+function withoutWarning(signal: AbortSignalLike): AbortSignalLike {
+  const stops = new Map<() => void, () => void>()
+  return {
+    get aborted() {
+      return signal.aborted
+    },
+    addEventListener: (_, listener) => void stops.set(listener, onAbort(signal, listener)),
+    removeEventListener(_, listener) {
+      stops.get(listener)?.()
+      stops.delete(listener)
+    },
+  }
+}
+
+export function limitsOf({ deadline, signal }: Omit<BucketCallOptions, 'level'>, usualMs: number): StepLimits {
+  const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
+  checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
+  return {
+    deadlineMs: deadline === undefined ? usualMs : timerOf('deadline', deadline),
+    signal: signal && withoutWarning(signal),
+  }
+}
