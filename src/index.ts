@@ -68,6 +68,7 @@ export { type DeltaJson, fromJson, toJson } from './replica/json'
 export { type Overhead, overhead } from './replica/overhead'
 export { type ReconcileOptions, reconcile } from './replica/reconcile'
 export { type Delta, emptyDelta, type Replica } from './replica/replica'
+export { resume } from './replica/resume'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
 export {
   type RecordOptions,

@@ -31,7 +31,7 @@ const primitives = [
     fallback: true,
     subtopics: {
       'Create, change and merge':
-        /\/(replica\/(replica|change|merge)|views\/view)\.ts| (replica|branch|change|merge|equal|leq)$/,
+        /\/(replica\/(replica|resume|change|merge)|views\/view)\.ts| (replica|branch|change|merge|equal|leq)$/,
       'Encode and decode': /\/codec\/|\/(encode|stream)\.ts|json| (encode|EncodeOptions)$/,
       'Deltas and sync': /\/protocol\/sync\/|\/(diff|chain)\.ts| (diff|changesSince|presentSince)$/,
       'Drafts and plain values': /\/(draft|reconcile)/,

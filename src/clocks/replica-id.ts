@@ -3,7 +3,7 @@
  *
  * Two running writers must never share an id, and an id must not be reused after state was lost. Otherwise two changes
  * get the same dot (write id), and replicas can diverge silently. The name stays readable, and each start uses a new
- * incarnation: `till-1`, `till-1#1`, `till-1#2`, or a random number.
+ * incarnation: `till-1`, `till-1#1`, `till-1#2`, or a random number. Only `resume` continues an id, under a lock.
  */
 
 import type { Brand } from '../core/base/brand'
@@ -23,7 +23,8 @@ const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
  * Creates a replica id from a name and an incarnation, or validates an existing id.
  *
  * @param name 1 to 128 well-formed UTF-16 code units without `@` or `#`, or a complete id.
- * @param incarnation A safe integer of at least 0. Use a new one at each start. Default: 0, which adds no suffix.
+ * @param incarnation A safe integer of at least 0. Use a new one at each start, unless you `resume` the writer.
+ * Default: 0, which adds no suffix.
  * @throws InvariantError `replica-id` if either argument is invalid.
  *
  * @example

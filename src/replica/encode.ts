@@ -37,7 +37,7 @@ function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, del
 }
 
 /**
- * Decodes bytes from `encode` into a delta. Merge the result, or pass it to `replica` to continue editing.
+ * Decodes bytes from `encode` into a delta. Merge the result, or pass it to `replica` or `resume` to edit it.
  *
  * @param limits Limits for untrusted input, see {@link Limits}.
  * @throws DecodeError if the bytes are invalid, hold another type or exceed a limit. See {@link DecodeCode}.

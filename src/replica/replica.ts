@@ -118,7 +118,7 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
   invariant(
     highestOf(from.seen, writer) === 0,
     'argument',
-    () => `Replica ${writer} has already written to this data. Use a new incarnation: replicaId(name, incarnation).`,
+    () => `Replica ${writer} has already written to this data. Use a new incarnation, or resume() under a lock.`,
   )
   // A delta may hold tombstones for its own writes. A replica does not keep those, so the join drops them.
   const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state

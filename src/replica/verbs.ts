@@ -170,7 +170,7 @@ const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) 
 /**
  * Creates a replica: an independent copy of the data that you can edit and merge without a store.
  *
- * @param id A unique writer id. After a restart, use a new incarnation from `replicaId`.
+ * @param id A unique writer id. After a restart, use a new incarnation from `replicaId`, or `resume` under a lock.
  * @param from Saved or received data to start from. Default: empty.
  * @throws InvariantError `replica-id` if `id` is invalid.
  * @throws InvariantError `argument` if `from` already contains changes by `id`.
