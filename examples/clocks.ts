@@ -50,4 +50,13 @@ currentValues(cart) // => ['flour', 'eggs']
 // A client that has read both siblings replaces them.
 cart = writeDotted(cart, dottedContext(cart), 'eggs and flour', 'server-1')
 currentValues(cart) // => ['eggs and flour']
+
+// #endregion
+
+// #region collision
+import { joinDottedValues } from 'meldkit/clocks'
+
+const withTea = writeDotted(cart, dottedContext(cart), 'tea', 'server-1')
+const withJam = writeDotted(cart, dottedContext(cart), 'jam', 'server-1')
+currentValues(joinDottedValues(withTea, withJam)) // => ['jam', 'tea']
 // #endregion
