@@ -15,15 +15,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
 import type { StoredChange } from '../../protocol/base/change-filter'
 import { readBlobs, readText, withBlobs, writeText } from '../../protocol/wire/blobs'
-import {
-  firstTag,
-  isLargerTag,
-  isSameTag,
-  largerTag,
-  type Tag,
-  type Versioned,
-  type Versioning,
-} from '../../quorum/protocols/versioning'
+import { firstTag, isLargerTag, type Tag, type Versioned, type Versioning } from '../../quorum/protocols/versioning'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
@@ -91,7 +83,8 @@ const aheadMax = 1_048_576
 function taggedCopies(type: AnyCrdt): Copies<Tagged> {
   const shown = (copy: Tagged | undefined): unknown => plainView(type, copy?.value)
   return {
-    join: (held, offered) => (isSameTag(held.version, offered.version) ? held : largerTag(held, offered)),
+    // A store's operation ids are unique, so equal tags have equal values.
+    join: (held, offered) => (isLargerTag(offered.version, held.version) ? offered : held),
     isForged: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
     shown,
     stored: (before, after) => plainWrite(type, before?.value, after?.value),

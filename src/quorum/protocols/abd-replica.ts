@@ -7,7 +7,7 @@
  */
 import type { OperationId } from '../../core/base/outcome'
 import type { ReplicaFunction } from './operation'
-import { firstTag, isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
+import { firstTag, isLargerTag, isSameTag, largerTag, type Tag, type Versioned } from './versioning'
 
 /** A request to an `abdReplica`. The replica adopts the request's epoch if that is later than its own. */
 export type AbdAsk<Value> = { readonly epoch: number } & (
@@ -92,7 +92,8 @@ function stored<Value>(
   pastMax: number,
 ): AbdReplicaState<Value> {
   const { epoch, held, past } = state
-  if (isSameTag(offered.version, held.version)) return state
+  if (isSameTag(offered.version, held.version))
+    return largerTag(held, offered) === held ? state : { epoch, held: offered, past }
   const isNewer = isLargerTag(offered.version, held.version)
   const { writer } = (isNewer ? held : offered).version
   const isNoted = writer === '' || pastMax === 0 || past.includes(writer)

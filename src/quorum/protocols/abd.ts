@@ -22,7 +22,7 @@ import {
   succeed,
   type Transition,
 } from './rounds'
-import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
+import { compareTagged, type Tag, type Versioned } from './versioning'
 
 // The two phases of a register operation: query a read quorum, then store the result on a write quorum.
 //
@@ -124,10 +124,11 @@ function count<Value>(
 ): State<Value> {
   if (answer.kind === 'found') {
     const { held } = answer
-    if (best === undefined || isLargerTag(held.version, best.version)) {
+    const order = best === undefined ? 1 : compareTagged(held, best)
+    if (order > 0) {
       best = held
       holders = [from]
-    } else if (isSameTag(held.version, best.version)) holders = [...holders, from]
+    } else if (order === 0) holders = [...holders, from]
     isTraced ||= answer.isTraced
   }
   return { phase, round, best, holders, isTraced }

@@ -4,7 +4,9 @@
  * Tags do not come from the wall clock, because last-write-wins is not linearizable.
  */
 
-/** A value with its version. Equal versions must have equal values. */
+import { contentKey } from '../../core/base/content-key'
+
+/** A value with its version. Each write should have a version of its own. */
 export interface Versioned<Version, Value> {
   readonly version: Version
   readonly value: Value
@@ -69,6 +71,8 @@ export function isSameTag(a: Tag, b: Tag): boolean {
 /**
  * Returns the value with the larger tag. Use it as the `join` of quorum reads and writes.
  *
+ * If two different values have the same tag, their content decides, so all replicas keep the same one.
+ *
  * @example
  * ```ts
  * import { largerTag } from 'meldkit/quorum'
@@ -80,5 +84,13 @@ export function isSameTag(a: Tag, b: Tag): boolean {
  * ```
  */
 export function largerTag<Value>(held: Versioned<Tag, Value>, offered: Versioned<Tag, Value>): Versioned<Tag, Value> {
-  return isLargerTag(offered.version, held.version) ? offered : held
+  return compareTagged(offered, held) > 0 ? offered : held
+}
+
+/** Orders values by tag, and by content if a reused operation id gave two of them the same tag. */
+export function compareTagged<Value>(a: Versioned<Tag, Value>, b: Versioned<Tag, Value>): number {
+  if (!isSameTag(a.version, b.version)) return isLargerTag(a.version, b.version) ? 1 : -1
+  if (a.value === b.value) return 0
+  const [ofA, ofB] = [contentKey(a.value), contentKey(b.value)]
+  return ofA === ofB ? 0 : ofA > ofB ? 1 : -1
 }
