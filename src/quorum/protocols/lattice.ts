@@ -213,6 +213,11 @@ function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeUpdate(operationId('alice', 1), 3, options).id // => 'alice/1'
  * ```
+ *
+ * @remarks
+ * For CRDTs on your own servers, `buckets` from `meldkit/buckets` is ready to use.
+ *
+ * @see docs/buckets.md
  */
 export function latticeUpdate<Value>(
   id: OperationId,
@@ -238,6 +243,11 @@ export function latticeUpdate<Value>(
  * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
  * latticeRead(operationId('alice', 2), options).id // => 'alice/2'
  * ```
+ *
+ * @remarks
+ * For CRDTs on your own servers, `buckets` from `meldkit/buckets` is ready to use.
+ *
+ * @see docs/buckets.md
  */
 export function latticeRead<Value>(id: OperationId, options: LatticeOptions<Value>): LatticeOperation<Value, Value> {
   return latticeOperation(id, undefined, options)

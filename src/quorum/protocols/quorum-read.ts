@@ -72,7 +72,11 @@ export interface QuorumReadOptions<V> {
  * const read = (replicas: Replicas) => runOperation(operation, replicas)
  * ```
  *
+ * @remarks
+ * For CRDTs on your own servers, `buckets` from `meldkit/buckets` is ready to use.
+ *
  * @see docs/quorums.md#plain-reads-and-writes
+ * @see docs/buckets.md
  */
 export function quorumRead<V>(options: QuorumReadOptions<V>): QuorumOperation<V, V | undefined> {
   const { id, key, plan, join } = options

@@ -46,7 +46,10 @@ export interface QuorumWriteOptions<V> {
  * @remarks
  * Plain writes have no delete operation.
  *
+ * For CRDTs on your own servers, `buckets` from `meldkit/buckets` is ready to use.
+ *
  * @see docs/quorums.md#plain-reads-and-writes
+ * @see docs/buckets.md
  */
 export function quorumWrite<V>(options: QuorumWriteOptions<V>): QuorumOperation<V, V> {
   const { id, key, plan, join, write } = options
