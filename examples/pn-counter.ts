@@ -54,3 +54,26 @@ change(Stock, west, stock => stock.increment(0))[0] === west // => true
 const [saleWest] = change(Stock, west, stock => stock.decrement(10))
 const [saleEast] = change(Stock, merge(Stock, east, west), stock => stock.decrement(7))
 view(Stock, merge(Stock, saleWest, saleEast)) // => -10
+
+// #region windows
+import { type Edit, mvMap } from 'meldkit'
+
+const Hits = orMap(mvMap<number>())
+// Each running writer needs its own `writer`, such as its replica id.
+function hit(days: Edit<typeof Hits>, day: string, writer: string) {
+  const sums = days.at(day)
+  sums.set(writer, (sums.get(writer)?.[0] ?? 0) + 1)
+}
+const total = (sums?: ReadonlyMap<string, readonly number[]>) =>
+  [...(sums?.values() ?? [])].reduce((all, [sum = 0]) => all + sum, 0)
+
+const [eu] = change(Hits, replica(Hits, 'eu'), days => hit(days, '2026-05-01', 'eu'))
+const [us] = change(Hits, replica(Hits, 'us'), days => hit(days, '2026-05-01', 'us'))
+total(view(Hits, merge(Hits, eu, us)).get('2026-05-01')) // => 2
+// #endregion
+
+const [ten] = change(Hits, eu, days => days.at('2026-05-01').set('eu', 10))
+const [expired] = change(Hits, merge(Hits, us, ten), days => days.delete('2026-05-01'))
+toJson(Hits, expired).state // => []
+const [eleven] = change(Hits, ten, days => hit(days, '2026-05-01', 'eu'))
+total(view(Hits, merge(Hits, expired, eleven)).get('2026-05-01')) // => 11

@@ -33,7 +33,7 @@ export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'cau
  * ```
  *
  * @remarks
- * An edit costs O(log w) for w writers.
+ * An edit costs O(log w) for w writers. Deleting a counter from a map does not free it, so avoid keys such as dates.
  *
  * @see docs/types/counters.md#gcounter
  */

@@ -36,7 +36,7 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
  * ```
  *
  * @remarks
- * An edit costs O(log w) for w writers.
+ * An edit costs O(log w) for w writers. Deleting a counter from a map does not free it, so avoid keys such as dates.
  *
  * @see docs/types/counters.md#pncounter
  */

@@ -37,7 +37,7 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
  * ```
  *
  * @remarks
- * An edit costs O(log w) for w writers.
+ * An edit costs O(log w) for w writers. Deleting a counter from a map does not free it, so avoid keys such as dates.
  *
  * A reset costs O(w), and about 4 bytes per writer. Undoing it adds the removed amount again. If a reset should also
  * discard concurrent counts, use `lwwRegister`.
