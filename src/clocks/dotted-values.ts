@@ -232,7 +232,7 @@ function valuesByDot<Value>({ values, collisions }: DottedRow<Value>): (readonly
   return values.map((value, i) => [value, ...(collisions?.[i] ?? [])])
 }
 
-// A counter cannot tell which values of a shared dot a client has read. So its context has one more entry for each, a
+// A counter cannot show which values of a shared dot a client has read. So its context has one more entry for each, a
 // *receipt*, whose id has hashes of the dot and the value. Receipts never enter the stored history.
 
 const receiptPrefix = '~read-'

@@ -10,7 +10,7 @@ import { hasMethod, isObject } from './objects'
 /** Returns a text that is the same for values with the same content. O(size of the value), plus sorting. */
 export function contentKey(original: unknown, parents: readonly unknown[] = []): string {
   if (parents.includes(original)) return `^${parents.indexOf(original)}`
-  // The JSON of bytes, maps and sets says less than their items.
+  // Bytes, maps and sets are compared by their items, even if they have a `toJSON`.
   const hasJson = isObject(original) && !(Symbol.iterator in original) && hasMethod(original, 'toJSON')
   const value = hasJson ? (original as { toJSON(): unknown }).toJSON() : original
   if (typeof value === 'string') return JSON.stringify(value)
