@@ -151,7 +151,7 @@ test('migrations that buckets cannot run are refused', () => {
 test('a key that merging has made too large can be read, repaired, shrunk and deleted, but cannot grow', async () => {
   const { backends, servers } = testServers()
   const schema = { carts: eventual(orMap(pnCounter())) }
-  const at = (...reached: string[]) => buckets(schema, backends(reached), { sizeMax: 3000 })
+  const at = (...reached: string[]) => buckets(schema, backends(reached), { sizeMax: 2000 })
   for (const region of ['eu', 'us', 'ap'])
     okValue(
       await at(region).carts.change('k', cart =>

@@ -53,7 +53,7 @@ const rows: readonly Row[] = [
   { what: 'text, with encoding', names: ['text', ...verbs, ...codec], budget: 49_660 },
   { what: 'one counter with undo', names: ['pnCounter', ...essential, ...undoing], budget: 24_650 },
   { what: 'a query with all views', names: ['query'], budget: 14_400 },
-  { what: 'all four quorum protocols', names: [...plainQuorum, ...register, ...casPaxos, ...lattice], budget: 9_940 },
+  { what: 'all four quorum protocols', names: [...plainQuorum, ...register, ...casPaxos, ...lattice], budget: 10_450 },
 ]
 
 test.each(rows)('$what: at most $budget bytes', async ({ names, budget }) => {

@@ -7,7 +7,6 @@
 
 import { versionOf as vectorOf } from '../../clocks/checked/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { toPlain } from '../../codec/to-plain'
 import { utf8Length } from '../../codec/utf8'
 import { change } from '../../replica/change'
 import { compact } from '../../replica/compact'
@@ -102,7 +101,7 @@ function edited(plan: BucketPlan, base: Version, writer: string, { clears, run, 
 
 /** A value that merging has made too large may stay as it is, or shrink. */
 function checkSize(plan: BucketPlan, before: Version, after: Version): void {
-  const jsonSize = (version: Version): number => utf8Length(JSON.stringify(toPlain(storedValue(plan, version))) ?? '')
+  const jsonSize = (version: Version): number => utf8Length(JSON.stringify(storedValue(plan, version)) ?? '')
   const json = jsonSize(after)
   const size = Math.max(json, Math.floor(after.body.length * 0.75))
   if (size <= plan.sizeMax) return

@@ -5,7 +5,7 @@
  * wait at their source, and only those that can finish are started (docs/internals/admission.md).
  */
 
-/** The kind of calls in a queue: those of strong fields, quorum fields, actions or `quorumKv`. */
+/** The kind of calls in a queue: those of strong fields, quorum fields, actions, or (`kv`) `quorumKv` and `buckets`. */
 export type CallKind = 'strong' | 'quorum' | 'action' | 'kv'
 
 /**
