@@ -207,14 +207,13 @@ export function kvClient<Value>(
     return { deadlineMs: deadlineOf(deadline), signal }
   }
 
-  function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string, counter = 0): Call {
+  function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {
     const call: Call = {
       id: operationId(cluster.writer, cluster.nextNumber()),
       method,
       key,
       change,
       heals,
-      counter,
       isRead: method === 'get' || method === 'repair',
       verdicts: new Map(),
       firstPlace: Infinity,
@@ -307,8 +306,8 @@ export function kvClient<Value>(
     })
   }
 
-  function heal(key: string, server: string, limits: StepLimits, counter?: number): Promise<RunOutcome<boolean>> {
-    const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server, counter)
+  function heal(key: string, server: string, limits: StepLimits): Promise<RunOutcome<boolean>> {
+    const call = newCall('repair', checkKey(key), json => ({ json, result: false }), server)
     return start(call, limits) as Promise<RunOutcome<boolean>>
   }
 

@@ -18,8 +18,6 @@ export interface QueuedCall extends BatchCall, Timing {
    * The server that lost its data, if this call restores (heals) the key there. Its result is true if that succeeded.
    */
   readonly heals: string | undefined
-  /** A ballot counter that the call's round must exceed, because a slow server has promised it. */
-  readonly counter?: number
   /** True if other calls have delayed it. */
   hasWaited: boolean
   /** When the call joined the queue, by the clock that clients share. */
@@ -310,7 +308,6 @@ export function keyQueue(
 
   return {
     add(call) {
-      counter = Math.max(counter, call.counter ?? 0)
       waiting.add(call)
       holdBack(call)
       if (!isRunning) void run()

@@ -35,8 +35,8 @@ export interface PurgeParts {
   readonly backends: Readonly<Record<string, KvBackend>>
   readonly cluster: Cluster
   readonly markers: Markers
-  /** Runs a round on a key with a ballot above `counter`, and waits for this server's part in it. */
-  readonly heal: (key: string, server: string, limits: StepLimits, counter: number) => Promise<unknown>
+  /** Runs a round on a key, and waits for this server's part in it. */
+  readonly heal: (key: string, server: string, limits: StepLimits) => Promise<unknown>
 }
 
 export async function purge(
@@ -109,8 +109,7 @@ export async function purge(
     let views = await lookAtAll(key)
     if (stageOf(views) === 'value' && !isLive(views)) {
       // A server has missed the delete, or holds an unfinished write. A round makes them agree.
-      const counter = Math.max(...views.map(({ record }) => record.promised.counter))
-      await onEach(views, server => heal(key, server.name, limits, counter))
+      await onEach(views, server => heal(key, server.name, limits))
       views = await lookAtAll(key)
     }
     const stage = stageOf(views)
