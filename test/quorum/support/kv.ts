@@ -120,7 +120,7 @@ export async function allKeys(
 }
 
 /** One key that holds a text. `update` appends to it, so a lost or doubled update is visible. */
-const model: Model<string | null> = {
+export const model: Model<string | null> = {
   name: 'quorumKv',
   initial: null,
   isRead: ({ name }) => name === 'get' || name === 'list',

@@ -1,0 +1,123 @@
+// Deliberate bugs in `purge`, each with the scenario that catches it.
+
+import type { Patch } from '../support/kv-builds'
+import type { scenarios } from '../support/purge-scenarios'
+
+export interface PurgeMutant {
+  readonly name: string
+  readonly patch: Patch
+  readonly scenario: keyof typeof scenarios
+  /** True if the random simulation must catch it too. */
+  readonly isCommon?: boolean
+}
+
+export const purgeMutants: readonly PurgeMutant[] = [
+  {
+    name: 'one step instead of two',
+    patch: ['purge.ts', "stage === 'tombstones' ? promiseOf(view) : undefined", 'undefined'],
+    scenario: 'a tombstone that an interrupted run leaves behind does not beat a new value',
+    isCommon: true,
+  },
+  {
+    name: 'a first step that drops the promise',
+    patch: ['purge-rules.ts', 'promised: record.promised,', 'promised: noBallot,'],
+    scenario: 'a tombstone that an interrupted run leaves behind does not beat a new value',
+    isCommon: true,
+  },
+  {
+    name: 'no grace',
+    patch: ['purge-rules.ts', '>= graceMs', '>= 0'],
+    scenario: 'a call that is resumed within the grace is applied once',
+    isCommon: true,
+  },
+  {
+    name: 'no grace before the second step',
+    patch: [
+      'purge.ts',
+      "stage !== 'value' && isDue(views, graceMs)",
+      "stage === 'promises' || (stage !== 'value' && isDue(views, graceMs))",
+    ],
+    scenario: 'the promise of a running call is kept',
+  },
+  {
+    name: 'a note that outlives a change of the records',
+    patch: ['purge-rules.ts', 'notedStamp === stamp && ', ''],
+    scenario: 'the grace starts again when the key is written and deleted again',
+    isCommon: true,
+  },
+  {
+    name: 'trust in a single clock',
+    patch: ['purge-rules.ts', 'views.every(', 'views.some('],
+    scenario: 'one clock that jumps ahead does not shorten the grace',
+  },
+  {
+    name: 'a note that outlives its life',
+    patch: ['purge-rules.ts', 'notedLife === life && ', ''],
+    scenario: 'a clock is not compared with that of an earlier life',
+  },
+  {
+    name: 'a note from the future',
+    patch: ['purge-rules.ts', ' && ageMs >= 0', ''],
+    scenario: 'a clock that is set back delays a key by only one run',
+  },
+  {
+    name: 'a grace that starts too early',
+    patch: ['purge.ts', 'const later = await lookAtAll(key)', 'const later = views'],
+    scenario: 'the grace starts after the slowest server has answered',
+  },
+  {
+    name: 'a value on a minority that is taken for deleted',
+    patch: ['purge-rules.ts', "if (views.some(holdsValue)) return 'value'", ''],
+    scenario: 'a slow server with a large promise receives the delete',
+  },
+  {
+    name: 'no round for a server that missed the delete',
+    patch: ['purge.ts', "stageOf(views) === 'value' && !isLive(views)", 'false'],
+    scenario: 'a value on a server that missed the delete does not return',
+    isCommon: true,
+  },
+  {
+    name: 'a round that does not wait for a slow server',
+    patch: ['purge.ts', 'heal(key, server.name, limits)', "heal(key, 'a', limits)"],
+    scenario: 'a slow server with a large promise receives the delete',
+  },
+  {
+    name: 'a repair that ignores notes',
+    patch: ['repair.ts', ' ?? notedKey(stored)', ''],
+    scenario: 'a repair heals a key that was removed during a call',
+  },
+  {
+    name: 'no grace before the note is removed',
+    patch: ['purge.ts', "stage === 'nothing' && isDue(views, graceMs)", "stage === 'nothing'"],
+    scenario: 'a repair heals a key that was removed during a call',
+  },
+  {
+    name: 'a client that remembers accepted ballots',
+    patch: [
+      'key-queue.ts',
+      '() => newest)',
+      '() => (batch.newest = isBelow(newest, batch.newest ?? newest) ? batch.newest : newest))',
+    ],
+    scenario: 'a client forgets the ballots that it saw before a purge',
+  },
+  {
+    name: 'a purge on an emptied server',
+    patch: ['purge-servers.ts', "state === 'emptied'", 'false'],
+    scenario: 'an emptied server keeps a vote that healing has restored',
+  },
+  {
+    name: 'a first step that confirms a record',
+    patch: ['purge-rules.ts', 'isConfirmed(text)', 'true'],
+    scenario: 'a provisional record stays provisional',
+  },
+  {
+    name: 'no check of inspect',
+    patch: ['purge-servers.ts', 'isSame && ', ''],
+    scenario: 'a wrapper that maps only some functions is refused',
+  },
+  {
+    name: 'no check of replace',
+    patch: ['purge-servers.ts', ' && lives.replace(markerKey, text, text, life)', ''],
+    scenario: 'a wrapper that maps only some functions is refused',
+  },
+]
