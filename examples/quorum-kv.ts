@@ -1,4 +1,4 @@
-// The first example of docs/quorums.md, its retry, its listing and its repair.
+// The first example of docs/quorums.md, its retry, its listing, its repair and its purge.
 
 // #region first
 import { memoryBackend, quorumKv } from 'meldkit/quorum'
@@ -34,3 +34,11 @@ keys // => ['score:ann', 'score:bob', 'score:eve']
 const repaired = await kv.repair()
 // The value has the names of the restored servers.
 repaired.kind === 'ok' && repaired.value // => []
+
+// #region purge
+await kv.delete('score:eve')
+
+// In a scheduled job:
+const purged = await kv.purge({ grace: '1d' })
+purged.kind === 'ok' && purged.value // => { removed: 0, waiting: 1 }
+// #endregion
