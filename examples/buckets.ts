@@ -21,14 +21,6 @@ const repaired = await db.repair({ onProgress: counts => console.log(`${counts.c
 if (repaired.kind !== 'ok') throw new Error(repaired.reason)
 // #endregion
 
-// #region expiry
-const limits = buckets({ hits: eventual(pnCounter()) }, { main: memoryBackend() }, { expire: { hits: '2m' } })
-
-const minute = Math.floor(Date.now() / 60_000)
-const hits = await limits.hits.change(`ann/${minute}`, count => count.increment())
-hits.kind === 'ok' && hits.value // => 1
-// #endregion
-
 // Two regions that reach only their own server.
 const [a, b] = [memoryBackend(), memoryBackend()]
 const cutOff = () => ({ ...memoryBackend(), inspect: () => Promise.reject(new Error('Unreachable')) })

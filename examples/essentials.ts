@@ -20,6 +20,7 @@ import {
   view,
   weak,
 } from 'meldkit'
+import { buckets } from 'meldkit/buckets'
 import { compareVectorClocks } from 'meldkit/clocks'
 import { undoOf } from 'meldkit/edit'
 import { inspect } from 'meldkit/inspect'
@@ -46,6 +47,9 @@ compareVectorClocks({ a: 1 }, { b: 1 }) // => 'concurrent'
 const servers = { a: memoryBackend(), b: memoryBackend(), c: memoryBackend() }
 const written = await quorumKv(servers, { read: 2, write: 2 }).put('visits', 1)
 written.kind // => 'ok'
+
+const liked = await buckets({ likes: eventual(Likes) }, servers).likes.change('post', likes => likes.increment())
+liked.kind // => 'ok'
 
 const Title = lwwRegister('Untitled')
 const Todo = struct({ title: Title, done: lwwRegister(false) })

@@ -76,10 +76,13 @@ async function examplesIn(installed) {
   }
   const section = /^## Primitives\n(.*?)^## /ms.exec(read('README.md'))?.[1] ?? ''
   const guides = Array.from(section.matchAll(/^\| \[.*?\]\((.*?)\)/gm), match => match[1])
-  if (guides.length !== 5) throw new Error(`README.md must link five primitives, and links ${guides.length}.`)
-  for (const guide of guides) files[`${guide.replaceAll(/\W/g, '-')}.mts`] = programsOf(guide)[0]
+  if (guides.length !== 6) throw new Error(`README.md must link six primitives, and links ${guides.length}.`)
+  for (const guide of guides) files[`${guide.replaceAll(/\W/g, '-')}.mts`] = programsOf(guide).find(needsOnlyMeldkit)
   return { ...files, 'exported-rules.mts': exportedRules() }
 }
+
+/** The programs that need a database run in test/system/servers. */
+const needsOnlyMeldkit = program => /^import /m.test(program) && !/ from '(?!meldkit)/.test(program)
 
 /** The declarations of a library that exports its rules must need no private name of Meldkit. */
 function exportedRules() {

@@ -76,7 +76,7 @@ try {
   await visit('index.html')
   await page.click('#tsd-toolbar-menu-trigger')
   await page.click('#tsd-nav-container >> text=API reference')
-  assert.equal(await page.locator('.col-content h2').first().innerText(), 'The five primitives')
+  assert.equal(await page.locator('.col-content h2').first().innerText(), 'The six primitives')
   await page.click('.col-content a:text-is("Open a store")')
   await page.click('.col-content a:text-is("open")')
   await page.getByText("import { open } from 'meldkit/store'").first().waitFor()

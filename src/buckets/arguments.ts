@@ -3,10 +3,8 @@
 import { type Duration, duration, isDuration } from '../core/base/duration'
 import { invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
-import { sharedListener } from '../core/base/shared-listener'
 import { type BucketBackend, type BuiltInBackend, missingFunctions } from '../quorum/kv/backend'
-import type { StepLimits } from '../quorum/kv/steps'
-import type { AbortSignalLike } from '../quorum/protocols/run-operation'
+import { type StepLimits, sharedSignal } from '../quorum/kv/steps'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
 import { quorumMembersMax } from '../quorum/systems/quorums'
 import type { BucketCallOptions } from './types'
@@ -49,31 +47,11 @@ export function millisecondsOf(name: string, length: Duration, max = Number.MAX_
 /** A longer timer would fire at once. */
 export const timerOf = (name: string, length: Duration): number => millisecondsOf(name, length, 0x7fffffff)
 
-const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
-  signal.addEventListener('abort', notify)
-  return () => signal.removeEventListener('abort', notify)
-})
-
-/** Returns a signal that takes any number of listeners without a warning. A repair adds one for each key in progress. */
-function withoutWarning(signal: AbortSignalLike): AbortSignalLike {
-  const stops = new Map<() => void, () => void>()
-  return {
-    get aborted() {
-      return signal.aborted
-    },
-    addEventListener: (_, listener) => void stops.set(listener, onAbort(signal, listener)),
-    removeEventListener(_, listener) {
-      stops.get(listener)?.()
-      stops.delete(listener)
-    },
-  }
-}
-
 export function limitsOf({ deadline, signal }: Omit<BucketCallOptions, 'level'>, usualMs: number): StepLimits {
   const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
   checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
   return {
     deadlineMs: deadline === undefined ? usualMs : timerOf('deadline', deadline),
-    signal: signal && withoutWarning(signal),
+    signal: signal && sharedSignal(signal),
   }
 }

@@ -75,7 +75,8 @@ export function buckets<S extends BucketSchema, Backends extends Readonly<Record
   checkOptions('buckets: expire', expire, Object.keys(schema))
   checkThat(observer === undefined || typeof observer === 'object', 'buckets: observer must be an object', observer)
   checkWhole('buckets: sizeMax', sizeMax, 1, 2 ** 24)
-  const [graceMs, deadlineMs] = [millisecondsOf('grace', grace), timerOf('deadline', deadline)]
+  const graceMs = millisecondsOf('grace', grace)
+  const deadlineMs = timerOf('deadline', deadline)
   const settings = { servers: Object.keys(backends).sort(), sizeMax }
   const lifetimes = new Map(Object.entries<Duration | undefined>(expire))
   const plans = Object.entries(schema).map(([label, field]) => {

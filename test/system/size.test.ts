@@ -71,7 +71,7 @@ test('README.md has the size of the line that it shows for each primitive', asyn
     stated.set(name, Number(kilobytes))
     measured.set(name, Math.round((await sizeOf(called)) / 1000))
   }
-  expect(stated.size).toBe(5)
+  expect(stated.size).toBe(6)
   expect(stated).toEqual(measured)
 })
 
@@ -100,8 +100,18 @@ test('no other entry point imports the WebRTC transport, not even lazily', async
   expect(await filesOf(Object.values(rest))).toEqual([])
 })
 
-/** Bytes of a bundle that exports the names from the main entry. */
-const sizeOf = (names: readonly string[]) => bytesOf(`export { ${names.join(', ')} } from './src/index.ts'`)
+test('buckets imports nothing of the store', async () => {
+  const options = { bundle: true, write: false, absWorkingDir: root, packages: 'external', metafile: true } as const
+  const { metafile } = await build({ ...options, entryPoints: [entries['meldkit/buckets']], format: 'esm' })
+  const folders = new Set(Object.keys(metafile.inputs).map(path => path.split('/')[1]))
+  expect([...folders].sort()).toEqual(['buckets', 'clocks', 'codec', 'core', 'quorum', 'replica', 'types'])
+})
+
+/** Bytes of a bundle that exports the names. All but `buckets` are in the main entry. */
+function sizeOf(names: readonly string[]): Promise<number> {
+  const sourceOf = (name: string) => entries[name === 'buckets' ? 'meldkit/buckets' : 'meldkit']
+  return bytesOf(names.map(name => `export { ${name} } from './${sourceOf(name)}'`).join('\n'))
+}
 
 async function bytesOf(contents: string, isFirstLoad = false): Promise<number> {
   const withoutLazyCode: Plugin = {

@@ -166,7 +166,8 @@ const laws: readonly BackendLaw[] = [
       for (let at = 0; at < keys.length; at += 50)
         await Promise.all(keys.slice(at, at + 50).map(key => a.compareAndSet(key, undefined, 'text')))
       for (const prefix of ['', ...oddTexts].map(text => start + text)) {
-        const [found, expected] = [await scanAll(b, prefix), keys.filter(key => key.startsWith(prefix))]
+        const found = await scanAll(b, prefix)
+        const expected = keys.filter(key => key.startsWith(prefix))
         const lacking = expected.find(key => !found.has(key))
         demand(lacking === undefined, `the scan of ${show(prefix)} lacked ${show(lacking)}`)
         demand(found.size === expected.length, `the scan of ${show(prefix)} had keys without that prefix`)

@@ -21,7 +21,7 @@ import { type KvPurged, purge } from './purge'
 import { decodeValue, encodeValue } from './record'
 import { repair } from './repair'
 import { checkScannable, scanOf } from './scan'
-import { abortedReason, messageOf, reasonOf, type StepLimits } from './steps'
+import { abortedReason, messageOf, reasonOf, type StepLimits, sharedSignal } from './steps'
 
 /** Options of `quorumKv`. All clients of the same servers must use the same `read` and `write`. */
 export interface QuorumKvOptions {
@@ -204,7 +204,7 @@ export function kvClient<Value>(
   const list = listOf('quorumKv', cluster)
 
   function limitsOf({ deadline = defaultDeadlineMs, signal }: KvCallOptions = {}): StepLimits {
-    return { deadlineMs: deadlineOf(deadline), signal }
+    return { deadlineMs: deadlineOf(deadline), signal: signal && sharedSignal(signal) }
   }
 
   function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {

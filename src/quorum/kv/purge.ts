@@ -2,7 +2,7 @@
 
 import { show } from '../../core/base/error'
 import { ok } from '../../core/base/outcome'
-import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/run-operation'
+import { type RunOutcome, withErrors } from '../protocols/run-operation'
 import type { BucketBackend, KvBackend } from './backend'
 import type { Cluster } from './cluster'
 import type { Markers } from './markers'
@@ -42,11 +42,9 @@ export interface PurgeParts {
 export async function purge(
   { backends, cluster, markers, heal }: PurgeParts,
   graceMs: number,
-  given: StepLimits,
+  limits: StepLimits,
 ): Promise<RunOutcome<KvPurged>> {
   checkPurgeable(backends)
-  const [signal, unsubscribe] = sharedSignal(given.signal)
-  const limits: StepLimits = { ...given, signal }
   const steps = stepsOf(cluster, markers.members, limits)
   const counts = { removed: 0, waiting: 0 }
   const errors = new Map<string, unknown>()
@@ -176,27 +174,9 @@ export async function purge(
     if (failure === undefined) throw error
   } finally {
     steps.end()
-    unsubscribe()
   }
   return failure ?? withErrors(ok(Object.freeze({ ...counts })), errors)
 }
 
 /** Thrown for a key that holds another program's data on some server. */
 class SkippedKey extends Error {}
-
-/** Lets many requests listen to a signal through one listener, because Node warns about more than ten. */
-function sharedSignal(given: AbortSignalLike | undefined): readonly [AbortSignalLike, () => void] {
-  const listeners = new Set<() => void>()
-  function abort(): void {
-    for (const listener of [...listeners]) listener()
-  }
-  given?.addEventListener('abort', abort)
-  const signal: AbortSignalLike = {
-    get aborted() {
-      return given?.aborted === true
-    },
-    addEventListener: (_, listener) => void listeners.add(listener),
-    removeEventListener: (_, listener) => void listeners.delete(listener),
-  }
-  return [signal, () => given?.removeEventListener('abort', abort)]
-}

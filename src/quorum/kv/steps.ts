@@ -3,6 +3,7 @@
 import { show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import { failed } from '../../core/base/outcome'
+import { sharedListener } from '../../core/base/shared-listener'
 import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/run-operation'
 import { deferred, timeoutError } from './backend'
 import { type Cluster, pause } from './cluster'
@@ -25,6 +26,26 @@ export interface StepLimits {
 /** The number of keys that one call reads or heals at a time. */
 export const keysMax = 32
 export const abortedReason = 'The call was aborted.'
+
+const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
+  signal.addEventListener('abort', notify)
+  return () => signal.removeEventListener('abort', notify)
+})
+
+/** Returns a signal that takes any number of listeners. Node warns about more than ten, and each key adds one. */
+export function sharedSignal(signal: AbortSignalLike): AbortSignalLike {
+  const stops = new Map<() => void, () => void>()
+  return {
+    get aborted() {
+      return signal.aborted
+    },
+    addEventListener: (_, listener) => void stops.set(listener, onAbort(signal, listener)),
+    removeEventListener(_, listener) {
+      stops.get(listener)?.()
+      stops.delete(listener)
+    },
+  }
+}
 
 export function stepsOf(cluster: Cluster, members: Members, { deadlineMs, signal }: StepLimits): Steps {
   const open = new Set<() => void>()

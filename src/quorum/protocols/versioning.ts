@@ -91,6 +91,7 @@ export function largerTag<Value>(held: Versioned<Tag, Value>, offered: Versioned
 export function compareTagged<Value>(a: Versioned<Tag, Value>, b: Versioned<Tag, Value>): number {
   if (!isSameTag(a.version, b.version)) return isLargerTag(a.version, b.version) ? 1 : -1
   if (a.value === b.value) return 0
-  const [ofA, ofB] = [contentKey(a.value), contentKey(b.value)]
+  const ofA = contentKey(a.value)
+  const ofB = contentKey(b.value)
   return ofA === ofB ? 0 : ofA > ofB ? 1 : -1
 }

@@ -105,7 +105,8 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
     FROM ${name} WHERE hash = sha256('${lifeKey}'))`
   const inspect = (other: string): string => `SELECT (${select}) AS record, ${other} AS other, ${life} AS life,
     floor(extract(epoch FROM now()) * 1000)::text AS now`
-  const [inspectOne, inspectTwo] = [inspect('NULL'), inspect(`(${select.replace('$1', '$2')})`)]
+  const inspectOne = inspect('NULL')
+  const inspectTwo = inspect(`(SELECT record FROM ${name} WHERE hash = sha256($2))`)
   const isAlive = `${life} = encode($2::bytea, 'escape')`
   const isUnchanged = `hash = sha256($1) AND record = $3 AND ${isAlive}`
   const insertIfAlive = `INSERT INTO ${name} (hash, key, record) SELECT sha256($1), $1, $3::bytea WHERE ${isAlive}
