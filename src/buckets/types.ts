@@ -3,8 +3,7 @@
 import type { Duration } from '../core/base/duration'
 import type { Failed, Ok, OperationId, Unknown } from '../core/base/outcome'
 import type { KvPage } from '../quorum/kv/backend'
-import type { QuorumKvOptions } from '../quorum/kv/client'
-import type { KvRange } from '../quorum/kv/list'
+import type { KvListOptions, QuorumKvOptions } from '../quorum/kv/client'
 import type { AbortSignalLike, RunOutcome } from '../quorum/protocols/run-operation'
 import type { Eventual } from '../schema/fields/eventual'
 import type { Quorum } from '../schema/fields/quorum'
@@ -56,7 +55,7 @@ export interface BucketChangeOptions extends BucketCallOptions {
 }
 
 /** Options of `list`. The deadline applies to each request and key, not to the whole page. */
-export interface BucketListOptions extends KvRange, BucketCallOptions {}
+export interface BucketListOptions extends Pick<KvListOptions, 'prefix' | 'limit' | 'cursor'>, BucketCallOptions {}
 
 /** The outcome of a call on one key: `ok`, `failed` or `unknown`. */
 export type BucketOutcome<Success> = (Success | Failed | Unknown) & {
