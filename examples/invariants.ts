@@ -1,7 +1,7 @@
 // The code of docs/invariants.md: finding the guarantees that a rule needs.
 
 // #region check
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { addWinsSet, eventual } from 'meldkit'
 import { checkInvariant } from 'meldkit/laws'
 

@@ -1,7 +1,7 @@
 // The code of docs/laws.md: testing a custom data type against the laws. Needs fast-check.
 
 // #region subject
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { assertLaws, type Write } from 'meldkit/laws'
 import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 

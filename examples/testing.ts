@@ -36,7 +36,7 @@ restarted.guests.value.has('Ann') // => true
 await restarted.close()
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { assertInvariant } from 'meldkit/laws'
 
 function testSeats() {

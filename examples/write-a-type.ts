@@ -253,7 +253,7 @@ const [voted] = change(Polls, late, polls => polls.at('lunch').vote('rice'))
 view(Polls, merge(Polls, closed, voted)).get('lunch') // => { rice: 1 }
 
 // #region flag-laws
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { checkLaws, type Subject, type Write } from 'meldkit/laws'
 
 const flagSubject: Subject<UnanimousFlag, boolean> = {

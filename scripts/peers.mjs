@@ -49,6 +49,9 @@ export const refused = {
   vue: { vue: '3.4.38' },
 }
 
+/** One release of each supported major version of fast-check. */
+export const fastChecks = ['3.23.2', '4.0.0', '5.0.1']
+
 /** Sets of supported versions that differ from both the oldest and the project's own. */
 export const others = [
   { 'editor/tiptap': { '@tiptap/core': '3.0.1' } },

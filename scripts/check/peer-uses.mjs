@@ -153,7 +153,7 @@ const uses = {
     const subject = {
       name: 'counter',
       type: pnCounter(),
-      edits: (await import('fast-check')).default.nat(9),
+      edits: (await import('fast-check')).nat(9),
       apply: (edit, by) => edit.increment(by),
       show: by => `add ${by}`,
       oracle: writes => writes.reduce((sum, { op }) => sum + op, 0),

@@ -1,7 +1,8 @@
 // `node scripts/check/peers.mjs`: no optional peer dependency blocks an install, the built package works with the
 // oldest supported version of each, and it explains an unsupported one. `--deep` adds versions in between, and the two
 // largest packages: etcd3 and Monaco. The Lexical binding runs its tests without a DOM with the oldest Lexical, and
-// under `--deep` with every minor version. It skips servers that are not installed, unless REQUIRE_SERVERS=1.
+// under `--deep` with every minor version. meldkit/laws and its guides run with every major version of fast-check.
+// It skips servers that are not installed, unless REQUIRE_SERVERS=1.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +12,7 @@ import { ensureBuilt } from '../build/build.mjs'
 import { reportOf } from '../counts.mjs'
 import { root, runNpm } from '../ensure-install.mjs'
 import { installApart } from '../install-apart.mjs'
-import { lexicals, oldest, others, refused } from '../peers.mjs'
+import { fastChecks, lexicals, oldest, others, refused } from '../peers.mjs'
 import { importTs } from '../run-ts.mjs'
 import { shareOf } from '../turns.mjs'
 
@@ -37,6 +38,7 @@ try {
 // The last one is the project's own, which `npm test -- --editors` runs.
 if (parts.includes('Lexical')) for (const version of lexicals.slice(0, isDeep ? -1 : 1)) checkLexical(version)
 if (isDeep) checkMonaco()
+for (const version of fastChecks) checkFastCheck(version)
 
 function report(what, problem) {
   console.log(problem ? `FAILED ${what}\n${problem}` : `ok ${what}`)
@@ -71,13 +73,19 @@ function folderWith(peers) {
   return folder
 }
 
-/** Runs scripts/check/peer-uses.mjs for the entry points of `versions`. */
-function checkUses(versions, isRefused = false) {
-  const cwd = folderWith(Object.assign({}, ...Object.values(versions)))
+/** Returns a folder with these versions and the built package. */
+function appWith(peers) {
+  const cwd = folderWith(peers)
   for (const path of ['dist', 'package.json'])
     cpSync(join(root, path), join(cwd, 'node_modules', 'meldkit', path), { recursive: true })
   // Otherwise `meldkit` would mean the project itself.
   writeFileSync(join(cwd, 'package.json'), '{}')
+  return cwd
+}
+
+/** Runs scripts/check/peer-uses.mjs for the entry points of `versions`. */
+function checkUses(versions, isRefused = false) {
+  const cwd = appWith(Object.assign({}, ...Object.values(versions)))
   cpSync(join(root, 'scripts', 'check', 'peer-uses.mjs'), join(cwd, 'uses.mjs'))
   const entries = Object.keys(versions).filter(entry => !missing.some(kind => entry === `engine/${kind}`))
   const isForPages = entry => /^(editor|react|solid|vue)/.test(entry)
@@ -106,6 +114,34 @@ function errorsOf(entries, cwd, flags = []) {
 function isExplanation(error, entry) {
   const [[name, version]] = Object.entries(oldest[entry])
   return new RegExp(`^InvariantError: .* ${name} ${version.replace(/(\.0)+$/, '')} `, 'i').test(error)
+}
+
+/** Compiles and runs the examples of the guides, and scripts/check/fast-check-uses.ts in both module systems. */
+function checkFastCheck(version) {
+  const cwd = appWith({ 'fast-check': version })
+  const uses = 'scripts/check/fast-check-uses.ts'
+  const programs = {
+    'uses.mts': uses,
+    'uses.cts': uses,
+    'laws.mts': 'examples/laws.ts',
+    'invariants.mts': 'examples/invariants.ts',
+  }
+  for (const [name, path] of Object.entries(programs)) cpSync(join(root, path), join(cwd, name))
+  const compilerOptions = { strict: true, module: 'nodenext', target: 'esnext', types: ['node'] }
+  writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: Object.keys(programs) }))
+  // fast-check 5 needs the methods of iterators, which Node 20 has behind a flag.
+  const flags = Number.parseInt(version, 10) >= 5 && !globalThis.Iterator ? ['--harmony-iterator-helpers'] : []
+  const commands = [
+    [join(root, 'node_modules', 'typescript', 'bin', 'tsc')],
+    ...Object.keys(programs).map(name => [...flags, name.replace(/ts$/, 'js')]),
+  ]
+  const failed = commands
+    .map(args => spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 600_000 }))
+    .find(({ status }) => status !== 0)
+  report(
+    `meldkit/laws works with fast-check@${version}`,
+    failed && `${failed.stdout}${failed.stderr}${failed.error ?? ''}`,
+  )
 }
 
 /** Runs the files of test/system/editors that match `name` in a copy of the project, which `adapt` may change first. */

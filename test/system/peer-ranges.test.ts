@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { lexicals, oldest, refused } from '../../scripts/peers.mjs'
+import { fastChecks, lexicals, oldest, refused } from '../../scripts/peers.mjs'
 import { checkPeerVersion } from '../../src/core/base/peer-version'
 import { slow } from '../support/depth'
 import { root } from '../support/source'
@@ -65,4 +65,11 @@ test('the project has the newest supported Lexical, and the docs name the range'
     expect(read(page).match(/Lexical [\d.]+ to [\d.]*\d/g)).toEqual([
       `Lexical ${lexicals[0]} to ${short(newestLexical)}`,
     ])
+})
+
+test('the docs and the error for a later fast-check name the major versions that are tested', () => {
+  const majors = fastChecks.map(version => Number.parseInt(version, 10))
+  for (const file of ['docs/imports.md', 'docs/laws.md', 'src/lab/laws/fast-check-version.ts'])
+    expect(read(file)).toContain(`fast-check ${majors.slice(0, -1).join(', ')} and ${majors.at(-1)}`)
+  expect(read('src/lab/laws/fast-check-version.ts')).toContain(`newestTested = ${majors.at(-1)}`)
 })

@@ -9,19 +9,17 @@ import type { Arbitrary } from 'fast-check'
 import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import { once } from '../../core/base/memo'
-import { checkPeerVersion } from '../../core/base/peer-version'
 import { spliced } from '../../core/collections/arrays'
 import type { AnyCrdt } from '../../types/contract'
 import { defined } from '../check/collections'
+import { withFastCheck } from './fast-check-version'
+import { findFailure } from './find-failure'
 import type { History, Step } from './history'
 import { interpret, timeline, type World } from './interpret'
 import { type Law, pairs } from './law'
 import { laws as allLaws, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
 import { trialOf } from './trial'
-
-/** @throws InvariantError `argument` if the installed version of fast-check is unsupported. */
-export const checkFastCheck = (): void => checkPeerVersion('fast-check', '3', fc.__version)
 
 /** Options of {@link checkLaws}, {@link assertLaws} and {@link lawTests}. */
 export interface CheckOptions {
@@ -79,7 +77,7 @@ export interface LawTest {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws } from 'meldkit/laws'
  *
@@ -94,7 +92,10 @@ export function checkLaws<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
   options: CheckOptions = {},
 ): Required<Report> {
-  const tried = subject as unknown as AnySubject
+  return withFastCheck(() => reportOf(subject as unknown as AnySubject, options))
+}
+
+function reportOf(subject: AnySubject, options: CheckOptions): Required<Report> {
   const { seed = 1, path = '', laws = allLaws } = options
   const runs = path === '' ? (options.histories ?? 300) : 1
   const first = new Map<Law, string>()
@@ -102,8 +103,8 @@ export function checkLaws<T extends AnyCrdt, Op>(
   // The laws that have not applied yet, with the reason once a history has run.
   const idle = new Map<Law, string | undefined>(laws.map(law => [law, undefined]))
   let count = 0
-  const collect = fc.property(histories(tried.edits, options), history => {
-    const world = interpret(tried, history)
+  findFailure(historiesOf(subject.edits, options), { seed, path, runs, shrink: false }, history => {
+    const world = interpret(subject, history)
     for (const { law } of brokenLaws(world, [...left])) {
       first.set(law, path === '' ? String(count) : path)
       left.delete(law)
@@ -111,11 +112,10 @@ export function checkLaws<T extends AnyCrdt, Op>(
     }
     noteSkips(idle, world)
     count++
-    // Returning false stops fast-check: after the one history of a path, or once all laws are broken.
-    return path === '' && left.size > 0
+    // Stop after the one history of a path, or once all laws are broken.
+    return path !== '' || left.size === 0
   })
-  fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
-  const issues = [...first].map(([law, at]) => issueOf(tried, law, options, seed, at))
+  const issues = [...first].map(([law, at]) => issueOf(subject, law, options, seed, at))
   const skipped = [...idle].flatMap(([{ name }, reason]) => (reason === undefined ? [] : [{ law: name, reason }]))
   return { subject: subject.name, histories: count, seed, issues, skipped }
 }
@@ -139,7 +139,7 @@ function noteSkips(idle: Map<Law, string | undefined>, world: World): void {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { assertLaws } from 'meldkit/laws'
  *
@@ -162,7 +162,7 @@ export function assertLaws<T extends AnyCrdt, Op>(subject: Subject<T, Op>, optio
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { lawTests } from 'meldkit/laws'
  *
@@ -193,7 +193,7 @@ export function lawTests<T extends AnyCrdt, Op>(
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws, issueText } from 'meldkit/laws'
  *
@@ -229,8 +229,7 @@ function issueOf(subject: AnySubject, law: Law, options: CheckOptions, seed: num
     detail = broken.detail
     return true
   }
-  const holds = fc.property(histories(subject.edits, options), candidate => !breaks(candidate))
-  const { failed, counterexamplePath } = fc.check(holds, { seed, path, numRuns: 1, endOnFailure: !shrink })
+  const failure = findFailure(historiesOf(subject.edits, options), { seed, path, runs: 1, shrink }, breaks)
   // fast-check keeps the steps after the failure. So try to remove each step, last first, and restart after a success.
   if (shrink)
     for (let at = history.steps.length - 1; at >= 0; at--)
@@ -240,9 +239,9 @@ function issueOf(subject: AnySubject, law: Law, options: CheckOptions, seed: num
     says: law.says,
     detail,
     history,
-    timeline: failed ? timeline(interpret(subject, history)) : '',
+    timeline: failure === undefined ? '' : timeline(interpret(subject, history)),
     seed,
-    path: counterexamplePath ?? path,
+    path: failure?.path ?? path,
   }
 }
 
@@ -261,15 +260,18 @@ export interface HistoryOptions {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { histories } from 'meldkit/laws'
  *
- * const [history] = fc.sample(histories(fc.constantFrom('a', 'b'), { stepsMax: 5 }), { numRuns: 1, seed: 1 })
+ * const [history] = await fc.sample(histories(fc.constantFrom('a', 'b'), { stepsMax: 5 }), { numRuns: 1, seed: 1 })
  * history.steps.length <= 5 // => true
  * ```
  */
-export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOptions = {}): Arbitrary<History<Op>> {
-  checkFastCheck()
+export function histories<Op>(edits: Arbitrary<Op>, options: HistoryOptions = {}): Arbitrary<History<Op>> {
+  return withFastCheck(() => historiesOf(edits, options))
+}
+
+function historiesOf<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOptions): Arbitrary<History<Op>> {
   return fc.record({
     steps: weighted([3, someOf(stepOf(edits), stepsMax, 'max')], [2, roundsOf(edits, stepsMax)]),
     delivery: fc.constantFrom('causal' as const, 'any' as const),
@@ -279,7 +281,7 @@ export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOp
 
 /** Rounds of concurrent edits, each followed by a full sync. They provoke conflicts between edits and removals. */
 function roundsOf<Op>(edits: Arbitrary<Op>, stepsMax: number): Arbitrary<readonly Step<Op>[]> {
-  const round = fc.tuple(someOf(editOf(edits, 1), 3, 'max'), fc.array(compacting, { maxLength: 1 }))
+  const round = fc.tuple(someOf(editOf(edits, 1), 3, 'max'), fc.array(compacting(), { maxLength: 1 }))
   return someOf(round, 4, 'max').map(rounds =>
     rounds.flatMap(([round, after]): Step<Op>[] => [...round, { kind: 'meet' }, ...after]).slice(0, stepsMax),
   )
@@ -309,7 +311,7 @@ function stepOf<Op>(edits: Arbitrary<Op>): Arbitrary<Step<Op>> {
     [3, fc.constant({ kind: 'meet' })],
     [2, all('merge')],
     [2, all('diff')],
-    [1, compacting],
+    [1, compacting()],
     [1, all('ask')],
     [1, all('load')],
     [1, fc.record({ kind: fc.constant('restart' as const), at })],
@@ -317,7 +319,9 @@ function stepOf<Op>(edits: Arbitrary<Op>): Arbitrary<Step<Op>> {
   )
 }
 
-const compacting = /* @__PURE__ */ fc.nat(2).map((at): Step<never> => ({ kind: 'compact', at }))
+function compacting(): Arbitrary<Step<never>> {
+  return fc.nat(2).map(at => ({ kind: 'compact', at }))
+}
 
 function weighted<Value>(...choices: readonly (readonly [weight: number, Arbitrary<Value>])[]): Arbitrary<Value> {
   return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })))

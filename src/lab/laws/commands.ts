@@ -13,7 +13,8 @@ import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import { compare, groupsOf } from '../check/collections'
 import { cutText } from '../check/report-text'
-import { checkFastCheck } from './check'
+import { withFastCheck } from './fast-check-version'
+import { findFailure } from './find-failure'
 import { replicaNames } from './history'
 import { cellMax, type SyncMethod, syncs } from './interpret'
 import {
@@ -80,7 +81,7 @@ export interface ReplicaSetup {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { replicaSetup } from 'meldkit/laws'
  *
@@ -164,7 +165,7 @@ function start(model: ReplicaModel, real: ReplicaReal, at: number, what: string)
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { healReplicas, replicaSetup } from 'meldkit/laws'
  *
@@ -268,7 +269,7 @@ export interface ReplicaOptions {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { healReplicas, replicaCommands, replicaSetup } from 'meldkit/laws'
  *
@@ -279,7 +280,7 @@ export interface ReplicaOptions {
  *   fc.modelRun(() => setup, commands)
  *   healReplicas(setup)
  * })
- * fc.check(property, { numRuns: 20, seed: 1 }).failed // => false
+ * await fc.assert(property, { numRuns: 20, seed: 1 })
  * ```
  *
  * @see docs/laws.md
@@ -288,7 +289,13 @@ export function replicaCommands<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
   names: readonly string[] = replicaNames,
 ): Arbitrary<ReplicaCommand>[] {
-  checkFastCheck()
+  return withFastCheck(() => commandsOf(subject, names))
+}
+
+function commandsOf<T extends AnyCrdt, Op>(
+  subject: Subject<T, Op>,
+  names: readonly string[],
+): Arbitrary<ReplicaCommand>[] {
   const at = fc.nat(names.length - 1)
   const name = (of: number) => names[of] as string
   const edits = fc
@@ -334,7 +341,7 @@ export function replicaCommands<T extends AnyCrdt, Op>(
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { assertReplicas } from 'meldkit/laws'
  *
@@ -347,24 +354,34 @@ export function replicaCommands<T extends AnyCrdt, Op>(
  * @see docs/laws.md
  */
 export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: ReplicaOptions = {}): void {
+  withFastCheck(() => runReplicas(subject, options))
+}
+
+function runReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, options: ReplicaOptions): void {
   const { runs = 100, commandsMax = 30, names = replicaNames, seed = 1, path } = options
-  const commands = fc.commands(replicaCommands(subject, names), {
+  const commands = fc.commands(commandsOf(subject, names), {
     maxCommands: commandsMax,
     size: 'max',
     disableReplayLog: true,
   })
-  const property = fc.property(commands, made => {
-    const setup = replicaSetup(subject, names)
-    fc.modelRun(() => setup, made)
-    healReplicas(setup)
+  let error: unknown
+  const failure = findFailure(commands, { seed, path, runs: path === undefined ? runs : 1, shrink: true }, made => {
+    try {
+      const setup = replicaSetup(subject, names)
+      for (const each of made) if (each.check(setup.model)) each.run(setup.model, setup.real)
+      healReplicas(setup)
+      return false
+    } catch (thrown) {
+      if (fc.PreconditionFailure.isFailure(thrown)) throw thrown
+      error = thrown
+      return true
+    }
   })
-  const details = fc.check(property, path === undefined ? { seed, numRuns: runs } : { seed, numRuns: 1, path })
-  if (!details.failed) return
-  const error = details.errorInstance
+  if (failure === undefined) return
   const found = error instanceof InvariantError ? error.message : `${subject.name}: ${String(error)}`
-  const run = String(details.counterexample?.[0] ?? '')
+  const run = String(failure.value)
   // Shrinking depends on which commands ran, so only the unshrunk run can be replayed by its path.
-  const [first] = (details.counterexamplePath ?? '').split(':')
+  const [first] = failure.path.split(':')
   throw new InvariantError(
     'law',
     `${found}\n\nThe commands: ${run}\nRepeat them with { seed: ${seed}, path: '${first}' }.`,

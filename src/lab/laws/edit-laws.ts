@@ -112,7 +112,7 @@ function startsOf({ world, replicas }: Trial, id: string): readonly AnyReplica[]
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws, rejections } from 'meldkit/laws'
  *

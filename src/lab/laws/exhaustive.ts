@@ -36,7 +36,7 @@ export interface ExhaustiveReport {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type EnableWinsFlag, enableWinsFlag } from 'meldkit'
  * import { exhaustive } from 'meldkit/laws'
  *

@@ -109,7 +109,7 @@ interface Run extends World {
  * ```ts
  * import { pnCounter } from 'meldkit'
  * import { interpret } from 'meldkit/laws'
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  *
  * const world = interpret(
  *   { name: 'counter', type: pnCounter(), edits: fc.nat(), apply: (edit, by) => edit.increment(by) },
@@ -319,7 +319,7 @@ export const cellMax = 56
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { interpret, timeline } from 'meldkit/laws'
  *

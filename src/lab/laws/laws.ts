@@ -46,7 +46,7 @@ export interface Broken {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { brokenLaws, interpret } from 'meldkit/laws'
  *

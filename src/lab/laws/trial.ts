@@ -51,7 +51,7 @@ export interface Trial {
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { interpret, trialOf } from 'meldkit/laws'
  *

@@ -31,7 +31,7 @@ import { type Program, type RowEdit, type VersionPair, versionPairs } from './ve
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
  * import { checkLaws, twoVersions } from 'meldkit/laws'
  *

@@ -8,6 +8,7 @@ import { InvariantError } from '../../../core/base/error'
 import { escapeControls } from '../../../core/base/log-text'
 import { containsType } from '../../../runtime/plan'
 import type { Schema } from '../../../schema/schema'
+import { withFastCheck } from '../fast-check-version'
 import { breachOf, errorText, mistake } from './copies'
 import { countsOf, countsText, type InvariantCounts, rarelyEffective } from './coverage'
 import { atLeast, type InvariantOptions, type Model, modelOf, type Rule, reject, ruleOf, withLevel } from './model'
@@ -58,7 +59,7 @@ export interface InvariantResult<S extends Schema = Schema> extends InvariantRep
  *
  * @example
  * ```ts
- * import fc from 'fast-check'
+ * import * as fc from 'fast-check'
  * import { addWinsSet, eventual } from 'meldkit'
  * import { checkInvariant } from 'meldkit/laws'
  *
@@ -75,13 +76,18 @@ export function checkInvariant<S extends Schema, Inputs extends { readonly [name
   schema: S,
   options: InvariantOptions<S, Inputs>,
 ): InvariantResult<S> {
-  const rule = ruleOf(schema, options as unknown as InvariantOptions<Schema>)
+  return withFastCheck(() =>
+    resultOf(ruleOf(schema, options as unknown as InvariantOptions<Schema>)),
+  ) as InvariantResult<S>
+}
+
+function resultOf(rule: Rule): InvariantResult {
   const blank = { kind: 'violated', cause: undefined, needs: {}, together: [], untested: [], warnings: [] }
   const model = modelOf(rule)
   const searcher = searcherOf(model)
   const verdict = verdictOf(model, searcher)
   const operations = Object.fromEntries(rule.operations.map(each => [each.name, countsOf(searcher.tally, each)]))
-  return { ...blank, ...verdict, operations, seed: rule.seed } as InvariantResult<S>
+  return { ...blank, ...verdict, operations, seed: rule.seed } as InvariantResult
 }
 
 /**

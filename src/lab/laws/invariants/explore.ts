@@ -5,7 +5,7 @@
  * facts at once.
  */
 
-import { stringify } from 'fast-check'
+import * as fc from 'fast-check'
 import { getOrAdd } from '../../../core/base/objects'
 import { firstOf } from '../../check/collections'
 import { shuffledBy } from '../../simulate/keyed-random'
@@ -69,7 +69,7 @@ function distinctMoves(survey: Survey, point: Point, operation: Operation): read
   const moves = new Map<string, Move>()
   let count = 0
   for (const move of movesAt(survey, point, operation, { effort: 6, prefersNewIds: true })) {
-    const key = move.draw.choices.map(choice => (isEnum(choice.part) ? stringify(choice.value) : isKnown(choice)))
+    const key = move.draw.choices.map(choice => (isEnum(choice.part) ? fc.stringify(choice.value) : isKnown(choice)))
     getOrAdd(moves, key.join(), () => move)
     if (++count === 16) break
   }

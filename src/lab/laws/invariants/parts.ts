@@ -12,6 +12,7 @@ import { once } from '../../../core/base/memo'
 import { getOrAdd } from '../../../core/base/objects'
 import { isObject, times } from '../../check/collections'
 import { randomBits, saltOf } from '../../simulate/keyed-random'
+import { randomSources } from '../random-sources'
 
 type Arbitrary = fc.Arbitrary<unknown>
 
@@ -66,11 +67,13 @@ const partsMax = 16
 const varietyMax = 24
 
 export function seedsOf(seed: number): Seeds {
-  const randoms = withGenerate(fc.constant(0), random => new fc.Value(random, undefined)) as fc.Arbitrary<fc.Random>
   let batch: fc.Random[] = []
   let batches = 0
   const next = (): Seed => {
-    if (batch.length === 0) batch = fc.sample(randoms, { seed: randomBits(saltOf(seed), 0, batches++), numRuns: 256 })
+    if (batch.length === 0) {
+      const sources = randomSources(randomBits(saltOf(seed), 0, batches++))
+      batch = times(256, () => sources.next().value)
+    }
     return { random: batch.pop() as fc.Random }
   }
   const common = times(512, at => ({ ...next(), bias: at % 2 === 0 ? undefined : 2, cache: new WeakMap() }))

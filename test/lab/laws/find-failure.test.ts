@@ -1,0 +1,48 @@
+// Our synchronous runner agrees with that of fast-check 4, so that recorded seeds and paths replay.
+
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { findFailure } from '../../../src/lab/laws/find-failure'
+import { randomSources } from '../../../src/lab/laws/random-sources'
+
+const lists = fc.nat(50).chain(max => fc.array(fc.integer({ min: -max, max: 1000 }), { minLength: 1 }))
+const isLarge = (list: readonly number[]) => list.length > 2 && list.some(item => item > 500)
+
+test.each([1, 0, -7, 2 ** 32 + 5, 1.5])('seed %d gives the values of fc.sample', seed => {
+  const values: unknown[] = []
+  findFailure(lists, { seed, runs: 1100, shrink: false }, list => values.push(list) < 0)
+  expect(values).toEqual(fc.sample(lists, { seed, numRuns: 1100 }))
+})
+
+test.each([1, 2, 3, 4, 5])('seed %i shrinks along the path of fc.check, and each part of it replays', seed => {
+  const property = fc.property(lists, list => !isLarge(list))
+  const whole = fc.check(property, { seed }).counterexamplePath?.split(':') ?? []
+  expect(whole.length).toBeGreaterThan(1)
+  for (const path of ['', ...whole.map((_, at) => whole.slice(0, at + 1).join(':'))])
+    for (const shrink of [true, false]) {
+      const expected = fc.check(property, { seed, path, endOnFailure: !shrink })
+      const found = findFailure(lists, { seed, path, runs: 100, shrink }, isLarge)
+      expect([found?.value, found?.path]).toEqual([expected.counterexample?.[0], expected.counterexamplePath])
+    }
+})
+
+test('a clone of a source does not advance the source', () => {
+  const random = randomSources(1).next().value
+  expect(random.clone().nextInt(0, 1e9)).toBe(random.nextInt(0, 1e9))
+})
+
+test('a value that fc.pre skips is no run, and skipping all of them is an error', () => {
+  let runs = 0
+  const runWhere = (isValid: (value: number) => boolean) =>
+    findFailure(fc.nat(), { seed: 1, runs: 20, shrink: true }, value => {
+      fc.pre(isValid(value))
+      return ++runs < 0
+    })
+  expect(runWhere(value => value % 2 === 0)).toBeUndefined()
+  expect(runs).toBe(20)
+  expect(() => runWhere(() => false)).toThrow('fc.pre rejected almost all runs')
+})
+
+test.each(['one', '0:999:0'])('the path %s is refused', path => {
+  expect(() => findFailure(fc.nat(9), { seed: 1, path, runs: 1, shrink: true }, () => true)).toThrow('Cannot replay')
+})
