@@ -12,6 +12,7 @@ import { isReadName } from '../check/validation'
 import { undecided, type Verdict, verdictText } from '../check/verdict'
 import { oneOf, optional, parseCommand, wholeNumber } from './arguments'
 import {
+  assumesInitial,
   type CheckerOptions,
   checkers,
   type GuaranteeName,
@@ -24,6 +25,7 @@ import {
   usualGuarantee,
 } from './checkers'
 import { askForModel, fittingModel, hasIndependentKeys, requirePlainReads } from './detect-workload'
+import { initialHint } from './initial-hint'
 import { historyFormats, readHistory } from './read-history'
 import { type ExitCode, exitCode, isUsersFault, type Shell, usageError, worst } from './shell'
 import { fileName, prettyJson, progressBar } from './terminal'
@@ -75,8 +77,8 @@ async function checkFile(
 ): Promise<CheckedFile> {
   const operations = history.length
   const model = searches(guarantee) ? (options.model ?? fittingModel(history, options.initial)) : undefined
-  const decideAs = (name: ModelName): Promise<Verdict> =>
-    decide(file, history, guarantee, { ...options, model: () => modelOf(name, history, options.initial) }, shell)
+  const decideAs = (name: ModelName, part = history, initial = options.initial): Promise<Verdict> =>
+    decide(file, part, guarantee, { ...options, initial, model: () => modelOf(name, part, initial) }, shell)
   let verdict = await decideAs(model as ModelName)
   // A detected model may report only a violation that the other readings of the history share.
   if (verdict.kind === 'violation' && searches(guarantee) && options.model === undefined) {
@@ -93,7 +95,11 @@ async function checkFile(
   if (verdict.kind !== 'violation') return checked
   const html = join(options.out, `${fileName(file === '-' ? 'stdin' : file)}.html`)
   await shell.write(html, historyHtml(history, verdict))
-  return { ...checked, html }
+  if (options.initial !== undefined || !assumesInitial(guarantee, model)) return { ...checked, html }
+  const hint = await initialHint(history, verdict, model, (part, initial) =>
+    decideAs(model as ModelName, part, initial),
+  )
+  return { ...checked, html, hint }
 }
 
 /** True if an operation observed something that could contradict a guarantee. */
@@ -153,6 +159,8 @@ interface CheckedFile {
   readonly verdict: Verdict
   /** The path of the HTML report. */
   readonly html?: string
+  /** An option that may explain the violation. */
+  readonly hint?: string | undefined
 }
 
 /** Further operations appear only in the HTML report. */
@@ -161,16 +169,17 @@ const listedMax = 20
 /** An empty history does not pass, because it usually means that the recorder is broken. */
 const emptyText = 'There is nothing to check: the history has no operations.'
 
-function checkedLine({ file, verdict, operations, html }: CheckedFile): string {
+function checkedLine({ file, verdict, operations, html, hint }: CheckedFile): string {
   if (operations === 0) return `${escapeControls(file)}: ${emptyText}\n`
   const { kind, guarantee, steps } = verdict
   const size = `${countText(operations, 'operation')}, ${countText(steps, 'step')}`
   const what = kind === 'violation' ? `violated (${verdict.anomaly})` : kind
-  return `${escapeControls(`${file}: ${guarantee}: ${what} (${size})${html === undefined ? '' : `; see ${html}`}`)}\n`
+  const line = `${file}: ${guarantee}: ${what} (${size})${html === undefined ? '' : `; see ${html}`}`
+  return `${escapeControls(line)}\n${hint === undefined ? '' : `  ${escapeControls(hint)}\n`}`
 }
 
 function checkedText(checked: CheckedFile, history: History): string {
-  const { file, verdict, model, html } = checked
+  const { file, verdict, model, html, hint } = checked
   if (history.length === 0) return checkedLine(checked)
   const keys = countText(byKey(history).length, 'key')
   const processes = countText(byProcess(history).length, 'process', 'processes')
@@ -185,6 +194,7 @@ function checkedText(checked: CheckedFile, history: History): string {
     for (const operation of operations.slice(0, listedMax)) lines.push(`  ${operationText(operation)}`)
     if (operations.length > listedMax) lines.push(`  and ${operations.length - listedMax} more`)
   }
+  if (hint !== undefined) lines.push('', hint)
   if (html !== undefined) lines.push('', `Wrote ${html} (open it in a browser).`)
   return `${lines.map(escapeControls).join('\n')}\n`
 }

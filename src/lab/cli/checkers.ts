@@ -126,6 +126,12 @@ export const checkers = {
 /** True if the checker needs a model and can run out of steps. */
 export const searches = (name: GuaranteeName): boolean => name === 'linearizable' || name === 'sequential'
 
+/** True if the check starts from a default value that `--initial` replaces. */
+export function assumesInitial(name: GuaranteeName, model: ModelName | undefined): boolean {
+  if (searches(name)) return model === 'register' || model === 'cas' || model === 'counter'
+  return ['register', 'regular', 'weak', 'causal', 'causal-memory', 'causal-convergence'].includes(name)
+}
+
 /** True if the checker uses neither times nor the order of a process. */
 export const ignoresOrder = (name: GuaranteeName | undefined): boolean =>
   name === 'serializable' || name === 'snapshot-isolation' || name === 'read-committed'

@@ -164,6 +164,55 @@ describe('one history', () => {
   })
 })
 
+describe('a violation that another initial value explains', () => {
+  const read = (call: number, output: unknown, key = 'x') => operation('bob', 'read', call, { output, key })
+  const update = (name: string, call: number, input: unknown, output?: unknown) =>
+    operation('alice', name, call, { input, output })
+  const zero = lines(read(0, 0), update('write', 10, 4), read(20, 4))
+  const passes = (value: string) => `pass --initial ${value}: the history then passes.`
+
+  test.each([
+    'linearizable',
+    'sequential',
+    'register',
+    'regular',
+    'weak',
+    'causal',
+    'causal-memory',
+    'causal-convergence',
+  ])('%s names --initial', async guarantee => {
+    const { code, out } = await meldkit(`check zero --guarantee ${guarantee}`, { zero })
+    expect(code).toBe(1)
+    expect(out).toContain(`This assumes the initial value null. If yours differs, ${passes('0')}`)
+  })
+
+  test.each([
+    ['a string', '', [read(0, "it's"), update('write', 10, 'b')], passes(`'"it'\\''s"'`)],
+    ['a negative number', '', [read(0, -1), update('write', 10, 4)], 'pass --initial=-1: the history then passes.'],
+    ['a value that is written later', '', [read(0, 0), update('write', 10, 0), read(20, 0)], passes('0')],
+    ['a cas', '', [update('cas', 0, [7, 1], true), read(10, 1)], passes('7')],
+    ['a cas that fails', '', [update('cas', 0, [null, 1], false)], passes('0')],
+    ['a counter', ' --model counter', [update('add', 0, 2), read(10, 102)], passes('100')],
+    ['a late read', ' --guarantee sequential', [update('write', 0, 4), read(10, 5)], passes('5')],
+    ['a history with another fault', '', [read(0, 0), update('write', 10, 4), read(20, 0)], 'pass --initial 0.'],
+    ['keys with different values', '', [read(0, 1), read(10, 2, 'y'), update('write', 20, 4)], 'pass --initial 1.'],
+  ])('the value is found for %s', async (_, options, operations, advice) => {
+    expect((await meldkit(`check one${options}`, { one: lines(...operations) })).out).toContain(advice)
+  })
+
+  test('the hint is also in a list of files and in JSON', async () => {
+    expect((await meldkit('check good.jsonl zero', { zero })).out).toContain(passes('0'))
+    expect(JSON.parse((await meldkit('check zero --json', { zero })).out).files[0].hint).toContain(passes('0'))
+  })
+
+  test.each(['stale.jsonl', 'invented', 'zero --initial 1'])('%s gets no hint', async args => {
+    const invented = lines(update('write', 0, 4), read(10, 5))
+    const { code, out } = await meldkit(`check ${args}`, { zero, invented })
+    expect(code).toBe(1)
+    expect(out).not.toContain('--initial')
+  })
+})
+
 describe('options', () => {
   test('--initial is the value at the start', async () => {
     expect((await meldkit('check stale.jsonl --initial 1')).code).toBe(1)
