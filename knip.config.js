@@ -30,7 +30,7 @@ export default {
     'bench/*.bench.ts',
     'bench/engines/main.ts',
     'scripts/*.mjs',
-    'scripts/check/*.mjs',
+    'scripts/check/*.{mjs,ts}',
     'scripts/hosts/programs/page.js',
     'scripts/runtimes/*.mjs',
     'scripts/workspace/*.mjs',

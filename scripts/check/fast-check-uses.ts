@@ -51,7 +51,14 @@ function uniqueness(input: fc.Arbitrary<string>, fold: (name: string) => string)
 }
 
 const lower = (name: string): string => name.toLowerCase()
-equal(uniqueness(fc.constantFrom('ann', 'Ann'), lower), 'violated')
+equal(uniqueness(fc.mixedCase(fc.emailAddress()), lower), 'violated')
+equal(
+  uniqueness(
+    fc.string({ minLength: 8 }).map(name => `@${name}`),
+    name => name.trim(),
+  ),
+  'violated',
+)
 equal(uniqueness(fc.uuid(), lower), 'holds')
 
 /** fast-check's own runners take our arbitraries. They are asynchronous in version 5. */

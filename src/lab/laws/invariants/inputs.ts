@@ -24,6 +24,7 @@ import {
   sampleOf,
   seedsOf,
 } from './parts'
+import { type Twins, twinsOf } from './spellings'
 
 export type Leaf = string | number
 
@@ -33,13 +34,17 @@ const isLeaf = (value: unknown): value is Leaf => typeof value === 'string' || t
 export interface Inputs {
   readonly seeds: Seeds
   draw(operation: Operation, seed: Seed, propose: Propose): Draw
+  /** Returns pairs of spellings that a part generates, by kind. */
+  twins(part: Part): readonly (readonly Twins[])[]
 }
 
 export function inputsOf(rule: Pick<Rule, 'seed'>): Inputs {
   const seeds = seedsOf(rule.seed)
   const generators = new Map<Operation, Generate>()
+  const twins = new WeakMap<Part, readonly (readonly Twins[])[]>()
   return {
     seeds,
+    twins: part => getOrAdd(twins, part, () => twinsOf(part, seeds)),
     draw: (operation, seed, propose) =>
       getOrAdd(generators, operation, () => generatorOf(operation.input, seeds))(seed, propose),
   }

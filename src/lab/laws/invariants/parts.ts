@@ -80,11 +80,19 @@ export function seedsOf(seed: number): Seeds {
   return { common, next }
 }
 
-export function generatorOf(root: Arbitrary | undefined, seeds: Seeds): Generate {
+/** Returns true if an arbitrary of primitives counts as one part, although it has inner arbitraries. */
+type IsWhole = (arbitrary: Arbitrary, probes: readonly Seed[]) => boolean
+
+/** Stops at the innermost arbitraries that recognize their strings, such as the one in `fc.string().map(f)`. */
+export const isWholeText: IsWhole = (arbitrary, probes) =>
+  probes.every(seed => arbitrary.canShrinkWithoutContext(valueFrom(arbitrary, seed))) &&
+  !innerArbitraries(arbitrary).some(inner => probes.some(seed => typeof valueFrom(inner, seed) === 'string'))
+
+export function generatorOf(root: Arbitrary | undefined, seeds: Seeds, isWhole: IsWhole = () => true): Generate {
   if (root === undefined) return seed => ({ input: undefined, seed, choices: [] })
   let choices: Choice[] = []
   let propose: Propose
-  const steered = withParts(root, seeds, (part, random, bias) => {
+  const steered = withParts(root, seeds, isWhole, (part, random, bias) => {
     if (choices.length === partsMax) return part.arbitrary.generate(random, bias).value
     const fallback = seeds.common[random.nextInt(0, seeds.common.length - 1)] as Seed
     const choice = accepted(part, propose(part, choices.length) ?? {}) ?? sampleOf(part, fallback)
@@ -106,6 +114,30 @@ export function sampleOf(part: Part, seed: Seed): Choice {
 /** True for a part with few values, such as a status or a role. */
 export function isEnum(part: Part): boolean {
   return part.traits().variety <= varietyMax
+}
+
+/** True if the part can generate a short string. fast-check takes too long to recognize a long one. */
+export function canSpell(part: Part, text: string): boolean {
+  return text.length <= 128 && part.recognizes(text) && isExact(part.arbitrary, text)
+}
+
+/**
+ * Checks a recognized value again, because the inverse of a `map` may be lenient, as `Number` accepts " 1".
+ *
+ * @param outer the arbitraries that wait for this answer about the same value. A recursive one contains itself.
+ */
+function isExact(arbitrary: Arbitrary, value: unknown, outer: readonly Arbitrary[] = []): boolean {
+  if (outer.includes(arbitrary)) return false
+  const inner = innerArbitraries(arbitrary)
+  const isInner = (item: unknown): boolean =>
+    inner.some(
+      each => each.canShrinkWithoutContext(item) && isExact(each, item, item === value ? [...outer, arbitrary] : []),
+    )
+  const { mapper, unmapper } = arbitrary as { mapper?: unknown; unmapper?: unknown }
+  if (typeof mapper !== 'function' || typeof unmapper !== 'function')
+    return inner.length === 0 || (Array.isArray(value) && value.every(isInner)) || isInner(value)
+  const source: unknown = unmapper(value)
+  return (isObject(value) || mapper(source) === value) && isInner(source)
 }
 
 export function isSameDraw(a: Draw, b: Draw): boolean {
@@ -131,6 +163,7 @@ function valueFrom(arbitrary: Arbitrary, { random, bias }: Seed): unknown {
 function withParts(
   root: Arbitrary,
   seeds: Seeds,
+  isWhole: IsWhole,
   choose: (part: Part, random: fc.Random, bias: number | undefined) => unknown,
 ): Arbitrary {
   const copies = new WeakMap<Arbitrary, Arbitrary>()
@@ -151,7 +184,8 @@ function withParts(
   function asComposite(arbitrary: Arbitrary): Arbitrary | undefined {
     const properties = Object.entries(arbitrary)
     if (!properties.some(([, value]) => holdsArbitrary(value))) return undefined
-    if (!probes.some(seed => isObject(valueFrom(arbitrary, seed))) || !canCopy(arbitrary, probes)) return undefined
+    const isPrimitive = !probes.some(seed => isObject(valueFrom(arbitrary, seed)))
+    if ((isPrimitive && isWhole(arbitrary, probes)) || !canCopy(arbitrary, probes)) return undefined
     const entries = properties.map(([name, value]) => [name, { value: replaced(value), writable: true }])
     return Object.create(arbitrary, Object.fromEntries(entries))
   }
@@ -198,11 +232,19 @@ function canCopy(arbitrary: Arbitrary, probes: readonly Seed[]): boolean {
   }
 }
 
+function innerArbitraries(arbitrary: Arbitrary): readonly Arbitrary[] {
+  return Object.values(arbitrary).flatMap(value => arbitrariesIn(value))
+}
+
+function holdsArbitrary(value: unknown): boolean {
+  return arbitrariesIn(value).length > 0
+}
+
 /** Looks two levels deep, because `fc.oneof` keeps a list of records with weights. */
-function holdsArbitrary(value: unknown, depth = 2): boolean {
-  if (isArbitrary(value)) return true
-  if (depth === 0 || !(Array.isArray(value) || isPlainObject(value))) return false
-  return Object.values(value as object).some(item => holdsArbitrary(item, depth - 1))
+function arbitrariesIn(value: unknown, depth = 2): readonly Arbitrary[] {
+  if (isArbitrary(value)) return [value]
+  if (depth === 0 || !(Array.isArray(value) || isPlainObject(value))) return []
+  return Object.values(value as object).flatMap(item => arbitrariesIn(item, depth - 1))
 }
 
 function isArbitrary(value: unknown): value is Arbitrary {

@@ -14,7 +14,7 @@ import { ancestorsOf, batched, copiesAt, type Move, movesBetween, type Point, ty
 import { afterSetup, applyStep, attempt, callCount, pendingAt, resume, runEverywhere, start, type World } from './world'
 
 /** A history. After `fork`, each branch runs on its own replica, and then all changes arrive in a random order. */
-interface Race {
+export interface Race {
   readonly fork: Point
   readonly branches: readonly (readonly Move[])[]
   /** Further operations of the second replica, with inputs that are linked to the last move. */
@@ -24,7 +24,7 @@ interface Race {
 }
 
 /** A move that a point allows. */
-interface Opening {
+export interface Opening {
   readonly point: Point
   readonly move: Move
 }
@@ -34,6 +34,17 @@ const callsOfLargeState = 200
 
 /** Returns a world in which the invariant broke, if a race leads to one. */
 export function searchRaces(search: Search, survey: Survey, edges: readonly Edge[]): World | undefined {
+  const run = racerOf(search, survey)
+  for (const race of allRaces(search, survey, edges)) {
+    search.histories++
+    const world = run(race)
+    if (world.broken !== undefined) return world
+  }
+  return undefined
+}
+
+/** Returns a function that runs a race under the guarantees of the search. */
+export function racerOf(search: Search, survey: Survey): (race: Race) => World {
   const replicas = Math.min(survey.root.world.names.length, search.limits.replicasMax)
   const worlds = new Map<Point, World>()
   const worldAt = (point: Point): World =>
@@ -42,12 +53,7 @@ export function searchRaces(search: Search, survey: Survey, edges: readonly Edge
         ? afterSetup(point.world, search.model, replicas)
         : runEverywhere(worldAt(point.from.point), point.from.move),
     )
-  for (const race of allRaces(search, survey, edges)) {
-    search.histories++
-    const world = run(search, worldAt(race.fork), race)
-    if (world.broken !== undefined) return world
-  }
-  return undefined
+  return race => runFrom(search, worldAt(race.fork), race)
 }
 
 function* allRaces(search: Search, survey: Survey, edges: readonly Edge[]): Generator<Race> {
@@ -56,7 +62,7 @@ function* allRaces(search: Search, survey: Survey, edges: readonly Edge[]): Gene
   for (const group of groupsOf(edges, edge => edge.plan)) yield* longRaces(search, survey, group.at(-1) as Edge)
 }
 
-function run(search: Search, from: World, { fork, branches, rivals = [], isSequential = false }: Race): World {
+function runFrom(search: Search, from: World, { fork, branches, rivals = [], isSequential = false }: Race): World {
   const { dice, inputs, tally } = search
   const count = from.names.length
   const pool = inputPool(inputs, dice, fork.choices)
@@ -127,13 +133,18 @@ function* longRaces({ model }: Search, survey: Survey, edge: Edge): Generator<Ra
     yield allAgainst(survey, edge, plan.from, count + 1)
 }
 
-/** Gives each pair of operations the same effort, however rare the states that allow them. */
-function* pairRaces(search: Search, survey: Survey): Generator<Race> {
+/** Returns the openings of each operation. Those in large states count only if there are no others. */
+export function openingsOf(survey: Survey): readonly (readonly Opening[])[] {
   const all = [...survey.allowed].flatMap(([point, moves]) => moves.map((move): Opening => ({ point, move })))
-  const groups = groupsOf(all, ({ move }) => move.operation).map(openings => {
+  return groupsOf(all, ({ move }) => move.operation).map(openings => {
     const small = openings.filter(({ point }) => point.calls <= callsOfLargeState)
     return small.length > 0 ? small : openings
   })
+}
+
+/** Gives each pair of operations the same effort, however rare the states that allow them. */
+function* pairRaces(search: Search, survey: Survey): Generator<Race> {
+  const groups = openingsOf(survey)
   // Half of the effort goes to operations that race against themselves.
   const effort = search.limits.histories / 2 / groups.length
   for (const group of groups) yield* upTo(effort, () => selfRace(survey, search.dice.pick(group)))

@@ -1,4 +1,4 @@
-/** The whole search: first random histories, then races in the states that a survey of the operations has found. */
+/** The whole search: random histories, then races in the states of a survey, then races between spellings. */
 
 import { once } from '../../../core/base/memo'
 import type { Tally } from './coverage'
@@ -8,6 +8,7 @@ import { findLimits } from './limits'
 import type { Model } from './model'
 import { searchRaces } from './races'
 import { type Limits, searchAtRandom, searchOf } from './random-search'
+import { searchSpellings } from './spelling-races'
 import { surveyOf } from './survey'
 import type { World } from './world'
 
@@ -35,7 +36,10 @@ export function searcherOf(declared: Model): Searcher {
     tally,
     search(model, limits = model.rule) {
       const search = searchOf(model, inputs, limits, tally)
-      const world = searchAtRandom(search) ?? searchRaces(search, surveyed().survey, surveyed().edges)
+      const world =
+        searchAtRandom(search) ??
+        searchRaces(search, surveyed().survey, surveyed().edges) ??
+        searchSpellings(search, surveyed().survey)
       return { world, histories: search.histories }
     },
     gaps: () => [...surveyed().survey.warnings],
