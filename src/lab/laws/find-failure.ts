@@ -75,12 +75,16 @@ function* generated<Value>(arbitrary: fc.Arbitrary<Value>, seed: number, from: n
   let run = 0
   for (const random of randomSources(seed)) {
     if (run >= from) {
-      // Early runs favor small and extreme values the most.
-      const { value, context } = arbitrary.generate(random, 2 + Math.floor(Math.log(run + 1) * Math.LOG10E))
+      const { value, context } = arbitrary.generate(random, biasOf(run))
       yield { value, context, path: String(run) }
     }
     run++
   }
+}
+
+/** One in this many choices favors small and extreme values. It grows with the digits of the run's number. */
+function biasOf(run: number): number {
+  return 1 + String(run + 1).length
 }
 
 function* smallerThan<Value>(

@@ -17,7 +17,7 @@ const jumpPolynomial: readonly number[] = [0x635d2dff, 0x8a5cd789, 0x5c472f96, 0
 /** Yields one independent source for each run of a seed. */
 export function* randomSources(seed: number): Generator<fc.Random, never> {
   const whole = seed | 0
-  const bits = whole ^ ((seed - whole) * 2 ** 32)
+  const bits = whole ^ ((seed - whole) * 0x1_0000_0000)
   for (let state: State = [-1, ~bits, bits, 0]; ; ) {
     state = jumped(state)
     yield randomAt(state)
@@ -32,8 +32,8 @@ function randomAt(from: Readonly<State>): fc.Random {
     next,
     unsafeNext: next,
     getState: () => [...state],
-    min: () => -(2 ** 31),
-    max: () => 2 ** 31 - 1,
+    min: () => -0x8000_0000,
+    max: () => 0x7fff_ffff,
   }
   const random = new fc.Random({ clone: () => generator } as never)
   // In late releases of fast-check 4, the inherited `clone` would share the state of such a generator.

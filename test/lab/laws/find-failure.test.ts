@@ -46,3 +46,12 @@ test('a value that fc.pre skips is no run, and skipping all of them is an error'
 test.each(['one', '0:999:0'])('the path %s is refused', path => {
   expect(() => findFailure(fc.nat(9), { seed: 1, path, runs: 1, shrink: true }, () => true)).toThrow('Cannot replay')
 })
+
+test('each run has the bias that fast-check gives it', () => {
+  const biases: fc.Arbitrary<unknown> = Object.create(fc.nat(), {
+    generate: { value: (_: fc.Random, bias: number) => new fc.Value(bias, undefined) },
+  })
+  const found: unknown[] = []
+  findFailure(biases, { seed: 1, runs: 10_001, shrink: false }, bias => found.push(bias) < 0)
+  expect(found).toEqual(fc.sample(biases, 10_001))
+})

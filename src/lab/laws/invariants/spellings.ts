@@ -6,6 +6,7 @@
  */
 
 import { groupsOf, unique } from '../../check/collections'
+import { composed, decomposed, withNarrowLetters, withoutAccents } from './accents'
 import { type Choice, canSpell, generatorOf, isWholeText, type Part, type Proposal, type Seeds } from './parts'
 
 export interface Spelling {
@@ -19,12 +20,10 @@ export interface Spelling {
 
 export type Twins = readonly [Spelling, Spelling]
 
-const withoutAccents = (text: string): string => text.normalize('NFD').replace(/\p{M}/gu, '')
-
 /** The usual ways to normalize a name. */
 const folds: readonly ((text: string) => string)[] = [
-  text => text.normalize('NFKC'),
-  text => text.normalize('NFC'),
+  text => withNarrowLetters(decomposed(text)),
+  decomposed,
   withoutAccents,
   text => text.toLowerCase(),
   text => text.trimStart(),
@@ -73,10 +72,10 @@ export function twinsOfText(part: Part, text: string): readonly Twins[] {
 
 function respellings(text: string): readonly string[] {
   const spaced = [` ${text}`, `${text} `, text.replace(' ', '  ')]
-  const capitalized = text.replace(/\p{Ll}/u, letter => letter.toUpperCase())
-  const accented = text.replace(/[aeiou]/i, vowel => `${vowel}\u0301`.normalize('NFC'))
+  const capitalized = text.replace(/[a-z]/, letter => letter.toUpperCase())
+  const accented = text.replace(/[aeiou]/i, vowel => composed(`${vowel}\u0301`))
   const folded = folds.map(fold => fold(text))
-  return unique([text, text.toUpperCase(), capitalized, ...spaced, accented, text.normalize('NFD'), ...folded])
+  return unique([text, text.toUpperCase(), capitalized, ...spaced, accented, composed(text), ...folded])
 }
 
 /** A random string seldom has a space or a vowel, and a guard may want letters only. So both are put in. */
@@ -95,7 +94,7 @@ function innerSpellings({ part, value }: Choice): readonly Spelling[] {
 
 /** True if the part allows any printable ASCII character where the text has another one. */
 function isFreeText(part: Part, text: string): boolean {
-  return [...' "0A\\a~'].every(plain => canSpell(part, text.replace(/\P{ASCII}/gu, plain)))
+  return [...' "0A\\a~'].every(plain => canSpell(part, text.replace(/[^\t -~]/gu, plain)))
 }
 
 function groupedTwins(spellings: readonly Spelling[]): readonly (readonly Twins[])[] {

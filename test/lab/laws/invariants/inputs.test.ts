@@ -2,6 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { composed, decomposed, withNarrowLetters } from '../../../../src/lab/laws/invariants/accents'
 import { inputPool, inputsOf, leavesOf, mapLeaves } from '../../../../src/lab/laws/invariants/inputs'
 import { diceOf } from '../../../../src/lab/simulate/keyed-random'
 
@@ -64,4 +65,13 @@ test.each<[string, fc.Arbitrary<unknown>, (leaves: number[]) => boolean]>([
   const operation = operationOf(input)
   const drawn = Array.from({ length: 50 }, (_, value) => inputs.draw(operation, next(), () => ({ value })).input)
   expect(drawn.filter(each => !isValid(leavesOf(each, Infinity) as number[]))).toEqual([])
+})
+
+test('the table of accents agrees with Unicode', () => {
+  const latin = Array.from({ length: 0x180 }, (_, code) => String.fromCharCode(code))
+  const known = latin.filter(letter => decomposed(letter) !== letter).join('')
+  expect(known).toContain('é')
+  expect(decomposed(known)).toBe(known.normalize('NFD'))
+  expect(composed(`${known.normalize('NFD')}x\u0301`)).toBe(`${known}x\u0301`)
+  expect(withNarrowLetters('Ａｚ１')).toBe('Az1')
 })
