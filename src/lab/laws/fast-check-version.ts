@@ -1,4 +1,4 @@
-/** Refuses a fast-check that is too old, and explains the failures of one that is newer than the tested ones. */
+/** Refuses an unsupported fast-check, and explains the failures of one that is newer than the tested ones. */
 
 import * as fc from 'fast-check'
 import { InvariantError, messageOf } from '../../core/base/error'
@@ -10,7 +10,7 @@ const newestTested = 5
 /**
  * Runs code that uses fast-check. A later major version is allowed for as long as it works.
  *
- * @throws InvariantError `argument` if fast-check is too old, or if it is untested and `use` throws.
+ * @throws InvariantError `argument` if fast-check is older than 3, or if it is untested and `use` throws.
  */
 export function withFastCheck<Result>(use: () => Result): Result {
   checkPeerVersion('fast-check', '3', fc.__version)
@@ -27,7 +27,7 @@ export function withFastCheck<Result>(use: () => Result): Result {
   }
 }
 
-/** A version that generates in another way might not throw, and the checks would then report on the wrong values. */
+/** A version that generates differently might not throw, and the checks would then report on the wrong values. */
 function checkShrinking(): void {
   const failure = findFailure(fc.nat(99), { seed: 1, runs: 100, shrink: true }, value => value >= 10)
   if (failure?.value !== 10) throw new Error('Its arbitraries do not generate and shrink values synchronously.')

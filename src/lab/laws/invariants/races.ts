@@ -133,7 +133,7 @@ function* longRaces({ model }: Search, survey: Survey, edge: Edge): Generator<Ra
     yield allAgainst(survey, edge, plan.from, count + 1)
 }
 
-/** Returns the openings of each operation. Those in large states count only if there are no others. */
+/** Returns the openings of each operation. Those in large states count only if it has no small ones. */
 export function openingsOf(survey: Survey): readonly (readonly Opening[])[] {
   const all = [...survey.allowed].flatMap(([point, moves]) => moves.map((move): Opening => ({ point, move })))
   return groupsOf(all, ({ move }) => move.operation).map(openings => {

@@ -1,5 +1,5 @@
 /**
- * Races operations whose inputs spell one string in two ways, such as "Ann" and "ann ". Other races repeat a string
+ * Races operations whose inputs are two spellings of one string, such as "Ann" and "ann ". Other races repeat a string
  * exactly, and a set or a key then merges the two into one.
  */
 
@@ -107,7 +107,7 @@ function isRival(style: Style, place: Place, other: Place): boolean {
   return style === 'rival' && other.move !== place.move
 }
 
-/** True if a spelling for one place is valid in another one. Equal arbitraries have equal twins. */
+/** True if a spelling for one part is valid in another one. Equal arbitraries have equal twins. */
 function isValidAt({ inputs }: Search, place: Place, { part }: Place, { text }: Spelling): boolean {
   if (part === place.part || canSpell(part, text)) return true
   return inputs.twins(part).some(kind => kind.some(([, second]) => second.text === text))

@@ -20,7 +20,7 @@ export interface Spelling {
 
 export type Twins = readonly [Spelling, Spelling]
 
-/** The usual ways to normalize a name. */
+/** The usual normalizations of a name. */
 const folds: readonly ((text: string) => string)[] = [
   text => withNarrowLetters(decomposed(text)),
   decomposed,

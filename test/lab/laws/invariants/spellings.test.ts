@@ -1,4 +1,4 @@
-// `checkInvariant` spells a string in several ways, but only in ways that its arbitrary can mean.
+// `checkInvariant` tries other spellings of a string, but only those that its arbitrary can mean.
 // @module-tag slow
 // @module-tag search
 
