@@ -27,12 +27,56 @@ export interface Candidate<Value> {
 /** `fc.pre` may reject this many values for each run. */
 const skipsPerRun = 100
 
+/** The global settings that our own options replace, or that only arbitraries read. */
+const plainSettings: readonly string[] = ['seed', 'numRuns', 'verbose', 'baseSize', 'defaultSizeToMaxWhenMaxSpecified']
+
+/**
+ * Returns the synchronous runner of fast-check 3 or 4, if the program has given it hooks, time limits or the like. Only
+ * that runner applies them.
+ */
+function configuredRunner(): typeof fc.check | undefined {
+  if (Number.parseInt(fc.__version, 10) >= 5) return undefined
+  const hasSettings = Object.keys(fc.readConfigureGlobal() ?? {}).some(name => !plainSettings.includes(name))
+  // Bundlers refuse a named import that version 5 lacks.
+  return hasSettings ? Reflect.get(fc, 'check') : undefined
+}
+
+function findWith<Value>(
+  check: typeof fc.check,
+  arbitrary: fc.Arbitrary<Value>,
+  { seed, path = '', runs, shrink }: Runs,
+  fails: (value: Value) => boolean,
+): Candidate<Value> | undefined {
+  let failure: { readonly value: Value } | { readonly error: unknown } | undefined
+  function holds(value: Value): boolean {
+    try {
+      if (!fails(value)) return true
+      failure = { value }
+    } catch (error) {
+      if (fc.PreconditionFailure.isFailure(error)) throw error
+      failure = { error }
+    }
+    return false
+  }
+  const { counterexamplePath } = check(fc.property(arbitrary, holds), {
+    seed,
+    path,
+    numRuns: runs,
+    endOnFailure: !shrink,
+  })
+  if (failure !== undefined && 'error' in failure) throw failure.error
+  return failure && { value: failure.value, context: undefined, path: counterexamplePath ?? path }
+}
+
 /** Returns the last value for which `fails` returned true. `fails` may call `fc.pre` to skip a value. */
 export function findFailure<Value>(
   arbitrary: fc.Arbitrary<Value>,
   { seed, path = '', runs, shrink }: Runs,
   fails: (value: Value) => boolean,
 ): Candidate<Value> | undefined {
+  const check = configuredRunner()
+  if (check !== undefined) return findWith(check, arbitrary, { seed, path, runs, shrink }, fails)
+
   function firstFailure(candidates: Iterable<Candidate<Value>>, count = Infinity): Candidate<Value> | undefined {
     let passes = 0
     let skips = 0

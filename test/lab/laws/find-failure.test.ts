@@ -1,7 +1,7 @@
 // Our synchronous runner agrees with that of fast-check 4, so that recorded seeds and paths replay.
 
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { findFailure } from '../../../src/lab/laws/find-failure'
 import { randomSources } from '../../../src/lab/laws/random-sources'
 
@@ -54,4 +54,17 @@ test('each run has the bias that fast-check gives it', () => {
   const found: unknown[] = []
   findFailure(biases, { seed: 1, runs: 10_001, shrink: false }, bias => found.push(bias) < 0)
   expect(found).toEqual(fc.sample(biases, 10_001))
+})
+
+test('global hooks and settings of fast-check 4 apply', () => {
+  const options = { seed: 1, runs: 100, shrink: true }
+  const plain = findFailure(lists, options, isLarge)
+  const before = fc.readConfigureGlobal()
+  onTestFinished(() => fc.configureGlobal(before))
+  let [hooks, runs] = [0, 0]
+  fc.configureGlobal({ ...before, beforeEach: () => void hooks++ })
+  const found = findFailure(lists, options, list => ++runs > 0 && isLarge(list))
+  expect([found?.value, found?.path, hooks]).toEqual([plain?.value, plain?.path, runs])
+  expect(findFailure(lists, options, () => false)).toBeUndefined()
+  expect(() => findFailure(lists, options, () => JSON.parse('{'))).toThrow(SyntaxError)
 })
