@@ -24,7 +24,7 @@ async function tryAll(db: ReturnType<typeof buckets<BucketSchema, Record<string,
   return Promise.all([...onKey('k'), ...onKey('new'), bucket.list(), db.repair()])
 }
 
-describe.each(setups)('%s on %i servers', (_, count, declare) => {
+describe.each(setups)('%s on %i servers', (name, count, declare) => {
   const Post = struct({ title: lwwRegister(''), likes: pnCounter() })
 
   async function filled() {
@@ -38,8 +38,8 @@ describe.each(setups)('%s on %i servers', (_, count, declare) => {
   test.each([
     ['type of "things" is struct, but the schema has addWinsSet', declare(addWinsSet())],
     ['type of "things.likes" is pnCounter, but the schema has text', declare(struct({ likes: text() }))],
-    ['guarantee of "things"', declare === strong ? eventual(Post) : strong(Post)],
-    ['guarantee of "things"', declare === quorum ? eventual(Post) : quorum(Post)],
+    ['guarantee of "things"', name === 'strong' ? eventual(Post) : strong(Post)],
+    ['guarantee of "things"', name === 'quorum' ? eventual(Post) : quorum(Post)],
   ])('every call fails and changes nothing if the stored %s', async (fact, things) => {
     const { backends, snapshot } = await filled()
     const before = snapshot()
