@@ -58,9 +58,19 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
     return call.finish(by.length < holders ? failed(call.reason(tooFew(holders, plan))) : outcome, done)
   }
 
+  /** Puts a server first that accepts writes. After a refused write, the change could not move to another home. */
+  async function gatherWritable(requests: KeyRequests, needed: number): Promise<readonly Answer[]> {
+    const answers = await requests.gather(needed)
+    const home = answers.find(({ isReadOnly }) => !isReadOnly)
+    if (home !== undefined) return [home, ...answers.filter(answer => answer !== home)]
+    if (answers.length === 0 || answers.length === all.length) return answers
+    const more = await gatherWritable(requests, answers.length + 1)
+    return more.length > 0 ? more : answers
+  }
+
   /** Reads the servers for a change. The first answer is that of its home. */
   async function readForChange(requests: KeyRequests, needed: number, home?: string): Promise<readonly Answer[]> {
-    const answers = await requests.gather(needed, home)
+    const answers = await (home === undefined ? gatherWritable(requests, needed) : requests.gather(needed, home))
     const isDoubtful = answers.length > 0 && answers.length < all.length && plan.expireMs < Infinity
     if (!isDoubtful || !isExpired(plan, requests.merged(answers), clocksOf(answers))) return answers
     // The change would delete the value. Another server may know that it has not expired.

@@ -11,6 +11,7 @@ import type { Server } from './servers'
 export interface Answer extends Held {
   readonly server: Server
   readonly life: string
+  readonly isReadOnly: boolean
   /** Present if the server's manifest does not cover the bucket yet. */
   readonly update: ManifestUpdate | undefined
 }
@@ -89,7 +90,15 @@ export function keyRequests(call: Call, plan: BucketPlan, key: string): KeyReque
     if (update === undefined) lives.add(found.life)
     const record = decodeRecord(plan, found.text, known)
     known = [record, ...known.slice(0, servers.all.length)]
-    return { server, text: found.text, life: found.life, nowMs: found.now, record, update }
+    return {
+      server,
+      text: found.text,
+      life: found.life,
+      nowMs: found.now,
+      record,
+      update,
+      isReadOnly: !!found.isReadOnly,
+    }
   }
 
   function read(server: Server): Promise<Answer | undefined> {

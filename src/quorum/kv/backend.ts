@@ -70,6 +70,8 @@ export interface Inspection {
   readonly life: string
   /** The server's clock, in whole milliseconds since 1970. */
   readonly now: number
+  /** True if the server refuses writes, as a full one or a replica does. A change then starts on another server. */
+  readonly isReadOnly?: boolean | undefined
 }
 
 /**
@@ -106,10 +108,16 @@ export function checkedLives(backend: BucketBackend): Pick<BucketBackend, 'inspe
   return {
     async inspect(key, otherKey) {
       const found: unknown = await backend.inspect(key, otherKey)
-      const { text = null, other = null, life, now } = Object(found) as Readonly<Record<string, unknown>>
+      const { text = null, other = null, life, now, isReadOnly } = Object(found) as Readonly<Record<string, unknown>>
       const hasTexts = (text === null || typeof text === 'string') && (other === null || typeof other === 'string')
       if (hasTexts && typeof life === 'string' && Number.isSafeInteger(now) && (now as number) >= 0)
-        return { text: text ?? undefined, other: other ?? undefined, life, now: now as number }
+        return {
+          text: text ?? undefined,
+          other: other ?? undefined,
+          life,
+          now: now as number,
+          isReadOnly: !!isReadOnly,
+        }
       throw new Error(`The backend's inspect must resolve to { text, life, now }, got ${show(found)}.`)
     },
     async replace(key, expected, next, life) {

@@ -80,6 +80,23 @@ async function survivesRush(backends: Named): Promise<void> {
   }
 }
 
+/** Checks that new instances can change keys while the nearest of three servers refuses writes. */
+async function avoidsRefusals(backends: Named, whileRefusing: (run: (own: Named) => Promise<void>) => Promise<void>) {
+  async function incrementAll(own: Named, key: string): Promise<void> {
+    for (const name of guarantees)
+      await settled(buckets(counters, own, patient)[name].change(key, count => count.increment()))
+  }
+  await incrementAll(backends, 'old')
+  await whileRefusing(async own => {
+    expect(await settled(buckets(counters, own, patient).eventual.read('old'))).toBe(1)
+    for (const key of ['old', 'old', 'new']) await incrementAll(own, key)
+  })
+  const db = buckets(counters, backends, patient)
+  okValue(await db.repair())
+  for (const name of guarantees)
+    expect([await settled(db[name].read('old')), await settled(db[name].read('new'))]).toEqual([3, 1])
+}
+
 describe.skipIf(!hasRedis)('on Redis', () => {
   const drivers = {
     ioredis: async (node: ServerNode, protocol: 2 | 3, keyPrefix: string) => ioredis(node, { protocol, keyPrefix }),
@@ -129,6 +146,29 @@ describe.skipIf(!hasRedis)('on Redis', () => {
       expect((await backend.get('~b/eventual/n'))!.length).toBeLessThanOrEqual(1500)
     }
   })
+
+  test.each(['full', 'a replica'])('changes succeed while the nearest server is %s', state => {
+    const backends = named(redis.map(node => onRedis(ioredis(node))))
+    const admin = ioredis(redis[0]!)
+    return avoidsRefusals(backends, async run => {
+      // A replica of itself never syncs, so it keeps its data.
+      await (state === 'full' ? admin.config('SET', 'maxmemory', 1) : admin.replicaof('127.0.0.1', redis[0]!.port))
+      await run(backends).finally(() =>
+        Promise.all([admin.config('SET', 'maxmemory', 0), admin.replicaof('NO', 'ONE')]),
+      )
+    })
+  })
+
+  test('a single full server still answers reads, and names the reason when it refuses a change', async () => {
+    const admin = ioredis(redis[0]!)
+    const db = buckets(counters, { a: onRedis(admin) }, patient)
+    await settled(db.strong.change('n', count => count.increment()))
+    await admin.config('SET', 'maxmemory', 1)
+    const calls = Promise.all([db.strong.change('n', count => count.increment()), db.strong.read('n')])
+    const [change, read] = await calls.finally(() => admin.config('SET', 'maxmemory', 0))
+    expect([change, read]).toMatchObject([{ reason: expect.stringContaining('OOM') }, { value: 1 }])
+    expect(await settled(db.strong.read('n'))).toBe(1)
+  })
 })
 
 describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
@@ -173,6 +213,12 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
       named([onPostgres(pool(postgres)), onRedis(ioredis(redis[0]!)), onRedis(await nodeRedis(redis[1]!))]),
     ),
   )
+
+  test('changes succeed while the nearest server is read-only', () => {
+    const backends = named(upTo(3).map(at => postgresBackend(pool(postgres), { table: `refusing${at}` })))
+    const readOnly = pool(postgres, { options: '-c default_transaction_read_only=on' })
+    return avoidsRefusals(backends, run => run({ ...backends, a: postgresBackend(readOnly, { table: 'refusing1' }) }))
+  })
 
   test('an eventual change sends 6 statements, and a read at level one sends 1', async () => {
     const client = pool(postgres)

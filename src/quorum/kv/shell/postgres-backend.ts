@@ -28,6 +28,7 @@ interface InspectedRow {
   readonly other: Uint8Array | null
   readonly life: string | null
   readonly now: string
+  readonly read_only: string
 }
 
 const textOf = (bytes: Uint8Array | null): string | undefined => (bytes === null ? undefined : decodeUtf8(bytes))
@@ -104,7 +105,7 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
   const life = `(SELECT extract(epoch FROM pg_postmaster_start_time()) || '/' || xmin
     FROM ${name} WHERE hash = sha256('${lifeKey}'))`
   const inspect = (other: string): string => `SELECT (${select}) AS record, ${other} AS other, ${life} AS life,
-    floor(extract(epoch FROM now()) * 1000)::text AS now`
+    floor(extract(epoch FROM now()) * 1000)::text AS now, current_setting('transaction_read_only') AS read_only`
   const inspectOne = inspect('NULL')
   const inspectTwo = inspect(`(SELECT record FROM ${name} WHERE hash = sha256($2))`)
   const isAlive = `${life} = encode($2::bytea, 'escape')`
@@ -141,7 +142,8 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
       for (let tries = 0; tries < 3; tries++) {
         const rows = await (other === undefined ? query(inspectOne, key) : query(inspectTwo, key, other))
         const { life, ...row } = rows[0] as InspectedRow
-        if (life !== null) return { text: textOf(row.record), other: textOf(row.other), life, now: Number(row.now) }
+        const found = { text: textOf(row.record), other: textOf(row.other), now: Number(row.now) }
+        if (life !== null) return { ...found, life, ...(row.read_only === 'on' && { isReadOnly: true }) }
         await swap(insert, lifeKey, 'meldkit-life-1')
       }
       throw new Error(`The table ${name} keeps losing the key "${lifeKey}".`)

@@ -29,8 +29,10 @@ else
 end
 local life = redis.call('INFO', 'replication'):match('master_replid:(%x+)') .. mark
 `
-const inspectScript = `${lifeScript}local time = redis.call('TIME')
-return {life, time[1], time[2], redis.call('GET', KEYS[1]) or '', KEYS[3] and redis.call('GET', KEYS[3]) or ''}`
+/** The SET changes nothing, because its condition is false. A full or read-only server still refuses it. */
+const inspectScript = `${lifeScript}local time, text = redis.call('TIME'), redis.call('GET', KEYS[1])
+local refusal = redis.pcall('SET', KEYS[1], '', text and 'NX' or 'XX') and 'refused' or ''
+return {life, time[1], time[2], text or '', KEYS[3] and redis.call('GET', KEYS[3]) or '', refusal}`
 /** An empty argument stands for a missing key. */
 const replaceScript = `${lifeScript}if life ~= ARGV[3] or (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
 if ARGV[2] == '' then redis.call('DEL', KEYS[1]) else redis.call('SET', KEYS[1], ARGV[2]) end
@@ -102,9 +104,9 @@ export function redisBackend<Backend extends BuiltInBackend = BuiltInBackend>(
         withLife(inspectScript, base, other === undefined ? [key] : [key, other]),
         isSharded && other !== undefined ? getText(client, base + other) : undefined,
       ])
-      const [life = '', seconds, micros, text, beside] = (reply as readonly unknown[]).map(String)
+      const [life = '', seconds, micros, text, beside, refusal] = (reply as readonly unknown[]).map(String)
       const now = Number(seconds) * 1000 + Math.floor(Number(micros) / 1000)
-      return { text: text || undefined, other: beside || apart, life, now }
+      return { text: text || undefined, other: beside || apart, life, now, ...(refusal && { isReadOnly: true }) }
     },
     replace: async (key, expected, next, life) =>
       Number(await withLife(replaceScript, await baseOf(), [key], expected ?? '', next ?? '', life)) === 1,
