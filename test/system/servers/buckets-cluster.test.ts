@@ -11,7 +11,7 @@ import { haveServers } from '../../../scripts/servers/programs'
 import { startRedis } from '../../../scripts/servers/redis'
 import { okValue, upTo } from '../../quorum/support/kv'
 import { ignore, named, patient } from './support/bucket-clients'
-import { changesLife, counters, servesBuckets, settled } from './support/bucket-contract'
+import { changesLife, counters, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
 
 describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
   const groups: ServerGroup[] = []
@@ -84,6 +84,10 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
       for (const admin of admins) expect(await admin.keys('*~b/*')).not.toEqual([])
       for (const admin of admins) expect((await admin.randomkey())?.startsWith(`${keyPrefix}meldkit:kv:`)).toBe(true)
     })
+
+    test.each(['', 'app*:'])('obeys the laws of backends, with the keyPrefix "%s"', async keyPrefix =>
+      obeysLaws(await drivers[driver](keyPrefix), { flush: () => Promise.all(admins.map(admin => admin.flushall())) }),
+    )
 
     test('works as one of three servers', async () =>
       servesBuckets(named([await drivers[driver](), memoryBackend(), memoryBackend()])))

@@ -16,7 +16,7 @@ import { startRedis } from '../../../scripts/servers/redis'
 import { deferred } from '../../../src/quorum/kv/backend'
 import { okValue, upTo, wait } from '../../quorum/support/kv'
 import { ioredis, type Named, named, nearest, nodeRedis, patient, pool } from './support/bucket-clients'
-import { changesLife, settled } from './support/bucket-contract'
+import { changesLife, obeysLaws, settled } from './support/bucket-contract'
 
 /** Each change counts itself under its own id, and in a total that all changes share. */
 const tally = struct({ total: pnCounter(), ids: orMap(pnCounter()) })
@@ -237,6 +237,14 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
     await changesLife(redisBackend(client), () => client.call(command))
   })
 
+  test('a backend obeys the laws, through flushes and restarts', () => {
+    const client = ioredis(nodes[0]!)
+    return obeysLaws(redisBackend(client), {
+      flush: () => client.flushall(),
+      restart: async () => (await snapshot())(),
+    })
+  })
+
   test('a restart changes the life, even if no key is lost', () =>
     changesLife(redisBackend(ioredis(nodes[0]!)), async () => (await snapshot())()))
 
@@ -292,6 +300,12 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
   test.each(['TRUNCATE', 'DELETE FROM', 'DROP TABLE'])('%s changes the life', command => {
     const client = poolOf(0)
     return changesLife(postgresBackend(client), () => client.query(`${command} meldkit_kv`))
+  })
+
+  test('a backend obeys the laws, while its table is emptied and dropped', () => {
+    const client = poolOf(0)
+    const losses = ['TRUNCATE', 'DELETE FROM', 'DROP TABLE'].map(sql => [sql, () => client.query(`${sql} lawful`)])
+    return obeysLaws(postgresBackend(client, { table: 'lawful' }), Object.fromEntries(losses))
   })
 
   test('a restore from pg_dump changes the life, even if no key is lost', async () => {

@@ -14,7 +14,7 @@ import { haveServers } from '../../../scripts/servers/programs'
 import { startRedis } from '../../../scripts/servers/redis'
 import { okValue, upTo } from '../../quorum/support/kv'
 import { ioredis, type Named, named, nearest, nodeRedis, patient, pool, storedKeys } from './support/bucket-clients'
-import { counters, guarantees, servesBuckets, settled } from './support/bucket-contract'
+import { counters, guarantees, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
 
 const hasRedis = haveServers('redis')
 const hasPostgres = haveServers('postgres')
@@ -39,6 +39,11 @@ const onRedis = (client: Parameters<typeof redisBackend>[0]): BucketBackend =>
   redisBackend(client, { prefix: `space${++spaces}:` })
 const onPostgres = (client: Parameters<typeof postgresBackend>[0]): BucketBackend =>
   postgresBackend(client, { table: `space${++spaces}` })
+
+async function servesAlone(backend: BucketBackend): Promise<void> {
+  await servesBuckets({ a: backend })
+  await obeysLaws(backend)
+}
 
 /** Checks the number of commands that the drivers send to three servers. */
 async function sendsFewCommands(backends: Named, sent: () => number): Promise<void> {
@@ -113,7 +118,9 @@ describe.skipIf(!hasRedis)('on Redis', () => {
       'works on %i of the servers, with RESP%i and the keyPrefix "%s"',
       async (count, protocol, keyPrefix) => {
         const clients = await Promise.all(redis.slice(0, count).map(node => drivers[driver](node, protocol, keyPrefix)))
-        await servesBuckets(named(clients.map(onRedis)))
+        const backends = named(clients.map(onRedis))
+        await servesBuckets(backends)
+        await obeysLaws(backends.a!)
         const stored = await ioredis(redis[count - 1]!).keys(`*space${spaces}:*`)
         expect(new Set(stored.map(key => key.split('space')[0]))).toEqual(new Set([keyPrefix]))
       },
@@ -129,7 +136,7 @@ describe.skipIf(!hasRedis)('on Redis', () => {
   test('works with only the permissions that the guide lists', async () => {
     const commands = ['get', 'set', 'del', 'scan', 'eval', 'info', 'time'].map(name => `+${name}`)
     await ioredis(redis[0]!).call('acl', 'setuser', 'app', 'on', '>secret', '~meldkit:kv:*', ...commands)
-    await servesBuckets({ a: redisBackend(ioredis(redis[0]!, { username: 'app', password: 'secret' })) })
+    await servesAlone(redisBackend(ioredis(redis[0]!, { username: 'app', password: 'secret' })))
   })
 
   test('100 new instances sell a seat once and count exactly, on three servers', () =>
@@ -175,23 +182,23 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
   const serializable = () => pool(postgres, { max: 8, options: '-c default_transaction_isolation=serializable' })
 
   test('works through a Pool, with any table name', () =>
-    servesBuckets({ a: postgresBackend(pool(postgres), { table: `My "table's"; $1 $&.é` }) }))
+    servesAlone(postgresBackend(pool(postgres), { table: `My "table's"; $1 $&.é` })))
 
   test('works through a single Client', async () => {
     const client = new pg.Client(`postgres://postgres@${postgres.address}/postgres`)
     onTestFinished(() => client.end())
     await client.connect()
-    await servesBuckets({ a: onPostgres(client) })
+    await servesAlone(onPostgres(client))
   })
 
   test.skipIf(!haveServers('pgbouncer'))('works behind PgBouncer in transaction mode', async () => {
     const [bouncer] = await nodesOf(startPgBouncer(postgres.port))
-    await servesBuckets({ a: onPostgres(pool(bouncer!)) })
+    await servesAlone(onPostgres(pool(bouncer!)))
   })
 
   test('works if transactions are SERIALIZABLE by default', async () => {
     const backends = { a: onPostgres(serializable()) }
-    await servesBuckets(backends)
+    await servesAlone(backends.a)
     const db = buckets(counters, backends, patient)
     // Even different keys conflict there, because they share the pages of the index.
     await Promise.all(upTo(400).map(at => settled(db.eventual.change(`k${at % 200}`, count => count.increment()))))
@@ -202,7 +209,7 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
     const admin = pool(postgres)
     await postgresBackend(admin, { table: 'granted' }).get('creates the table')
     await admin.query('CREATE ROLE app LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON granted TO app')
-    await servesBuckets({ a: postgresBackend(pool(postgres, { user: 'app' }), { table: 'granted' }) })
+    await servesAlone(postgresBackend(pool(postgres, { user: 'app' }), { table: 'granted' }))
   })
 
   test('works on three tables, as on three servers', () =>

@@ -2,6 +2,7 @@
 
 import { addWinsSet, eventual, type Outcome, pnCounter, quorum, register, strong } from 'meldkit'
 import { buckets } from 'meldkit/buckets'
+import { backendLaws } from 'meldkit/laws'
 import { type BucketBackend, quorumKv } from 'meldkit/quorum'
 import { expect } from 'vitest'
 import { allKeys, okValue, upTo } from '../../../quorum/support/kv'
@@ -19,6 +20,10 @@ export async function settled<Value>(call: Promise<Outcome<Value> & { done: Prom
 
 /** Keys that mean something to a cluster, a pattern, SQL or the stored form. */
 const oddKeys = ['', '{}', '{a}b', 'a*[b]\\', "it's $1", 'nul\0', '~life', 'é/🙂']
+
+export async function obeysLaws(backend: BucketBackend, losses: Record<string, () => unknown> = {}): Promise<void> {
+  for (const check of backendLaws({ backend: () => backend, losses })) await check.run()
+}
 
 /** Uses every function with every guarantee, beside a `quorumKv` on the same backends. They must be empty. */
 export async function servesBuckets(backends: Named): Promise<void> {
@@ -46,8 +51,8 @@ export async function servesBuckets(backends: Named): Promise<void> {
   okValue(await kv.repair())
   async function leftAfterRepair(): Promise<string[]> {
     okValue(await db.repair())
-    const keys = await Promise.all(Object.values(backends).map(backend => storedKeys(backend, '~b/')))
-    return keys.flat().filter(key => key.endsWith('/{}') || key.includes('/brief/'))
+    const keys = await Promise.all(Object.values(backends).map(backend => storedKeys(backend, '')))
+    return keys.flat().filter(key => /^~[bs]\/(\w+\/\{\}$|brief\/)/.test(key))
   }
   await expect.poll(leftAfterRepair).toEqual([])
 
