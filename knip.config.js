@@ -28,7 +28,7 @@ export default {
     'test/system/expo/native.ts',
     'examples/flights/page/page.ts',
     'bench/*.bench.ts',
-    'bench/engines/main.ts',
+    'bench/{buckets,engines}/main.ts',
     'scripts/*.mjs',
     'scripts/check/*.{mjs,ts}',
     'scripts/hosts/programs/page.js',
@@ -53,7 +53,7 @@ export default {
     'examples/**/*.{ts,tsx,vue,svelte}',
     'bench/*.bench.ts',
     'bench/harness.ts',
-    'bench/engines/*.ts',
+    'bench/{buckets,engines}/*.ts',
     'scripts/**/*.{js,mjs,ts}',
   ],
   // Loaded by name in test/frameworks/ and test/support/. `dom` is our environment for vitest, and no package.

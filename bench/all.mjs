@@ -16,6 +16,7 @@ const parts = {
   tables: ['--kept', join(folder, 'tables.jsonl')],
   store: ['store'],
   engines: ['engines'],
+  buckets: ['buckets'],
   load: ['load'],
   rooms: ['rooms'],
   tickets: ['tickets'],
@@ -24,7 +25,7 @@ const parts = {
   growth: ['growth'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'tickets', 'scale', 'lines']
+const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */

@@ -24,6 +24,7 @@ else if (['lines', 'bulk'].includes(names[0]))
 else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !== 'all'))
 else if (['engines', 'tickets', 'scale'].includes(names[0]))
   process.exitCode = await runTs(`bench/${names[0]}/main.ts`, args)
+else if (names[0] === 'buckets') await runBuckets()
 else if (names[0] === 'editors') process.exitCode = await runTs('test/system/editors/bench.ts', args.slice(1))
 else if (names[0] === 'datagrams') runDatagrams()
 else if (files.length === 0) await runTable()
@@ -35,6 +36,12 @@ async function runFiles() {
     const status = await runTs(join('bench', file), [], undefined, ['--expose-gc'])
     if (status !== 0) process.exitCode = status
   }
+}
+
+async function runBuckets() {
+  await (await import('../scripts/build/build.mjs')).ensureBuilt()
+  const nodeArgs = ['--expose-gc', ...(process.env.MELDKIT_BENCH_NODE?.split(' ') ?? [])]
+  process.exitCode = await runTs('bench/buckets/main.ts', args, root, nodeArgs, { isBuilt: true })
 }
 
 function runDatagrams() {

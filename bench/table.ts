@@ -41,7 +41,7 @@ if (unknown !== undefined) {
   const names = [...new Set(jobs.flatMap(({ name, group }) => [group ?? name, name]))]
   throw new Error(
     `No benchmark is called ${unknown}. There are: laws, ${names.join(', ')}, summary, store, load, rooms, ` +
-      'growth, engines, tickets, views, all.',
+      'growth, engines, buckets, tickets, views, all.',
   )
 }
 

@@ -7,9 +7,13 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ensureInstall, root } from './ensure-install.mjs'
 
-/** Runs `file` (relative to the project) in the folder `cwd`, and resolves to its exit code. */
-export async function runTs(file, args, cwd = root, nodeArgs = []) {
-  return bundled([file], ([outfile]) => run(outfile, args, cwd, nodeArgs))
+/**
+ * Runs `file` (relative to the project) in the folder `cwd`, and resolves to its exit code.
+ *
+ * With `isBuilt`, `meldkit` resolves to dist/ instead, which must be up to date.
+ */
+export async function runTs(file, args, cwd = root, nodeArgs = [], { isBuilt = false } = {}) {
+  return bundled([file], ([outfile]) => run(outfile, args, cwd, nodeArgs), isBuilt ? ['meldkit'] : [])
 }
 
 /** Runs each file in its own process until one fails, and resolves to the last exit code. Calls `begin` before each. */
@@ -39,7 +43,7 @@ export function importTs(file) {
   return bundled([file], ([outfile]) => import(pathToFileURL(outfile).href))
 }
 
-async function bundled(files, use) {
+async function bundled(files, use, external = []) {
   ensureInstall()
   // Below the project, so that packages left out of the bundle are found from there.
   const reports = join(root, '.generated')
@@ -61,6 +65,7 @@ async function bundled(files, use) {
       target: 'node20',
       tsconfig: join(root, 'tsconfig.json'),
       packages: 'external',
+      external,
       sourcemap: 'inline',
       // Node can read the sources from disk. Inlined, they would slow down each start.
       sourcesContent: false,
