@@ -9,7 +9,7 @@ import { isWellFormed } from '../../../clocks/replica-id'
 import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
-import type { BucketBackend, BuiltInBackend } from '../backend'
+import type { BucketBackend, BuiltInBackend, Inspection } from '../backend'
 import { lifeKey } from '../record'
 
 /** The part of a pg `Pool` or `Client`, of PGlite or of postgres.js that `postgresBackend` uses. */
@@ -26,13 +26,18 @@ const createdElsewhere: readonly unknown[] = ['23505', '42P07', '42710']
 interface InspectedRow {
   readonly record: Uint8Array | null
   readonly other: Uint8Array | null
-  readonly life: string | null
-  readonly now: string
+  readonly life: string
+  readonly seconds: number | string
   readonly read_only: string
 }
 
 const textOf = (bytes: Uint8Array | null): string | undefined => (bytes === null ? undefined : decodeUtf8(bytes))
 const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: unknown }).code
+
+function inspectionOf({ record, other, life, seconds, read_only }: InspectedRow): Inspection {
+  const now = Math.floor(Number(seconds) * 1000)
+  return { text: textOf(record), other: textOf(other), life, now, ...(read_only === 'on' && { isReadOnly: true }) }
+}
 
 /**
  * Creates a backend for `quorumKv` or `buckets` from a pg `Pool` or `Client`, PGlite or postgres.js.
@@ -102,13 +107,14 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
 
   // The start time changes with each restart and failover. A marker row gets a new transaction id when it is inserted
   // again: after the table was emptied, and by a restore from a dump.
-  const life = `(SELECT extract(epoch FROM pg_postmaster_start_time()) || '/' || xmin
-    FROM ${name} WHERE hash = sha256('${lifeKey}'))`
+  const life = `encode(timestamptz_send(pg_postmaster_start_time()) || xidsend(xmin), 'hex')`
+  const atMarker = `FROM ${name} WHERE hash = sha256('${lifeKey}')`
+  // Statements are not prepared, so each subquery and each implicit cast costs planning time in every request.
   const inspect = (other: string): string => `SELECT (${select}) AS record, ${other} AS other, ${life} AS life,
-    floor(extract(epoch FROM now()) * 1000)::text AS now, current_setting('transaction_read_only') AS read_only`
+    date_part('epoch'::text, now()) AS seconds, current_setting('transaction_read_only') AS read_only ${atMarker}`
   const inspectOne = inspect('NULL')
   const inspectTwo = inspect(`(SELECT record FROM ${name} WHERE hash = sha256($2))`)
-  const isAlive = `${life} = encode($2::bytea, 'escape')`
+  const isAlive = `(SELECT ${life} ${atMarker}) = encode($2::bytea, 'escape')`
   const isUnchanged = `hash = sha256($1) AND record = $3 AND ${isAlive}`
   const insertIfAlive = `INSERT INTO ${name} (hash, key, record) SELECT sha256($1), $1, $3::bytea WHERE ${isAlive}
     ON CONFLICT DO NOTHING RETURNING 1`
@@ -141,9 +147,7 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
     async inspect(key, other) {
       for (let tries = 0; tries < 3; tries++) {
         const rows = await (other === undefined ? query(inspectOne, key) : query(inspectTwo, key, other))
-        const { life, ...row } = rows[0] as InspectedRow
-        const found = { text: textOf(row.record), other: textOf(row.other), now: Number(row.now) }
-        if (life !== null) return { ...found, life, ...(row.read_only === 'on' && { isReadOnly: true }) }
+        if (rows.length > 0) return inspectionOf(rows[0] as InspectedRow)
         await swap(insert, lifeKey, 'meldkit-life-1')
       }
       throw new Error(`The table ${name} keeps losing the key "${lifeKey}".`)
