@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { copyFileSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { eventual, orMap, pnCounter, quorum, struct } from 'meldkit'
+import { eventual, quorum } from 'meldkit'
 import { type BucketChangeOptions, buckets } from 'meldkit/buckets'
 import { type BucketBackend, postgresBackend, redisBackend } from 'meldkit/quorum'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -16,10 +16,8 @@ import { startRedis } from '../../../scripts/servers/redis'
 import { deferred } from '../../../src/quorum/kv/backend'
 import { okValue, upTo, wait } from '../../quorum/support/kv'
 import { ioredis, type Named, named, nearest, nodeRedis, patient, pool } from './support/bucket-clients'
-import { changesLife, obeysLaws, settled } from './support/bucket-contract'
+import { changesLife, obeysLaws, settled, tally } from './support/bucket-contract'
 
-/** Each change counts itself under its own id, and in a total that all changes share. */
-const tally = struct({ total: pnCounter(), ids: orMap(pnCounter()) })
 const schema = { eventual: eventual(tally), quorum: quorum(tally) }
 const names = ['eventual', 'quorum'] as const
 type Name = (typeof names)[number]

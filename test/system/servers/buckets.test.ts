@@ -1,7 +1,7 @@
 // `buckets` on real Redis and PostgreSQL servers: each driver, the commands that it sends, and one key in great demand.
 
 import type { Redis } from 'ioredis'
-import { register, strong } from 'meldkit'
+import { eventual, quorum, register, strong } from 'meldkit'
 import { buckets } from 'meldkit/buckets'
 import { type BucketBackend, postgresBackend, redisBackend } from 'meldkit/quorum'
 import pg from 'pg'
@@ -14,7 +14,7 @@ import { haveServers } from '../../../scripts/servers/programs'
 import { startRedis } from '../../../scripts/servers/redis'
 import { okValue, upTo } from '../../quorum/support/kv'
 import { ioredis, type Named, named, nearest, nodeRedis, patient, pool, storedKeys } from './support/bucket-clients'
-import { counters, guarantees, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
+import { counters, guarantees, obeysLaws, servesBuckets, settled, tally } from './support/bucket-contract'
 
 const hasRedis = haveServers('redis')
 const hasPostgres = haveServers('postgres')
@@ -67,7 +67,12 @@ async function sendsFewCommands(backends: Named, sent: () => number): Promise<vo
 
 /** Lets 100 new instances book one seat, and then increment one counter of each guarantee. */
 async function survivesRush(backends: Named): Promise<void> {
-  const schema = { ...counters, seats: strong(register('free')) }
+  const schema = {
+    eventual: eventual(tally),
+    quorum: quorum(tally),
+    strong: strong(tally),
+    seats: strong(register('free')),
+  }
   const instance = (at: number) => buckets(schema, nearest(backends, at), { deadline: '30s' })
   const book = (at: number) =>
     instance(at).seats.change('1A', (seat, owner) => {
@@ -80,8 +85,21 @@ async function survivesRush(backends: Named): Promise<void> {
   expect(bookings.map(okValue)).toEqual(Array(100).fill(`guest ${winners[0]}`))
 
   for (const name of guarantees) {
-    await Promise.all(upTo(100).map(at => settled(instance(at)[name].change('hot', count => count.increment()))))
-    expect(await settled(instance(0)[name].read('hot'))).toBe(100)
+    const count = (at: number) =>
+      instance(at)[name].change('hot', edit => {
+        edit.total.increment()
+        edit.ids.at(`${at}`).increment()
+      })
+    const outcomes = await Promise.all(upTo(100).map(count))
+    await Promise.all(outcomes.map(({ done }) => done))
+    const { total, ids } = (await settled(instance(0)[name].read('hot')))!
+    expect([total, new Set(ids.values())]).toEqual([ids.size, new Set([1])])
+    // A key remembers a limited number of changes, so a call that all the others overtake can end as `unknown`.
+    const forgotten = { kind: 'unknown', reason: expect.stringContaining('no longer knows') }
+    for (const [at, outcome] of outcomes.entries())
+      if (outcome.kind === 'ok') expect(ids.get(`${at + 1}`)).toBe(1)
+      else expect(outcome).toMatchObject(forgotten)
+    expect(outcomes.filter(({ kind }) => kind === 'ok').length).toBeGreaterThan(64)
   }
 }
 

@@ -1,6 +1,6 @@
 // What `buckets` must do on every setup of real servers.
 
-import { addWinsSet, eventual, type Outcome, pnCounter, quorum, register, strong } from 'meldkit'
+import { addWinsSet, eventual, type Outcome, orMap, pnCounter, quorum, register, strong, struct } from 'meldkit'
 import { buckets } from 'meldkit/buckets'
 import { backendLaws } from 'meldkit/laws'
 import { type BucketBackend, quorumKv } from 'meldkit/quorum'
@@ -10,6 +10,9 @@ import { type Named, nearest, patient, storedKeys } from './bucket-clients'
 
 export const counters = { eventual: eventual(pnCounter()), quorum: quorum(pnCounter()), strong: strong(pnCounter()) }
 export const guarantees = ['eventual', 'quorum', 'strong'] as const
+
+/** Each change counts itself under its own id, and in a total that all changes share. */
+export const tally = struct({ total: pnCounter(), ids: orMap(pnCounter()) })
 
 /** Resolves to the value of a call that must succeed, once it has reached all servers. */
 export async function settled<Value>(call: Promise<Outcome<Value> & { done: Promise<void> }>): Promise<Value> {
