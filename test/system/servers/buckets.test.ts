@@ -151,7 +151,7 @@ describe.skipIf(!hasRedis)('on Redis', () => {
     })
   })
 
-  test('works with only the permissions that the guide lists', async () => {
+  test('works with minimal permissions', async () => {
     const commands = ['get', 'set', 'del', 'scan', 'eval', 'info', 'time'].map(name => `+${name}`)
     await ioredis(redis[0]!).call('acl', 'setuser', 'app', 'on', '>secret', '~meldkit:kv:*', ...commands)
     await servesAlone(redisBackend(ioredis(redis[0]!, { username: 'app', password: 'secret' })))
@@ -223,7 +223,21 @@ describe.skipIf(!hasPostgres)('on PostgreSQL', () => {
     expect(await Promise.all(upTo(200).map(at => settled(db.eventual.read(`k${at - 1}`))))).toEqual(Array(200).fill(2))
   })
 
-  test('works with only the permissions that the guide lists', async () => {
+  test('repeats a read that SERIALIZABLE has refused', async () => {
+    const client = pool(postgres)
+    // A real conflict hits about one read in 10,000, so the server raises this one on request.
+    const refusal = "DO 'BEGIN RAISE serialization_failure; END'"
+    let reads = 0
+    const query = (sql: string, values: Uint8Array[]) =>
+      sql.startsWith('SELECT') && reads++ % 2 === 0 ? client.query(refusal) : client.query(sql, values)
+    const backend = onPostgres({ query })
+    const db = buckets(counters, { a: backend }, patient)
+    expect(await settled(db.strong.change('n', count => count.increment()))).toBe(1)
+    expect(okValue(await db.strong.list()).keys).toEqual(['n'])
+    expect(await backend.get('missing')).toBeUndefined()
+  })
+
+  test('works with minimal permissions', async () => {
     const admin = pool(postgres)
     await postgresBackend(admin, { table: 'granted' }).get('creates the table')
     await admin.query('CREATE ROLE app LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON granted TO app')

@@ -18,6 +18,7 @@ export type PostgresBackendClient =
   | { unsafe(text: string, values: Uint8Array[]): PromiseLike<readonly unknown[]> }
 
 const scanRows = 1000
+const readTriesMax = 4
 const undefinedTable = '42P01'
 const serializationFailure = '40001'
 /** The errors of `CREATE TABLE IF NOT EXISTS` when another session has just created the table. */
@@ -121,6 +122,17 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
   const updateIfAlive = `UPDATE ${name} SET record = $4 WHERE ${isUnchanged} RETURNING 1`
   const deleteIfAlive = `DELETE FROM ${name} WHERE ${isUnchanged} RETURNING 1`
 
+  /** Under SERIALIZABLE, even a read can fail because of writes to other keys. */
+  async function read(sql: string, ...texts: readonly string[]): Promise<readonly unknown[]> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await query(sql, ...texts)
+      } catch (error) {
+        if (codeOf(error) !== serializationFailure || tries === readTriesMax) throw error
+      }
+    }
+  }
+
   /** Resolves to true if the statement has changed a row. */
   async function swap(sql: string, ...texts: readonly string[]): Promise<boolean> {
     try {
@@ -134,19 +146,19 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
 
   const backend: BucketBackend = {
     async scanKeys(prefix, cursor = '') {
-      const rows = (await query(scan, prefix, cursor)) as readonly { cursor: string; key: Uint8Array | null }[]
+      const rows = (await read(scan, prefix, cursor)) as readonly { cursor: string; key: Uint8Array | null }[]
       const keys = rows.flatMap(({ key }) => (key === null ? [] : [decodeUtf8(key)]))
       return { keys, cursor: rows[scanRows - 1]?.cursor }
     },
     async get(key) {
-      const [row] = (await query(select, key)) as readonly { readonly record: Uint8Array }[]
+      const [row] = (await read(select, key)) as readonly { readonly record: Uint8Array }[]
       return row && decodeUtf8(row.record)
     },
     compareAndSet: (key, expected, next) =>
       expected === undefined ? swap(insert, key, next) : swap(update, key, next, expected),
     async inspect(key, other) {
       for (let tries = 0; tries < 3; tries++) {
-        const rows = await (other === undefined ? query(inspectOne, key) : query(inspectTwo, key, other))
+        const rows = await (other === undefined ? read(inspectOne, key) : read(inspectTwo, key, other))
         if (rows.length > 0) return inspectionOf(rows[0] as InspectedRow)
         await swap(insert, lifeKey, 'meldkit-life-1')
       }
