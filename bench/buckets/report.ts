@@ -77,8 +77,9 @@ with *new instance*. Those call \`buckets(…)\` for each call, with the same ba
 instead of one, as after restarts. On several servers, each life adds a writer to an eventual or quorum key.`,
     callTables(results, 'large'),
     '## One hot key',
-    `All callers change the same cart. A shared instance runs the changes of a key in turn. New instances compete, \
-as separate processes do.`,
+    `All callers change the same cart. A shared instance runs the changes of a key in turn, and batches strong \
+ones on several servers. New instances compete, \
+as separate processes do. A round lasts until its last call has ended, so long backoffs lower the rate.`,
     callTables(results, 'hot'),
     '## Stored bytes and memory',
     `Each cell has the size of one cart's text on one server. In parentheses is the size with the key and the server's \

@@ -5,6 +5,8 @@ import { type Guarantee, schema, settled, unhurried } from './carts'
 import { atOnce, callers } from './rounds'
 import type { Setup } from './setups'
 
+const warmUpMs = 500
+
 /** Keys per second. */
 export interface RepairRates {
   readonly agreeing: number | undefined
@@ -26,6 +28,7 @@ export async function repairRates(setup: Setup, guarantee: Guarantee, keys: numb
     if (checked !== keys) throw new Error(`The repair checked ${checked} of ${keys} keys.`)
     return (1000 * keys) / (performance.now() - startMs)
   }
+  for (const untilMs = performance.now() + warmUpMs; performance.now() < untilMs; ) await rate()
   const agreeing = median([await rate(), await rate(), await rate()])
   if (Object.keys(backends).length === 1) return { agreeing, emptied: undefined }
   await setup.empty(space)
