@@ -11,7 +11,7 @@ import { haveServers } from '../../../scripts/servers/programs'
 import { startRedis } from '../../../scripts/servers/redis'
 import { okValue, upTo } from '../../quorum/support/kv'
 import { ignore, named, patient } from './support/bucket-clients'
-import { changesLife, counters, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
+import { counters, detectsLoss, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
 
 describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
   const groups: ServerGroup[] = []
@@ -92,8 +92,8 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
     test('works as one of three servers', async () =>
       servesBuckets(named([await drivers[driver](), memoryBackend(), memoryBackend()])))
 
-    test.each(['flushall', 'flushdb'])('%s on a node changes the life of its keys', async command =>
-      changesLife(await drivers[driver](), async () => admins[await ownerOf('k')]!.call(command)),
+    test.each(['flushall', 'flushdb'])('detects %s on one node', async command =>
+      detectsLoss(await drivers[driver](), async () => admins[await ownerOf('k')]!.call(command)),
     )
 
     test('counts exactly while a slot moves, and after one node was emptied', async () => {
@@ -109,10 +109,10 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
     })
   })
 
-  test('a restart of a node changes the life of its keys, for both drivers', async () => {
+  test('both drivers detect the restart of one node', async () => {
     const [first, second] = [await drivers.ioredis(), await drivers['node-redis']()]
     const { life } = await second.inspect('k')
-    await changesLife(first, async () => {
+    await detectsLoss(first, async () => {
       const at = await ownerOf('k')
       await admins[at]!.save()
       await nodeAt(at).kill()

@@ -1,4 +1,4 @@
-// `buckets` on real servers that lose data: they restart from an old snapshot, are emptied, or are restored from a dump.
+// `buckets` on real servers that lose data: by a restart from an old snapshot, a flush, or a restore from a dump.
 
 import { execFile } from 'node:child_process'
 import { copyFileSync, mkdirSync, renameSync, rmSync } from 'node:fs'
@@ -16,7 +16,7 @@ import { startRedis } from '../../../scripts/servers/redis'
 import { deferred } from '../../../src/quorum/kv/backend'
 import { okValue, upTo, wait } from '../../quorum/support/kv'
 import { ioredis, type Named, named, nearest, nodeRedis, patient, pool } from './support/bucket-clients'
-import { changesLife, obeysLaws, settled, tally } from './support/bucket-contract'
+import { detectsLoss, obeysLaws, settled, tally } from './support/bucket-contract'
 
 const schema = { eventual: eventual(tally), quorum: quorum(tally) }
 const names = ['eventual', 'quorum'] as const
@@ -176,8 +176,8 @@ async function faultsAfterRestore(backends: Named, snapshot: Snapshot): Promise<
   return book.faults(backends)
 }
 
-/** The mutant: a backend whose life never changes. */
-const withOneLife = (backend: BucketBackend): BucketBackend => ({
+/** The mutant: a backend that never reports a loss of data. */
+const blindToLoss = (backend: BucketBackend): BucketBackend => ({
   ...backend,
   inspect: async (key, other) => ({ ...(await backend.inspect(key, other)), life: 'constant' }),
   replace: async (key, expected, next) => backend.replace(key, expected, next, (await backend.inspect(key)).life),
@@ -195,9 +195,9 @@ function restartsFromSnapshots(connect: (space: string) => Promise<BucketBackend
     expect([await faultsAfterRestore(named(await connect('restored')), snapshot), warned]).toEqual([[], []])
   })
 
-  test('the same restart loses changes if the life is constant', async () => {
+  test('the same restart loses changes if the backend does not detect it', async () => {
     warnings()
-    const faults = await faultsAfterRestore(named((await connect('mutant')).map(withOneLife)), snapshot)
+    const faults = await faultsAfterRestore(named((await connect('mutant')).map(blindToLoss)), snapshot)
     expect(faults).toEqual(expect.arrayContaining(['eventual quiet: lost', 'quorum paused: lost']))
   })
 }
@@ -230,9 +230,9 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
     snapshot,
   )
 
-  test.each(['flushall', 'flushdb'])('%s changes the life', async command => {
+  test.each(['flushall', 'flushdb'])('a backend detects %s', async command => {
     const client = ioredis(nodes[1]!)
-    await changesLife(redisBackend(client), () => client.call(command))
+    await detectsLoss(redisBackend(client), () => client.call(command))
   })
 
   test('a backend obeys the laws, through flushes and restarts', () => {
@@ -243,21 +243,21 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
     })
   })
 
-  test('a restart changes the life, even if no key is lost', () =>
-    changesLife(redisBackend(ioredis(nodes[0]!)), async () => (await snapshot())()))
+  test('a backend detects a restart, even if no key is lost', () =>
+    detectsLoss(redisBackend(ioredis(nodes[0]!)), async () => (await snapshot())()))
 
-  test('a replica has a new life after its promotion', async () => {
+  test('a backend detects the promotion of a replica', async () => {
     const [primary, replica] = [ioredis(nodes[1]!), ioredis(nodes[2]!)]
-    const { life } = await redisBackend(primary).inspect('k')
+    const { life } = await redisBackend<BucketBackend>(primary).inspect('k')
     await replica.replicaof('127.0.0.1', nodes[1]!.port)
     await expect.poll(() => replica.info('replication')).toContain('master_link_status:up')
     await replica.replicaof('NO', 'ONE')
-    expect(await redisBackend(replica).replace('promoted', undefined, 'stale', life)).toBe(false)
+    expect(await redisBackend<BucketBackend>(replica).replace('promoted', undefined, 'stale', life)).toBe(false)
   })
 
-  test('SCRIPT FLUSH keeps the life', async () => {
+  test('SCRIPT FLUSH does not count as a loss of data', async () => {
     const client = ioredis(nodes[1]!)
-    const backend = redisBackend(client)
+    const backend: BucketBackend = redisBackend(client)
     const { life } = await backend.inspect('script')
     await client.script('FLUSH')
     expect(await backend.replace('script', undefined, 'stored', life)).toBe(true)
@@ -295,9 +295,9 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
     },
   )
 
-  test.each(['TRUNCATE', 'DELETE FROM', 'DROP TABLE'])('%s changes the life', command => {
+  test.each(['TRUNCATE', 'DELETE FROM', 'DROP TABLE'])('a backend detects %s', command => {
     const client = poolOf(0)
-    return changesLife(postgresBackend(client), () => client.query(`${command} meldkit_kv`))
+    return detectsLoss(postgresBackend(client), () => client.query(`${command} meldkit_kv`))
   })
 
   test('a backend obeys the laws, while its table is emptied and dropped', () => {
@@ -306,18 +306,18 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
     return obeysLaws(postgresBackend(client, { table: 'lawful' }), Object.fromEntries(losses))
   })
 
-  test('a restore from pg_dump changes the life, even if no key is lost', async () => {
+  test('a backend detects a restore from pg_dump, even if no key is lost', async () => {
     const { url } = servers[0]!
     const dump = `${await dataFolder()}.dump`
-    await changesLife(postgresBackend(poolOf(0), { table: 'dumped' }), async () => {
+    await detectsLoss(postgresBackend(poolOf(0), { table: 'dumped' }), async () => {
       await run([program('pg_dump'), '-d', url, '-t', 'dumped', '-F', 'custom', '-f', dump])
       await run([program('pg_restore'), '-d', url, '--clean', '--single-transaction', dump])
     })
   })
 
-  test('maintenance keeps the life', async () => {
+  test('VACUUM and REINDEX do not count as a loss of data', async () => {
     const client = poolOf(0)
-    const backend = postgresBackend(client, { table: 'kept' })
+    const backend: BucketBackend = postgresBackend(client, { table: 'kept' })
     const { life } = await backend.inspect('k')
     for (const command of ['VACUUM FREEZE', 'VACUUM FULL', 'REINDEX TABLE']) await client.query(`${command} kept`)
     expect((await backend.inspect('k')).life).toBe(life)

@@ -94,7 +94,7 @@ async function survivesRush(backends: Named): Promise<void> {
     await Promise.all(outcomes.map(({ done }) => done))
     const { total, ids } = (await settled(instance(0)[name].read('hot')))!
     expect([total, new Set(ids.values())]).toEqual([ids.size, new Set([1])])
-    // A key remembers a limited number of changes, so a call that all the others overtake can end as `unknown`.
+    // A key remembers a limited number of changes, so a call that many later ones overtake can be `unknown`.
     const forgotten = { kind: 'unknown', reason: expect.stringContaining('no longer knows') }
     for (const [at, outcome] of outcomes.entries())
       if (outcome.kind === 'ok') expect(ids.get(`${at + 1}`)).toBe(1)

@@ -1,6 +1,6 @@
 // Clients of real servers for the tests of `buckets`. Each one closes when its test ends.
 
-import { Redis, type RedisOptions } from 'ioredis'
+import { Redis } from 'ioredis'
 import type { BucketBackend } from 'meldkit/quorum'
 import pg from 'pg'
 import { createClient } from 'redis'
@@ -10,6 +10,13 @@ export type Named = Readonly<Record<string, BucketBackend>>
 
 interface At {
   readonly address: string
+}
+
+interface IoredisOptions {
+  readonly protocol?: 2 | 3
+  readonly keyPrefix?: string
+  readonly username?: string
+  readonly password?: string
 }
 
 export const ignore = (): void => {}
@@ -26,7 +33,7 @@ export function nearest(backends: Named, index: number): Named {
   return Object.fromEntries(entries.map((_, at) => entries[(index + at) % entries.length]!))
 }
 
-export function ioredis({ address }: At, options: RedisOptions = {}): Redis {
+export function ioredis({ address }: At, options: IoredisOptions = {}): Redis {
   const client = new Redis(`redis://${address}`, { retryStrategy: () => 20, ...options }).on('error', ignore)
   onTestFinished(() => client.disconnect())
   return client

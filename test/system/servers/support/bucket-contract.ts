@@ -1,4 +1,4 @@
-// What `buckets` must do on every setup of real servers.
+// Checks of `buckets` and its backends that every setup of real servers must pass.
 
 import { addWinsSet, eventual, type Outcome, orMap, pnCounter, quorum, register, strong, struct } from 'meldkit'
 import { buckets } from 'meldkit/buckets'
@@ -67,8 +67,8 @@ export async function servesBuckets(backends: Named): Promise<void> {
   expect([await kv.get('before'), await kv.get('~b/eventual/{}')].map(okValue)).toEqual(['kept', 'also kept'])
 }
 
-/** Checks that a backend keeps its life until `lose` runs, and then refuses writes from the old one. */
-export async function changesLife(backend: BucketBackend, lose: () => Promise<unknown>, key = 'k'): Promise<void> {
+/** Checks that a backend refuses the writes that are based on a read from before `lose`. */
+export async function detectsLoss(backend: BucketBackend, lose: () => Promise<unknown>, key = 'k'): Promise<void> {
   const { life, text } = await backend.inspect(key)
   expect(await backend.replace(key, text, 'before', life)).toBe(true)
   expect(await backend.inspect(key)).toMatchObject({ life, text: 'before' })
