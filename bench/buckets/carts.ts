@@ -14,15 +14,15 @@ export interface Shape {
   /** Also the prefix or table. */
   readonly name: string
   readonly products: number
-  /** In so many lives of the servers, a change has incremented every counter. */
-  readonly lives: number
+  /** In so many runs of the servers, with restarts between them, a change has incremented every counter. */
+  readonly runs: number
   /** True if all callers use one key. Otherwise each has its own. */
   readonly isHot?: boolean
 }
 
-export const usual: Shape = { name: 'usual', products: 4, lives: 1 }
-export const large: Shape = { name: 'large', products: 40, lives: 10 }
-export const hot: Shape = { name: 'hot', products: 4, lives: 1, isHot: true }
+export const usual: Shape = { name: 'usual', products: 4, runs: 1 }
+export const large: Shape = { name: 'large', products: 40, runs: 10 }
+export const hot: Shape = { name: 'hot', products: 4, runs: 1, isHot: true }
 
 export interface Stored {
   readonly title: string
@@ -42,22 +42,22 @@ export async function settled<Value>(call: Promise<Outcome<Value> & { done?: Pro
   return outcome.value
 }
 
-/** Returns the backends as they would answer in an earlier life, before a restart. */
-function inLife(backends: Backends, number: number): Backends {
+/** Returns the backends as they would answer in an earlier run, before a restart. */
+function inEarlierRun(backends: Backends, number: number): Backends {
   const earlier = (backend: BucketBackend): BucketBackend => ({
     ...backend,
     inspect: (key, other) => backend.inspect(key, other).then(found => ({ ...found, life: `${number}${found.life}` })),
-    replace: (key, expected, next, life) => backend.replace(key, expected, next, life.slice(`${number}`.length)),
+    replace: (key, expected, next, seen) => backend.replace(key, expected, next, seen.slice(`${number}`.length)),
   })
   return Object.fromEntries(Object.entries(backends).map(([name, backend]) => [name, earlier(backend)]))
 }
 
 /** Stores the carts of one shape, and returns the calls on them. */
-export async function cartsOf({ bare, backendsOf, bytesOf }: Setup, { name, products, lives, isHot }: Shape) {
+export async function cartsOf({ bare, backendsOf, bytesOf }: Setup, { name, products, runs, isHot }: Shape) {
   const backends = backendsOf(name)
   const shared = buckets(schema, backends)
   const names = Array.from({ length: products }, (_, at) => `product ${at}`)
-  const text = JSON.stringify(Object.fromEntries(names.map(product => [product, lives])))
+  const text = JSON.stringify(Object.fromEntries(names.map(product => [product, runs])))
   const keyOf = (caller: number): string => `${name} ${isHot ? 0 : caller}`
   const productOf = (step: number): string => names[step % products] as string
   const eachKey = <Result>(work: (key: string) => Promise<Result>): Promise<Result[]> =>
@@ -67,8 +67,8 @@ export async function cartsOf({ bare, backendsOf, bytesOf }: Setup, { name, prod
   const count = (title: string, kind: Outcome<unknown>['kind']): number => ++counts.get(title)![kind]
 
   await eachKey(key => bare.set(key, text))
-  for (let life = lives; life > 0; life--) {
-    const db = buckets(schema, life === 1 ? backends : inLife(backends, life), unhurried)
+  for (let run = runs; run > 0; run--) {
+    const db = buckets(schema, run === 1 ? backends : inEarlierRun(backends, run), unhurried)
     for (const guarantee of guarantees)
       await eachKey(key => settled(db[guarantee].change(key, edit => names.map(it => edit.at(it).increment()))))
   }
@@ -120,7 +120,7 @@ export async function cartsOf({ bare, backendsOf, bytesOf }: Setup, { name, prod
       }
       for (const [title, { ok, unknown }] of counts) {
         const counters = (await eachKey(key => countersOf(title, key))).flat()
-        const found = counters.reduce((sum, counter) => sum + counter - lives, 0)
+        const found = counters.reduce((sum, counter) => sum + counter - runs, 0)
         if (found < ok || found > ok + unknown)
           throw new Error(`${title}: ${ok} changes were ok and ${unknown} unknown, but the carts have ${found}.`)
       }

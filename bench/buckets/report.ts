@@ -73,8 +73,9 @@ It retries at once after a conflict. Like the bare get and set, it uses only the
 with *new instance*. Those call \`buckets(…)\` for each call, with the same backends.`,
     callTables(results, 'usual'),
     '## Larger and older values',
-    `These carts have ${large.products} products. Each counter was changed in ${large.lives} lives of the servers \
-instead of one, as after restarts. On several servers, each life adds a writer to an eventual or quorum key.`,
+    `These carts have ${large.products} products. Each counter was changed in ${large.runs} runs of the servers \
+instead of one, with simulated restarts between them. On several servers, each run adds a writer to an eventual or \
+quorum key.`,
     callTables(results, 'large'),
     '## One hot key',
     `All callers change the same cart. A shared instance runs the changes of a key in turn, and batches strong \

@@ -2,7 +2,7 @@
 import { median } from '../shared/figures'
 import { quantiles } from '../shared/latency'
 
-/** What a call of `buckets` resolves to. Calls of the bare clients resolve to nothing. */
+/** The outcome of a call of `buckets`. Calls of the bare clients resolve to nothing. */
 export interface Ended {
   readonly kind: 'ok' | 'failed' | 'unknown'
   readonly done: Promise<void>

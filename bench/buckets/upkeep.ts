@@ -1,4 +1,4 @@
-/** What `buckets` costs beside its calls: the rate of `repair`, and the memory of an instance. */
+/** The costs of `buckets` beside its calls: the rate of `repair`, and the memory of an instance. */
 import { buckets } from 'meldkit/buckets'
 import { median } from '../shared/figures'
 import { type Guarantee, schema, settled, unhurried } from './carts'
