@@ -83,6 +83,8 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
     let sent = resumed
     /** The answer whose record this call's last request would replace, while that request may still succeed. */
     let replaced: Answer | undefined
+    /** True if the record may not show all runs: a resumed call has others, and a restart can lose one. */
+    let isInDoubt = resumed !== undefined
     for (let errors = 0, losses = 0; errors < errorsMax && !call.isClosed(); ) {
       const answers = await readForChange(requests, change.reads, sent?.home)
       const [home] = answers
@@ -98,11 +100,12 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
         const applied = tag && (runs.get(tag) ?? { value: shownValue(plan, version, clocksOf(answers)) })
         if (applied) return { sent, version, applied, home: undefined }
         if (!isUnapplied(plan, home.record, life, sent)) return { sent, reason: forgottenReason }
+        isInDoubt ||= life !== sent.life
         sent = { ...sent, life, count: Math.max(sent.count, home.record.count) }
         if (replaced !== undefined && home.text !== replaced.text) {
-          // Another request won, so the last one never will. A resumed call may have other runs, and stays in doubt.
+          // Another request won, so the last one never will.
           replaced = undefined
-          sent = resumed && sent
+          if (!isInDoubt) sent = undefined
           if (++losses > 1) {
             await requests.backOff(home.server, losses)
             continue

@@ -91,7 +91,11 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
   ]),
   'doubting a resumed change that lost a race': story(
     'a resumed change stays unknown when it loses a race and its recipe then throws',
-    [home, 'sent = resumed && sent', 'sent = undefined'],
+    [home, 'isInDoubt = resumed !== undefined', 'isInDoubt = false'],
+  ),
+  'doubting a change after a restart': story(
+    'a change that a reader saw is not failed after its single server has lost it',
+    [home, 'isInDoubt ||= life !== sent.life', ''],
   ),
   'the outcome unknown': search('quorum', failedIsVisible, ['keys.ts', 'sent === undefined ?', 'true ?']),
   'the outcome unknown in strong keys': search('strong', notLinearizable, [

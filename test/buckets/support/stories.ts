@@ -249,6 +249,29 @@ export const stories = {
       return (await slow).kind
     },
   },
+  'a change that a reader saw is not failed after its single server has lost it': {
+    size: 1,
+    expected: 'read 3, unknown',
+    async play({ world, eu, increment, show, other }) {
+      await increment('count')
+      const backupMs = world.nowMs
+      await increment('count')
+      const backend = world.backendsOf('eu').eu!
+      let read = ''
+      async function replace(...given: Parameters<typeof backend.replace>): Promise<boolean> {
+        await backend.replace(...given)
+        read = await show('count')
+        eu.rollBack(backupMs)
+        throw new Error('The connection was lost.')
+      }
+      const db = other({ count: schema.count }, { eu: { ...backend, replace } })
+      const { kind } = await db.count.change('k', (count, value) => {
+        if (value !== 2) throw new Error('The count has changed.')
+        count.increment()
+      })
+      return `read ${read}, ${kind}`
+    },
+  },
   'a late request has no effect after its resumed delete has found nothing to remove': {
     expected: 'ok, removed nothing, left a',
     async play({ world, at, add, show, isolate, during, settled }) {
