@@ -56,8 +56,9 @@ export function clientsOf(create: typeof buckets, world: World, scenario: Scenar
     }
     const writes = new Set(items.map(item => history.runs[item]!.write))
     if (writes.size < items.length) report('a change was applied twice', details())
-    if (items.length === 0) report('a key without changes has a value', details())
-    else if (subject.fits?.(value, items, history.runs) === false) report('a value is torn', details())
+    // A concurrent edit can keep a key, although it is hidden with its row.
+    if (items.length === 0 && subject.rowOf === undefined) report('a key without changes has a value', details())
+    if (items.length > 0 && subject.fits?.(value, items, history.runs) === false) report('a value is torn', details())
     return items
   }
 
@@ -77,7 +78,9 @@ export function clientsOf(create: typeof buckets, world: World, scenario: Scenar
     if (outcome.kind === 'unknown') report('a read is unknown', outcome)
     if (outcome.kind !== 'ok') return outcome
     checkLevel(outcome.by, reads)
-    see({ source: 'read', key, startMs, reads, by: outcome.by, items: itemsOf(key, outcome.value) })
+    const sight = { key, startMs, reads, by: outcome.by, items: itemsOf(key, outcome.value) }
+    see({ ...sight, source: 'read' })
+    if (outcome.value !== undefined && sight.items.length === 0) see({ ...sight, source: 'list', items: 'some' })
     return outcome
   }
 

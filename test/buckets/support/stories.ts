@@ -1,6 +1,16 @@
 // Short runs with aimed faults, for the traps that random faults reach too seldom.
 
-import { addWinsSet, boundedCounter, eventual, gCounter, type OperationId, pnCounter, quorum, strong } from 'meldkit'
+import {
+  addWinsSet,
+  boundedCounter,
+  eventual,
+  gCounter,
+  type OperationId,
+  orMap,
+  pnCounter,
+  quorum,
+  strong,
+} from 'meldkit'
 import { type BucketChangeOptions, type BucketLevel, type BucketSchema, buckets } from 'meldkit/buckets'
 import { vi } from 'vitest'
 import { type Fate, type Request, type Server, World } from './world'
@@ -401,6 +411,20 @@ export const stories = {
         values.add(await show('exact'))
       }
       return [...values].join()
+    },
+  },
+  'deleting a key also drops a concurrent edit of a row with onConflict, as deleting an outer row does': {
+    expected: 'missing',
+    async play({ world, other, isolate, settled }) {
+      const own = { rows: eventual(orMap(pnCounter(), { onConflict: 'keep' })) }
+      const rowsAt = (region: string) => other(own, world.backendsOf(region)).rows
+      await settled(rowsAt('eu').change('k', rows => rows.at('tea').increment()))
+      isolate('ap')
+      await settled(rowsAt('ap').change('k', rows => rows.at('tea').increment()))
+      await settled(rowsAt('eu').delete('k'))
+      isolate()
+      const found = await rowsAt('eu').read('k', { level: 'all' })
+      return found.kind === 'ok' ? `${found.value?.get('tea') ?? 'missing'}` : found.kind
     },
   },
   'a bounded counter keeps its quota when its server restarts': {
