@@ -12,9 +12,9 @@ import { play, type Story, stories } from './support/stories'
 const seedsMax = 500
 
 const all = Object.entries<Story>(stories)
-const tell = async (_: string, story: Story) => expect(await play(story)).toBe(story.expected)
+const checkStory = async (_: string, story: Story) => expect(await play(story)).toBe(story.expected)
 
-test.each(all.filter(([, { isSlow }]) => !isSlow))('%s', tell)
+test.each(all.filter(([, { isSlow }]) => !isSlow))('%s', checkStory)
 
 test('the patches of all mutants apply', () => {
   for (const { patches } of Object.values(safeguards)) expect(patched(patches).size).toBeGreaterThan(0)
@@ -22,7 +22,7 @@ test('the patches of all mutants apply', () => {
 })
 
 describe('long stories and mutants', slow, () => {
-  test.each(all.filter(([, { isSlow }]) => isSlow))('%s', tell)
+  test.each(all.filter(([, { isSlow }]) => isSlow))('%s', checkStory)
 
   test('a copy without patches passes', async () => {
     const copy = await loadMutant([])

@@ -1,4 +1,4 @@
-// What the oracles of the simulation know: calls, their outcomes and times, and the injected faults.
+// The input of the simulation's oracles: calls, their outcomes and times, and the injected faults.
 
 import type { Loss } from './world'
 

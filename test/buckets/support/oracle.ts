@@ -1,4 +1,4 @@
-// Judges the history of an eventual or quorum bucket. It reads no record and merges nothing.
+// Checks the history of an eventual or quorum bucket. It reads no record and merges nothing.
 //
 // An `ok` outcome is a receipt: some servers hold these items, and the removal of those. A later look at the key must
 // respect the receipt if it asks one of these servers, unless that server has lost data since.
@@ -32,7 +32,7 @@ interface Receipt {
 
 type Look = Pick<Sight, 'startMs' | 'endMs' | 'reads' | 'by'>
 
-export function judgeKey(history: History, key: string, terms: Terms, report: Report, count: (event: string) => void) {
+export function checkKey(history: History, key: string, terms: Terms, report: Report, count: (event: string) => void) {
   const { servers, runs, losses } = history
   const writes = history.writes.filter(write => write.key === key)
   const sights = history.sights.filter(sight => sight.key === key)
@@ -76,15 +76,15 @@ export function judgeKey(history: History, key: string, terms: Terms, report: Re
     if (terms.expireMs === Infinity) return false
     const reads = Math.min(terms.reads, look.reads)
     if (terms.hasWildClock && reads === 1) return true
-    const lifeMs = terms.expireMs - terms.skewMs
+    const lifetimeMs = terms.expireMs - terms.skewMs
     let touchedMs = runs[item]!.write.startMs
-    // A later change extends the item's life if every call that could end it must see that change.
+    // A later change delays the expiry if every call that could end it must see that change.
     for (const { kind, outcome, startMs, endMs, by } of writes) {
-      const anyLook = { startMs: touchedMs + lifeMs - terms.callMs, endMs: look.endMs, reads }
+      const anyLook = { startMs: touchedMs + lifetimeMs - terms.callMs, endMs: look.endMs, reads }
       if (kind === 'add' && outcome === 'ok' && binds({ startMs, endMs, by }, anyLook))
         touchedMs = Math.max(touchedMs, startMs)
     }
-    return look.endMs >= touchedMs + lifeMs
+    return look.endMs >= touchedMs + lifetimeMs
   }
 
   function addWrite(write: Write): void {
@@ -95,7 +95,7 @@ export function judgeKey(history: History, key: string, terms: Terms, report: Re
     // An edit of a deleted row is only hidden, and a recreated row receives it: see docs/whole-records.md.
     const unhidden = [...seen].filter(item => rowMatesOf(item).length === 0)
     const removed = [...before, ...unhidden].filter(item => !after.includes(item))
-    // Without a result, the outcome does not say which run of the recipe took effect.
+    // Without a result, the outcome does not show which run of the recipe took effect.
     const own = items.filter(item => runs[item]!.write === write)
     receipts.push({ startMs, endMs, by, has: own.length === 1 ? [...after, ...own] : after, removed })
   }
@@ -109,7 +109,7 @@ export function judgeKey(history: History, key: string, terms: Terms, report: Re
     receipts.push({ startMs, endMs, by: terms.writes, has: items as number[], removed: [] })
   }
 
-  function judge(sight: Sight): void {
+  function checkSight(sight: Sight): void {
     const due = dueAt(sight)
     const shown = sight.items
     if (shown === 'some') {
@@ -147,7 +147,7 @@ export function judgeKey(history: History, key: string, terms: Terms, report: Re
     ...awaited.map(it => [it.endMs, () => addRead(it)] as const),
   ]
   for (const [, addReceipt] of steps.sort(([a], [b]) => a - b)) addReceipt()
-  for (const sight of sights) judge(sight)
+  for (const sight of sights) checkSight(sight)
 
   const everShown = new Set(sights.flatMap(sight => (sight.items === 'some' ? [] : sight.items)))
   for (const write of writes) {

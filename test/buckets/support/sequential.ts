@@ -1,4 +1,4 @@
-// Makes a fixture's random edits one after another under faults, and compares each value with the fixture's naive model.
+// Makes a fixture's random edits one after another under faults, and compares each value with its naive model.
 
 import fc from 'fast-check'
 import { type AnyCrdt, type OperationId, replicaId } from 'meldkit'

@@ -7,9 +7,9 @@ import { vi } from 'vitest'
 import { type Clients, clientsOf } from './clients'
 import { skewClocks, startFaults } from './faults'
 import type { Report } from './history'
-import { judgeKey } from './oracle'
+import { checkKey } from './oracle'
 import { callMs, expireMs, graceMs, keys, type Scenario, sizesOf, skewMs, wildMs } from './scenario'
-import { judgeStrong } from './strong-oracle'
+import { checkStrong } from './strong-oracle'
 import { type Tally, World } from './world'
 
 /** Returns seeds that follow from the seed of this test run. Each `series` has its own. */
@@ -45,13 +45,13 @@ export async function simulate(scenario: Scenario, seed: number, tally?: Tally, 
     warnings.mockRestore()
   }
 
-  if (scenario.guarantee === 'strong') judgeStrong(clients.history, report)
+  if (scenario.guarantee === 'strong') checkStrong(clients.history, report)
   else {
     const clocks = { callMs, skewMs: skewMs + 2, hasWildClock: scenario.hasWildClock === true }
     const promises = { ...sizesOf(scenario), awaitsRepair: scenario.quorum?.repair === 'awaited' }
     const { expires, subject } = scenario
     const terms = { ...promises, ...clocks, expireMs: expires ? expireMs : Infinity, rowOf: subject.rowOf }
-    for (const key of keys) judgeKey(clients.history, key, terms, report, world.count)
+    for (const key of keys) checkKey(clients.history, key, terms, report, world.count)
   }
   return problems
 }

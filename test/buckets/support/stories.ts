@@ -131,7 +131,7 @@ async function times(number: number, run: () => Promise<unknown>): Promise<void>
   for (let made = 0; made < number; made++) await run()
 }
 
-/** A story with an "unnoticed" loss breaks a condition: the server keeps its life. */
+/** A story with an "unnoticed" loss breaks a condition: the server keeps its incarnation. */
 export const stories = {
   'a rollback between the read and the write of a change loses no other change': {
     expected: 'unknown a b',
@@ -169,7 +169,7 @@ export const stories = {
       await add('b')
       isolate('us')
       await add('c')
-      eu.rollBack(backupMs, { keepsLife: true })
+      eu.rollBack(backupMs, { isUnnoticed: true })
       isolate('ap')
       await show('set', 'majority')
       await add('d')
@@ -183,7 +183,7 @@ export const stories = {
       await add('a')
       const backupMs = world.nowMs
       await add('b')
-      eu.rollBack(backupMs, { keepsLife: true })
+      eu.rollBack(backupMs, { isUnnoticed: true })
       isolate('eu')
       await add('c')
       isolate()
@@ -201,7 +201,7 @@ export const stories = {
       await increment('count')
       const operation = await doubtful(stage, 'count', 'muted')
       await show('count')
-      eu.rollBack(backupMs, { keepsLife: true })
+      eu.rollBack(backupMs, { isUnnoticed: true })
       return `${(await increment('count', { operation })).kind} ${await show('count')}`
     },
   },

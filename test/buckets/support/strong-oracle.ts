@@ -1,4 +1,4 @@
-// Judges the history of a strong bucket with the linearizability checker. A key's state is the set of its changes.
+// Checks the history of a strong bucket with the linearizability checker. A key's state is the set of its changes.
 
 import { checkLinearizable, illegal, type Model, type Operation } from 'meldkit/check'
 import type { History, Report } from './history'
@@ -19,7 +19,7 @@ const model: Model<Ids> = {
   },
 }
 
-export function judgeStrong({ runs, writes, sights }: History, report: Report): void {
+export function checkStrong({ runs, writes, sights }: History, report: Report): void {
   const idsOf = (items: Ids): Ids => sorted(items.map(item => runs[item]!.write.id))
   const changes = writes.map(({ id, key, kind, outcome, before, startMs, endMs }) => {
     return { key, name: kind, input: id, output: before && idsOf(before), outcome, call: startMs, return: endMs }

@@ -1,4 +1,4 @@
-// The data types of the simulation. Each can add a numbered item, and tell which items a value shows.
+// The data types of the simulation. Each can add a numbered item, and list the items of a value.
 
 import fc from 'fast-check'
 import * as m from 'meldkit'

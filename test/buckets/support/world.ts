@@ -19,7 +19,7 @@ export interface Request {
   readonly key: string
 }
 
-/** What happens to one request. A muted one takes effect, but its answer is lost. A driver may resend it. */
+/** The faults of one request. A muted one takes effect, but its answer is lost. A driver may resend it. */
 export interface Fate {
   readonly fault?: 'lost' | 'muted' | 'resent' | undefined
   readonly lateMs?: number | undefined
@@ -31,8 +31,8 @@ const startMs = 1_000_000
 const names = ['eu', 'us', 'ap', 'af', 'sa']
 
 export class Server {
-  /** All servers count their lives from 1, so a life does not identify a server. */
-  life = 1
+  /** All servers count from 1, so an incarnation does not identify a server. */
+  incarnation = 1
   skewMs = 0
   /** Every state that it has had, so that any moment can serve as a backup. */
   private readonly states = [{ atMs: 0, texts: new Map<string, string>() }]
@@ -56,15 +56,15 @@ export class Server {
   }
 
   restart(): void {
-    this.life++
+    this.incarnation++
   }
 
-  /** Restores the data of an earlier moment. Keeping the life breaks a condition of `buckets`. */
-  rollBack(sinceMs: number, { keepsLife = false } = {}): void {
+  /** Restores the data of an earlier moment. An unnoticed rollback breaks a condition of `buckets`. */
+  rollBack(sinceMs: number, { isUnnoticed = false } = {}): void {
     const { texts } = this.states.findLast(({ atMs }) => atMs <= sinceMs)!
     this.states.push({ atMs: this.world.nowMs, texts })
     this.world.losses.push({ server: this.name, sinceMs, atMs: this.world.nowMs })
-    if (!keepsLife) this.restart()
+    if (!isUnnoticed) this.restart()
   }
 
   empty(): void {
@@ -163,11 +163,15 @@ export class World {
         send('read', key, () => ({
           text: to.texts.get(key),
           other: other === undefined ? undefined : to.texts.get(other),
-          life: `${to.life}`,
+          life: `${to.incarnation}`,
           now: Math.floor(this.nowMs + to.skewMs),
         })),
-      replace: (key, expected, next, life) =>
-        send(next === undefined ? 'remove' : 'write', key, () => life === `${to.life}` && to.swap(key, expected, next)),
+      replace: (key, expected, next, seen) =>
+        send(
+          next === undefined ? 'remove' : 'write',
+          key,
+          () => seen === `${to.incarnation}` && to.swap(key, expected, next),
+        ),
       scanKeys: (prefix, cursor = '') =>
         send('scan', prefix, () => {
           const keys = [...to.texts.keys()].filter(key => key.startsWith(prefix) && key > cursor).sort()
