@@ -144,7 +144,7 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
   ),
   'removing only when all servers answer': story(
     'a key stays deleted when a server returns after the grace, is repaired and rolls back',
-    [home, 'answers.length === all.length', 'true'],
+    [home, 'isAll = answers.length === all.length', 'isAll = true'],
   ),
   'a new grace after each change': story(
     'a second delete of a key gets a grace of its own',
