@@ -30,7 +30,7 @@ import { allKeys, never, okValue, upTo } from '../quorum/support/kv'
 import { slow } from '../support/depth'
 import { errorNaming, naming } from '../support/naming'
 import { inVirtualTime } from '../support/virtual-time'
-import { type Route, testServers } from './support'
+import { type Route, testServers } from './support/test-servers'
 
 const schema = { eventual: eventual(pnCounter()), quorum: quorum(pnCounter()), strong: strong(pnCounter()) }
 const guarantees = ['eventual', 'quorum', 'strong'] as const

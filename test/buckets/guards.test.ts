@@ -6,7 +6,7 @@ import { added, evolve, inside, mapped, renamed } from 'meldkit/schema'
 import { describe, expect, test } from 'vitest'
 import { okValue, seeded, upTo } from '../quorum/support/kv'
 import { errorNaming, naming } from '../support/naming'
-import { testServers } from './support'
+import { testServers } from './support/test-servers'
 
 const guarantees = Object.entries({ eventual, quorum, strong }) as [string, typeof eventual][]
 const setups = guarantees.flatMap(([name, declare]) => [1, 3].map(count => [name, count, declare] as const))

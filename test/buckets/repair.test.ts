@@ -7,7 +7,7 @@ import { never, okValue, upTo } from '../quorum/support/kv'
 import { slow } from '../support/depth'
 import { naming } from '../support/naming'
 import { inVirtualTime } from '../support/virtual-time'
-import { type Route, testServers } from './support'
+import { type Route, testServers } from './support/test-servers'
 
 const day = 86_400_000
 const schema = { eventual: eventual(pnCounter()), quorum: quorum(pnCounter()), strong: strong(pnCounter()) }

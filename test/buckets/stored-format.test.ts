@@ -5,7 +5,7 @@ import { buckets } from 'meldkit/buckets'
 import { expect, test } from 'vitest'
 import { okValue, upTo } from '../quorum/support/kv'
 import golden from './golden/servers.json'
-import { testServers } from './support'
+import { testServers } from './support/test-servers'
 
 const Post = struct({ title: text(), likes: pnCounter(), tags: addWinsSet<number>() })
 const schema = { eventual: eventual(Post), quorum: quorum(Post), strong: strong(Post) }

@@ -1,7 +1,7 @@
 import { backendLaws } from 'meldkit/laws'
 import { type BucketBackend, memoryBackend } from 'meldkit/quorum'
 import { expect, test } from 'vitest'
-import { TestServer } from '../../buckets/support'
+import { TestServer } from '../../buckets/support/test-servers'
 import { errorNaming } from '../../support/naming'
 
 test('memoryBackend keeps all laws, which leave no keys behind', async () => {
