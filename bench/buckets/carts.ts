@@ -46,7 +46,8 @@ export async function settled<Value>(call: Promise<Outcome<Value> & { done?: Pro
 function inEarlierRun(backends: Backends, number: number): Backends {
   const earlier = (backend: BucketBackend): BucketBackend => ({
     ...backend,
-    inspect: (key, other) => backend.inspect(key, other).then(found => ({ ...found, life: `${number}${found.life}` })),
+    inspect: (key, other) =>
+      backend.inspect(key, other).then(found => ({ ...found, generation: `${number}${found.generation}` })),
     replace: (key, expected, next, seen) => backend.replace(key, expected, next, seen.slice(`${number}`.length)),
   })
   return Object.fromEntries(Object.entries(backends).map(([name, backend]) => [name, earlier(backend)]))

@@ -6,7 +6,7 @@ import ts from 'typescript'
 import { moved } from '../entries.mjs'
 
 /** The most names, of values and types, that `meldkit` may show without a deprecation mark. */
-const namesMax = 281
+const namesMax = 282
 
 /** Moved names that are also deprecated in their new entry point, because they have a better name there. */
 const renamed = ['DatumAnswers']

@@ -52,7 +52,7 @@ const resultsMax = 1000
  * const db = buckets({ carts: eventual(addWinsSet<string>()) }, { main: memoryBackend() })
  * await db.carts.change('ann', cart => cart.add('tea'))
  * const cart = await db.carts.read('ann')
- * cart.kind === 'ok' && cart.value // => ['tea']
+ * cart.kind === 'ok' && cart.value?.has('tea') // => true
  * ```
  *
  * @remarks
@@ -147,11 +147,14 @@ function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: nu
     )
     const target = `${recipe === null ? 'delete' : 'change'} ${plan.name}/${key}`
     const resumed = options.operation === undefined ? undefined : decodeOperation(plan, target, options.operation)
-    const id = resumed?.id ?? digest(servers.newId(), idLength)
+    const unique = servers.newId()
+    let runCount = 0
+    const nextUnique = (): string => `${++runCount} ${unique}`
+    const id = resumed?.id ?? digest(unique, idLength)
     const runs = results.get(id) ?? new Map<string, Applied>()
     const reads = options.level === undefined ? plan.reads : Math.max(plan.reads, writes)
     const outcome = await keys.change(
-      { key, recipe, target, id, resumed, runs, reads, writes },
+      { key, recipe, target, id, nextUnique, resumed, runs, reads, writes },
       limitsOf(options, deadlineMs),
     )
     if (outcome.kind === 'unknown') results.set(id, runs)

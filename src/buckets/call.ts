@@ -1,4 +1,4 @@
-/** The life of one call: its deadline, its admission, and its requests through the servers' queues. */
+/** One call: its deadline, its admission, and its requests through the servers' queues. */
 
 import { overloaded } from '../core/base/admission'
 import { type Failed, failed, type Outcome } from '../core/base/outcome'
@@ -27,6 +27,10 @@ export interface Call {
   readonly wait: (ms: number, until?: Promise<unknown>) => Promise<void>
   /** Returns the reason for an outcome, with the servers' errors. */
   readonly reason: (cause: string) => string
+  /** Returns a `failed` outcome with the servers' errors. */
+  readonly failure: (cause: string) => RunOutcome<never>
+  /** Ends a call that has no outcome of its own. */
+  readonly end: () => void
   /** Ends the call. `background` may go on sending for another deadline. */
   readonly finish: <Value>(outcome: Outcome<Value>, background?: Promise<unknown>) => Finished<Value>
 }
@@ -68,6 +72,13 @@ export function startCall(servers: Servers, { deadlineMs, signal }: StepLimits):
     }
     for (const [{ name }, count] of open) if (count > 0 && !errors.has(name)) errors.set(name, timeoutError())
     close()
+  }
+
+  function stopWatching(isComplete: boolean): void {
+    isFinished = true
+    onFinished()
+    signal?.removeEventListener('abort', close)
+    leave?.(isComplete)
   }
 
   function reason(cause: string): string {
@@ -113,11 +124,13 @@ export function startCall(servers: Servers, { deadlineMs, signal }: StepLimits):
       sessions.set(server, session)
       return session.submit(method, request)
     },
+    failure: cause => withErrors(failed(reason(cause)), errors),
+    end() {
+      stopWatching(false)
+      close()
+    },
     finish(outcome, background) {
-      isFinished = true
-      onFinished()
-      signal?.removeEventListener('abort', close)
-      leave?.(outcome.kind === 'ok')
+      stopWatching(outcome.kind === 'ok')
       const ending = background && pause(servers, deadlineMs, background)
       return { ...withErrors(outcome, errors), done: ending?.then(close, close) ?? Promise.resolve(close()) }
     },

@@ -33,7 +33,7 @@ function withPrefix(backend: BucketBackend): BucketBackend {
     get: key => backend.get(at(key)),
     compareAndSet: (key, expected, next) => backend.compareAndSet(at(key), expected, next),
     inspect: (key, other) => backend.inspect(at(key), other === undefined ? undefined : at(other)),
-    replace: (key, expected, next, life) => backend.replace(at(key), expected, next, life),
+    replace: (key, expected, next, generation) => backend.replace(at(key), expected, next, generation),
     async scanKeys(prefix, cursor) {
       const page = await backend.scanKeys(at(prefix), cursor)
       const keys = page.keys.filter(key => key.startsWith(consensusPrefix))
@@ -111,8 +111,14 @@ export function consensusKeys(servers: Servers, plan: BucketPlan, kv: () => Cons
           return text
         }
         if (sent && !isUnapplied(plan, record, '', sent)) throw new Error(forgottenReason)
-        const tag = tagOf(id, servers.newId())
-        const facts = { life: '', newWriter: '', clocks: [Math.floor(servers.now())], tag, sentCount: sent?.count }
+        const tag = tagOf(id, change.nextUnique())
+        const facts = {
+          generation: '',
+          newWriter: '',
+          clocks: [Math.floor(servers.now())],
+          tag,
+          sentCount: sent?.count,
+        }
         const { next, applied } = commit(plan, record, noVersion, recipe, facts)
         const nextText = next === undefined ? text : encodeRecord(next)
         results.set(nextText, applied)
@@ -125,7 +131,7 @@ export function consensusKeys(servers: Servers, plan: BucketPlan, kv: () => Cons
       if (outcome.kind === 'ok')
         return { ...succeeded(results.get(outcome.value) as Applied, outcome.by ?? []), ...errors }
       if (outcome.kind === 'unknown' && count < Infinity)
-        sent ??= { id, home: plan.servers[0] as string, life: '', count }
+        sent ??= { id, home: plan.servers[0] as string, generation: '', count }
       // With time left, the `quorumKv` has merely forgotten this client. The tags reach further back.
       const { deadlineMs, signal } = left()
       if (outcome.kind === 'failed' || deadlineMs <= 1 || signal?.aborted)
@@ -139,7 +145,8 @@ export function consensusKeys(servers: Servers, plan: BucketPlan, kv: () => Cons
     const requests = keyRequests(call, plan, '')
     const answers = await requests.survey([...run.awake], run.deadlineMs / 2)
     await Promise.all(answers.map(requests.enroll))
-    const failure = call.finish<never>(failed(call.reason(tooFew(servers.all.length, plan))))
+    call.end()
+    const failure = call.failure(tooFew(servers.all.length, plan))
     return { clocks: answers.map(({ nowMs }) => nowMs), ...(answers.length < servers.all.length && { failure }) }
   }
   const firstVisit = memoByIdentity(visitAll)
@@ -178,7 +185,7 @@ export function consensusKeys(servers: Servers, plan: BucketPlan, kv: () => Cons
       if (failure !== undefined) return { counted: [], failure }
       if (record.state !== undefined) return { counted: [] }
       // The grace starts by the latest clock and ends by the earliest, so it has passed on each of them.
-      const isSettled = record.settledMs > 0
+      const isSettled = record.settledMs > 0 && record.settledMs <= Math.max(...clocks)
       if (isSettled && Math.min(...clocks) - record.settledMs < run.graceMs) return { counted: ['waiting'] }
       const next = isSettled ? undefined : encodeRecord({ ...record, settledMs: Math.max(1, ...clocks) })
       const outcome = await kv().update(start + key, text => (text === found.value ? next : text), kvOptions(run))

@@ -2,7 +2,7 @@
  * Eventual and quorum keys, and all keys on a single server.
  *
  * A change reads the key, stores its result on one server (its home) with a compare-and-set, and only then copies it
- * to the others. Only the home can tell whether a request without an answer took effect, so a retry stays there.
+ * to the rest. Only the home's record shows whether a request without an answer took effect, so a retry stays there.
  */
 
 import { escapeControls } from '../core/base/log-text'
@@ -12,15 +12,14 @@ import { smallestKeys } from '../quorum/kv/scan'
 import { messageOf, type StepLimits } from '../quorum/kv/steps'
 import { type Call, type Finished, startCall } from './call'
 import type { BucketPlan } from './core/bucket'
-import { type Applied, type Commit, commit, type Recipe } from './core/commit'
-import { nextStep } from './core/merge'
+import type { Applied, Commit } from './core/commit'
 import { findTag, isUnapplied, type Sent, tagOf } from './core/operation'
-import { digest, isExpired, shownValue, storedValue, type Version } from './core/record'
+import { digest, isExpired, shownValue, type Version } from './core/record'
 import { type Answer, type KeyRequests, keyPrefixOf, keyRequests } from './key-requests'
-import { type Change, forgottenReason, type Keys, succeeded, tooFew, unfinished } from './keys'
+import { type Change, clocksOf, commitAt, forgottenReason, type Keys, succeeded, tooFew, unfinished } from './keys'
+import { repairKey } from './repair-key'
 import { scanServer } from './scan'
 import type { Server, Servers } from './servers'
-import type { RepairCounts } from './types'
 
 /** How a change left its home. Without `reason`, the version includes the change. */
 type Stored = { readonly sent: Sent | undefined } & (
@@ -28,21 +27,13 @@ type Stored = { readonly sent: Sent | undefined } & (
   | { readonly version: Version; readonly applied: Applied; readonly home: Server | undefined }
 )
 
-/** A change gives up after this many requests in vain. */
+/** A change gives up after this many failed requests. */
 const errorsMax = 4
-const clocksOf = (answers: readonly Answer[]): readonly number[] => answers.map(({ nowMs }) => nowMs)
 
 export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
-  const { all, newId, monotonicMs } = servers
+  const { all, monotonicMs } = servers
   let pages = 0
   const listPage = listOf(plan.label, { writer: 'page', nextNumber: () => ++pages + servers.random(), monotonicMs })
-
-  /** Runs a recipe on the record of the first server that answered. */
-  function commitAt(answers: readonly Answer[], version: Version, recipe: Recipe, tag: string, sent?: Sent): Commit {
-    const { record, life } = answers[0] as Answer
-    const facts = { life: digest(life, 10), clocks: clocksOf(answers), newWriter: digest(newId(), 12) }
-    return commit(plan, record, version, recipe, { ...facts, tag, sentCount: sent?.count })
-  }
 
   async function readAdmitted(call: Call, key: string, needed: number): Promise<Finished<unknown>> {
     const requests = keyRequests(call, plan, key)
@@ -61,7 +52,8 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
   /** Puts a server first that accepts writes. After a refused write, the change could not move to another home. */
   async function gatherWritable(requests: KeyRequests, needed: number): Promise<readonly Answer[]> {
     const answers = await requests.gather(needed)
-    const home = answers.find(({ isReadOnly }) => !isReadOnly)
+    const writable = answers.filter(({ isReadOnly }) => !isReadOnly)
+    const home = writable.find(({ server }) => servers.isWell(server)) ?? writable[0]
     if (home !== undefined) return [home, ...answers.filter(answer => answer !== home)]
     if (answers.length === 0 || answers.length === all.length) return answers
     const more = await gatherWritable(requests, answers.length + 1)
@@ -83,7 +75,7 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
     let sent = resumed
     /** The answer whose record this call's last request would replace, while that request may still succeed. */
     let replaced: Answer | undefined
-    /** True if the record may not show all runs: a resumed call has others, and a restart can lose one. */
+    /** True if the record may not show all runs: a resumed call has earlier ones, and a restart can lose one. */
     let isInDoubt = resumed !== undefined
     for (let errors = 0, losses = 0; errors < errorsMax && !call.isClosed(); ) {
       const answers = await readForChange(requests, change.reads, sent?.home)
@@ -93,15 +85,15 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
         await call.wait(8 << ++errors)
         continue
       }
-      const life = digest(home.life, 10)
+      const generation = digest(home.generation, 10)
       const version = requests.merged(answers)
       if (sent !== undefined) {
         const tag = findTag(home.record, id)
         const applied = tag && (runs.get(tag) ?? { value: shownValue(plan, version, clocksOf(answers)) })
         if (applied) return { sent, version, applied, home: undefined }
-        if (!isUnapplied(plan, home.record, life, sent)) return { sent, reason: forgottenReason }
-        isInDoubt ||= life !== sent.life
-        sent = { ...sent, life, count: Math.max(sent.count, home.record.count) }
+        if (!isUnapplied(plan, home.record, generation, sent)) return { sent, reason: forgottenReason }
+        isInDoubt ||= generation !== sent.generation
+        sent = { ...sent, generation, count: Math.max(sent.count, home.record.count) }
         if (replaced !== undefined && home.text !== replaced.text) {
           // Another request won, so the last one never will.
           replaced = undefined
@@ -113,17 +105,18 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
         }
       }
 
-      const tag = tagOf(id, newId())
+      const unique = change.nextUnique()
+      const tag = tagOf(id, unique)
       let made: Commit
       try {
-        made = commitAt(answers, version, recipe, tag, sent)
+        made = commitAt(plan, answers, version, recipe, { tag, unique, sent })
       } catch (error) {
         return { sent, reason: escapeControls(`The change of ${plan.label} failed: ${messageOf(error)}`) }
       }
       if (made.next === undefined) return { ...made, sent, home: undefined }
       let isStored = await requests.enroll(home)
       if (isStored && !call.isClosed()) {
-        sent ??= { id, home: home.server.name, life, count: home.record.count }
+        sent ??= { id, home: home.server.name, generation, count: home.record.count }
         replaced = home
         runs.set(tag, made.applied)
         // Even `false` proves nothing, because a driver may have sent the request twice. The next read decides.
@@ -159,7 +152,7 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
       if (refusal === undefined) return await run(call)
       return call.finish(change === undefined ? refusal : unfinished(plan, change, change.resumed, refusal.reason))
     } catch (error) {
-      call.finish(failed(''))
+      call.end()
       throw error
     }
   }
@@ -185,59 +178,10 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
       },
     })
 
-  const repair: Keys['repair'] = async (key, run) => {
-    const call = startCall(servers, run)
-    const requests = keyRequests(call, plan, key)
-    const counted: (keyof RepairCounts)[] = []
-    const end = (isComplete: boolean) => {
-      const { done: _, ...failure } = call.finish<never>(failed(call.reason(tooFew(all.length, plan))))
-      return isComplete ? { counted } : { counted, failure }
-    }
-    // An expired key takes three steps in one run: it is deleted, copied and settled. A rival may add some.
-    for (let steps = 0; steps < 8; steps++) {
-      const answers = await requests.survey([...run.awake], run.deadlineMs / 2)
-      for (const server of run.awake)
-        if (answers.every(it => it.server !== server) && server.queue.isSilent()) run.awake.delete(server)
-      const version = requests.merged(answers)
-      const isAll = answers.length === all.length
-      const step = isAll ? nextStep(plan, answers, version, run.graceMs) : 'copy'
-      if (step === 'keep') break
-      if (step === 'copy') {
-        const { by } = await requests.copy(
-          version,
-          answers.length,
-          answers.map(({ server }) => server),
-        )
-        if (by.length < all.length) return end(false)
-        counted.push('copied')
-        if (storedValue(plan, version) !== undefined) break
-        continue
-      }
-      const holders = answers.filter(({ text }) => text !== undefined)
-      const writes: Promise<boolean | undefined>[] = []
-      if (step === 'expire') {
-        const [home] = answers as [Answer]
-        const { next } = commitAt(answers, version, null, tagOf('expired', newId()))
-        writes.push(requests.enroll(home).then(isEnrolled => isEnrolled && requests.replace(home, next)))
-      }
-      for (const held of holders) {
-        if (step === 'remove') writes.push(requests.replace(held, undefined))
-        if (step === 'settle' && held.record.settledMs === 0)
-          writes.push(requests.replace(held, { ...held.record, settledMs: Math.max(1, held.nowMs) }))
-      }
-      const results = await Promise.all(writes)
-      if (results.includes(undefined)) return end(false)
-      if (results.includes(false)) continue
-      counted.push(step === 'expire' ? 'expired' : step === 'remove' ? 'removed' : 'waiting')
-      if (step !== 'expire') break
-    }
-    return end(true)
-  }
-
   return {
     read,
     list,
-    repair,
+    repair: (key, run) => repairKey(servers, plan, key, run),
     change: (change, limits) =>
       admitted(limits, ['write', change.writes, change.key], call => changeAdmitted(call, change), change),
   }

@@ -10,7 +10,7 @@ import type { Server } from './servers'
 
 export interface Answer extends Held {
   readonly server: Server
-  readonly life: string
+  readonly generation: string
   readonly isReadOnly: boolean
   /** Present if the server's manifest does not cover the bucket yet. */
   readonly update: ManifestUpdate | undefined
@@ -48,8 +48,8 @@ export interface KeyRequests {
 /** Keys with one leading `~` are internal to `quorumKv`, so both can use one prefix or table. */
 export const keyPrefixOf = ({ name }: BucketPlan): string => `~b/${name}/`
 
-/** The nodes of a cluster each have a life, and each restart adds one. */
-const livesMax = 1024
+/** The nodes of a cluster each have a generation, and each restart adds one. */
+const generationsMax = 1024
 
 /** Resolves to the results so far, once `isEnough` accepts them, more than `spare` are missing, or all have settled. */
 function collect<Result>(
@@ -79,21 +79,21 @@ export function keyRequests(call: Call, plan: BucketPlan, key: string): KeyReque
   let known: readonly Version[] = []
 
   async function inspect(server: Server): Promise<Answer> {
-    const lives = server.checked.get(plan.name) ?? new Set<string>()
-    server.checked.set(plan.name, lives)
+    const generations = server.checked.get(plan.name) ?? new Set<string>()
+    server.checked.set(plan.name, generations)
     const send = (other?: string) => call.send(server, 'get', () => server.inspect(storedKey, other))
     // The manifest comes with the same request. A server that may have been emptied since must show it again.
-    const plain = lives.size === 0 ? undefined : await send()
-    const found = plain !== undefined && lives.has(plain.life) ? plain : await send(manifestKey)
+    const plain = generations.size === 0 ? undefined : await send()
+    const found = plain !== undefined && generations.has(plain.generation) ? plain : await send(manifestKey)
     const update = found === plain ? undefined : checkManifest(plan, found.other)
-    if (lives.size === livesMax) lives.clear()
-    if (update === undefined) lives.add(found.life)
+    if (generations.size === generationsMax) generations.clear()
+    if (update === undefined) generations.add(found.generation)
     const record = decodeRecord(plan, found.text, known)
     known = [record, ...known.slice(0, servers.all.length)]
     return {
       server,
       text: found.text,
-      life: found.life,
+      generation: found.generation,
       nowMs: found.now,
       record,
       update,
@@ -112,7 +112,7 @@ export function keyRequests(call: Call, plan: BucketPlan, key: string): KeyReque
     const isEnough = (some: readonly Answer[]): boolean =>
       some.length >= needed && (home === undefined || some.some(({ server }) => server.name === home))
     const isVouched = (some: readonly Answer[]): boolean => some.some(({ update }) => update?.isNew !== true)
-    const first = all.find(({ name }) => name === home) ?? servers.nearest()
+    const first = all.find(({ name }) => name === home) ?? all.find(servers.isWell) ?? (all[0] as Server)
     const firstRead = read(first)
     if (needed === 1) {
       const [decided, results] = collect([firstRead], isEnough)
@@ -141,8 +141,8 @@ export function keyRequests(call: Call, plan: BucketPlan, key: string): KeyReque
   const enroll: KeyRequests['enroll'] = async ({ server, update }) =>
     update === undefined || write(server, () => server.compareAndSet(manifestKey, update.expected, update.next))
 
-  const replace: KeyRequests['replace'] = ({ server, text, life }, next) =>
-    write(server, () => server.replace(storedKey, text, next && encodeRecord(next), life))
+  const replace: KeyRequests['replace'] = ({ server, text, generation }, next) =>
+    write(server, () => server.replace(storedKey, text, next && encodeRecord(next), generation))
 
   function backOff({ queue }: Server, losses: number): Promise<void> {
     const longestMs = Math.min(Math.max(1, queue.usualMs()) * 2 ** Math.min(losses, 7), call.deadlineMs / 8)

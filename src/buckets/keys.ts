@@ -1,4 +1,4 @@
-/** What the two ways to replicate a key have in common: `home-keys.ts` and `consensus-keys.ts`. */
+/** The interface and the shared steps of `home-keys.ts` and `consensus-keys.ts`. */
 
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import type { KvPage } from '../quorum/kv/backend'
@@ -7,8 +7,10 @@ import type { StepLimits } from '../quorum/kv/steps'
 import type { RunOutcome } from '../quorum/protocols/run-operation'
 import type { Finished } from './call'
 import type { BucketPlan } from './core/bucket'
-import type { Applied, Recipe } from './core/commit'
+import { type Applied, type Commit, commit, type Recipe } from './core/commit'
 import { encodeOperation, type Sent } from './core/operation'
+import { digest, type Version } from './core/record'
+import type { Answer } from './key-requests'
 import type { Server } from './servers'
 import type { RepairCounts } from './types'
 
@@ -19,6 +21,8 @@ export interface Change {
   /** Identifies the method, the bucket and the key. */
   readonly target: string
   readonly id: string
+  /** Returns a text that never repeats, for each run of the recipe. */
+  readonly nextUnique: () => string
   /** Present if the call resumes an `unknown` one. */
   readonly resumed: Sent | undefined
   /** The result of each run of the recipe that may have been stored, by its tag. */
@@ -27,7 +31,7 @@ export interface Change {
   readonly writes: number
 }
 
-/** What a repair did with one key. Without `failure`, all servers agreed on it at some moment. */
+/** The result of repairing one key. Without `failure`, all servers agreed on it at some moment. */
 export interface Repaired {
   readonly counted: readonly (keyof RepairCounts)[]
   readonly failure?: RunOutcome<never>
@@ -46,6 +50,21 @@ export interface Keys {
   readonly change: (change: Change, limits: StepLimits) => Promise<Finished<unknown>>
   readonly list: (range: KvRange, needed: number, limits: StepLimits) => Promise<RunOutcome<KvPage>>
   readonly repair: (key: string, run: RepairRun) => Promise<Repaired>
+}
+
+export const clocksOf = (answers: readonly Answer[]): readonly number[] => answers.map(({ nowMs }) => nowMs)
+
+/** Runs a recipe on the record of the first answer. `unique` must never repeat. */
+export function commitAt(
+  plan: BucketPlan,
+  answers: readonly Answer[],
+  version: Version,
+  recipe: Recipe,
+  { tag, unique, sent }: { readonly tag: string; readonly unique: string; readonly sent?: Sent | undefined },
+): Commit {
+  const { record, generation } = answers[0] as Answer
+  const facts = { generation: digest(generation, 10), clocks: clocksOf(answers), newWriter: digest(unique, 12) }
+  return commit(plan, record, version, recipe, { ...facts, tag, sentCount: sent?.count })
 }
 
 export const tooFew = (needed: number, { servers }: BucketPlan): string =>

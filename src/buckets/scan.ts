@@ -1,6 +1,5 @@
 /** Reads the stored keys of one server, a page at a time. */
 
-import { failed } from '../core/base/outcome'
 import type { StepLimits } from '../quorum/kv/steps'
 import type { RunOutcome } from '../quorum/protocols/run-operation'
 import { startCall } from './call'
@@ -19,8 +18,8 @@ export async function scanServer(
     // A scan bypasses the server's queue, whose limit follows the times of single keys.
     const call = startCall(servers, limits)
     const page = await call.ask(server, () => server.scanKeys(prefix, cursor))
-    const { done: _, ...failure } = call.finish<never>(failed(call.reason('A server did not list its keys.')))
-    if (page === undefined) return failure
+    call.end()
+    if (page === undefined) return call.failure('A server did not list its keys.')
     await onKeys(page.keys.filter(key => key.startsWith(prefix)))
     cursor = page.cursor
   } while (cursor !== undefined)

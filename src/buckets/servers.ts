@@ -1,10 +1,10 @@
-/** What all calls of one `buckets` instance share: its servers with their queues, and the admission of calls. */
+/** The state of one `buckets` instance: its servers with their queues, and the admission of calls. */
 
 import type { AdmissionObserver, Timing } from '../core/base/admission'
 import {
   type BucketBackend,
   checkedBackend,
-  checkedLives,
+  checkedInspection,
   checkedScan,
   deferred,
   type ScanKeys,
@@ -18,7 +18,7 @@ export interface Server extends Pick<BucketBackend, 'inspect' | 'replace' | 'com
   readonly name: string
   readonly scanKeys: ScanKeys
   readonly queue: BackendQueue
-  /** The buckets that its manifest was seen to cover, each with the lives in which it did. */
+  /** The buckets that its manifest was seen to cover, each with the generations in which it did. */
   readonly checked: Map<string, Set<string>>
   /** When a write last failed. A full or read-only server still answers reads, but is a bad home. */
   writeFailedMs: number
@@ -45,8 +45,8 @@ export interface Servers extends Platform {
   /** In the caller's order. */
   readonly all: readonly Server[]
   readonly monotonicMs: (reachedMs?: number) => number
-  /** Returns the first server that is not known to be in trouble. */
-  readonly nearest: () => Server
+  /** Returns false if a server is silent, or has just refused a write. */
+  readonly isWell: (server: Server) => boolean
   /**
    * Waits until `needed` servers have room, and resolves to nothing if the call would be too late by then. Changes of
    * one key also wait for each other, because only one could win.
@@ -71,14 +71,18 @@ export function serversOf(backends: Readonly<Record<string, BucketBackend>>, pla
   const all = Object.entries(backends).map(([name, backend]): Server => {
     const checked = checkedBackend(backend)
     const queue = backendQueue(checked, monotonicMs, advance)
-    const functions = { ...checkedLives(backend), compareAndSet: checked.compareAndSet, scanKeys: checkedScan(backend) }
+    const functions = {
+      ...checkedInspection(backend),
+      compareAndSet: checked.compareAndSet,
+      scanKeys: checkedScan(backend),
+    }
     return { ...functions, name, queue, checked: new Map(), writeFailedMs: -Infinity }
   })
   const queues = new Map(all.map(({ name, queue }) => [name, queue]))
 
   function isWell({ queue, writeFailedMs }: Server): boolean {
     if (!queue.isSilent()) return monotonicMs() - writeFailedMs >= shunnedMs
-    // This sends an occasional probe, without which the server might never be asked again.
+    // This sends an occasional probe, without which the server's recovery might go unnoticed.
     queue.inspect()
     return false
   }
@@ -123,5 +127,5 @@ export function serversOf(backends: Readonly<Record<string, BucketBackend>>, pla
     return leave
   }
 
-  return { ...platform, all, monotonicMs, enter, nearest: () => all.find(isWell) ?? (all[0] as Server) }
+  return { ...platform, all, monotonicMs, enter, isWell }
 }

@@ -25,7 +25,7 @@ export interface BucketsOptions<S extends BucketSchema = BucketSchema>
   readonly grace?: Duration
   /** The time limit of each call. Default: `'5s'`. */
   readonly deadline?: Duration
-  /** How long a call at level one waits for the first server before it asks the others. Default: `'100ms'`. */
+  /** How long a call at level one waits for the first server before it asks all. Default: `'100ms'`. */
   readonly patience?: Duration
   /** The size in bytes that a change may give a value, both stored and as JSON. Default: 262,144 (256 KiB). */
   readonly sizeMax?: number
@@ -38,7 +38,7 @@ export interface BucketsOptions<S extends BucketSchema = BucketSchema>
 /** Options of one call on a bucket. */
 export interface BucketCallOptions {
   /**
-   * A read may use any level, and a change may raise its bucket's. Strong buckets always use a majority.
+   * A read may use any level, and a change may raise its bucket's. Strong buckets use a majority at any level.
    * Default: `'one'` for `eventual`, and the declared sizes for `quorum`.
    */
   readonly level?: BucketLevel | undefined
@@ -68,8 +68,8 @@ export type BucketOutcome<Success> = (Success | Failed | Unknown) & {
 /** A successful change. Its `value` is the key's value after it. */
 export interface BucketChange<V, Result> extends Ok<V | undefined> {
   /**
-   * What the recipe returned. It is absent if another instance applied the change and this one resumed it. `value` may
-   * then include later changes.
+   * The recipe's return value. It is absent if another instance applied the change and this one resumed it. `value`
+   * may then include later changes.
    */
   readonly result?: Result
 }
@@ -93,7 +93,7 @@ export interface Bucket<T extends AnyCrdt> {
     recipe: (edit: Edit<T>, value: Value<T> | undefined) => Result,
     options?: BucketChangeOptions,
   ) => Promise<BucketOutcome<BucketChange<Value<T>, Result>>>
-  /** Deletes a key. `result` is the value that it removed. Outside strong buckets, concurrent changes stay. */
+  /** Deletes a key. `result` is the value that it removed. Outside strong buckets, concurrent additions stay. */
   readonly delete: (
     key: string,
     options?: BucketChangeOptions,
@@ -108,7 +108,7 @@ export interface Bucket<T extends AnyCrdt> {
   readonly list: (options?: BucketListOptions) => Promise<RunOutcome<KvPage>>
 }
 
-/** What one run of `repair` has done so far, in keys. */
+/** The progress of one run of `repair`, in keys. */
 export interface RepairCounts {
   /** Keys that it has looked at. */
   readonly checked: number
@@ -130,7 +130,7 @@ export interface RepairOptions extends Omit<BucketCallOptions, 'level'> {
   readonly onProgress?: (counts: RepairCounts) => void
 }
 
-/** What `buckets` returns: one `Bucket` for each name of the schema, and `repair`. */
+/** The result of `buckets`: one `Bucket` for each name of the schema, and `repair`. */
 export type Buckets<S extends BucketSchema> = { readonly [Name in keyof S]: Bucket<S[Name]['type']> } & {
   /**
    * Makes all servers agree, and frees deleted and expired keys. Run it from a scheduler; runs may overlap.

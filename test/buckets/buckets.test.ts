@@ -1,4 +1,4 @@
-// What an application sees of `buckets` without random faults: calls, levels, requests and refusals.
+// `buckets` without random faults: calls, levels, requests and refusals.
 
 import {
   addWinsSet,
@@ -98,7 +98,7 @@ describe.each(setups)('%s on %i servers', (name, count) => {
         const [before, restore] = [texts(), Object.values(world.servers).map(server => server.backUp())]
         const answer = await send()
         if (method === 'inspect' || texts() === before) return answer
-        if (!isStored) for (const each of restore) each({ keepsLife: true })
+        if (!isStored) for (const each of restore) each({ keepsGeneration: true })
         control.abort()
         return never()
       }
@@ -244,7 +244,7 @@ describe('strong keys', () => {
     const own = { stock: strong(boundedCounter()), notes: strong(withInitial(text(), 'Hello')) }
     const db = () => buckets(own, backends())
     await db().stock.change('k', stock => stock.increment(1))
-    for (const server of Object.values(servers)) server.life++
+    for (const server of Object.values(servers)) server.generation++
     const sales = await Promise.all(upTo(2).map(() => db().stock.change('k', stock => stock.decrement(1).kind)))
     expect(sales.filter(sale => sale.kind === 'ok' && sale.result === 'ok')).toHaveLength(1)
     expect(okValue(await db().notes.change('k', note => note.insert(5, '!')))).toBe('Hello!')

@@ -70,7 +70,7 @@ describe.each(setups)('%s on %i servers', (name, count, declare) => {
     },
   )
 
-  test('a bucket with the wrong type does not stop the others', async () => {
+  test('a bucket with the wrong type does not stop other buckets', async () => {
     const { backends } = await filled()
     const db = buckets({ things: declare(text()), likes: declare(pnCounter()) }, backends())
     expect([(await db.things.read('k')).kind, okValue(await db.likes.change('k', add))]).toEqual(['failed', 1])
@@ -125,7 +125,7 @@ test('the order of the servers does not count', async () => {
     }
 })
 
-test('a repair tells an emptied server all buckets again, so a wrong type is still refused', async () => {
+test('a repair restores the manifest of an emptied server, so a wrong type is still refused', async () => {
   const { backends, servers } = testServers()
   const schemaOf = (type: never) => Object.fromEntries(guarantees.map(([name, declare]) => [name, declare(type)]))
   const db = buckets(schemaOf(pnCounter() as never), backends())
@@ -164,9 +164,9 @@ test('a key that merging has made too large can be read, repaired, shrunk and de
   expect(items).toHaveLength(120)
   expect(await db.carts.change('k', cart => cart.at('tea').increment())).toMatchObject(failure('too large'))
   // After a restart, the removal also adds a writer.
-  servers.eu!.life++
+  servers.eu!.generation++
   expect(okValue(await db.carts.change('k', cart => cart.delete(items[0]!)))?.size).toBe(119)
-  servers.eu!.life++
+  servers.eu!.generation++
   okValue(await db.carts.delete('k'))
   expect(okValue(await db.carts.read('k', { level: 'all' }))).toBeUndefined()
 })

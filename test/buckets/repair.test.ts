@@ -63,7 +63,7 @@ describe.each([1, 3])('on %i servers', count => {
   })
 })
 
-test('a change at a stale server does not expire a value that the others have renewed', async () => {
+test('a change at a stale server does not expire a value that other servers have renewed', async () => {
   const { db, pass } = setUp()
   await (await db().eventual.change('k', add)).done
   pass(20 * day)
@@ -90,7 +90,7 @@ test('a repair finds the keys of every server, and fills an emptied one', async 
   for (const name of guarantees) expect(okValue(await db(['eu', 'us'])[name].read('k'))).toBe(1)
 })
 
-test('while a server is down, a repair fails, frees nothing, and still copies between the others', async () => {
+test('while a server is down, a repair fails, frees nothing, and still copies between the rest', async () => {
   const { db, pass, stored } = setUp()
   await (await db().eventual.change('gone', add)).done
   await (await db().eventual.delete('gone')).done
@@ -150,17 +150,33 @@ test('a repair leaves the buckets of other programs alone, and goes on after a d
   expect(stored()).toEqual([3, 1, 1])
 })
 
-test('after a rollback that keeps the life, all servers keep one history, and a warning says so', async () => {
+test('after a rollback that keeps the generation, all servers keep one history, with a warning', async () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
   onTestFinished(() => warn.mockRestore())
   const { db, servers } = setUp()
   await (await db().eventual.change('k', add)).done
   const restore = servers.eu!.backUp()
   await (await db().eventual.change('k', counter => counter.increment(10))).done
-  restore({ keepsLife: true })
+  restore({ keepsGeneration: true })
   await db(['eu']).eventual.change('k', counter => counter.increment(100))
   okValue(await db().repair())
   const values = await Promise.all(['eu', 'us', 'ap'].map(name => db([name]).eventual.read('k')))
   expect(new Set(values.map(okValue)).size).toBe(1)
   expect(warn.mock.calls).toEqual([[expect.stringMatching(naming('eventual/k', 'two histories'))]])
+})
+
+test.each([1, 3])('on %i servers, a deleted key is freed although a repair saw a clock far ahead', async count => {
+  const { db, servers, pass, stored } = setUp(count)
+  for (const name of guarantees) {
+    await (await db()[name].change('k', add)).done
+    await (await db()[name].delete('k')).done
+  }
+  servers.eu!.skewMs = 1000 * day
+  okValue(await db().repair())
+  servers.eu!.skewMs = 0
+  for (const _ of upTo(5)) {
+    okValue(await db().repair())
+    pass(day + 1)
+  }
+  expect(stored()).toEqual(Array(count).fill(0))
 })

@@ -15,7 +15,7 @@ import { type Layout, layoutOf } from '../../types/shape'
 /** The number of servers that a call waits for. */
 export type BucketLevel = 'one' | 'majority' | 'all' | number
 
-/** What all buckets of one instance share. */
+/** The settings that all buckets of one instance share. */
 export interface Settings {
   /** The names of the servers, sorted. */
   readonly servers: readonly string[]

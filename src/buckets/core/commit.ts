@@ -1,8 +1,8 @@
 /**
  * Applies a recipe to the record of one server, called the change's home.
  *
- * The server is the writer, not the caller. So a key has one writer for each life of a server, however many processes
- * change it. A change counts only once its home has stored the new record with a compare-and-set.
+ * The server is the writer, not the caller. So a key has one writer for each generation of a server, however many
+ * processes change it. A change counts only once its home has stored the new record with a compare-and-set.
  */
 
 import { versionOf as vectorOf } from '../../clocks/checked/causal-context'
@@ -22,8 +22,8 @@ import { isExpired, type KeyRecord, shownValue, storedValue, tagLength, type Ver
 export type Recipe = ((edit: unknown, value: unknown) => unknown) | null
 
 export interface CommitFacts {
-  /** The digest of the home's current life. */
-  readonly life: string
+  /** The digest of the home's current generation. */
+  readonly generation: string
   /** The times of the servers that answered. */
   readonly clocks: readonly number[]
   readonly tag: string
@@ -33,7 +33,7 @@ export interface CommitFacts {
   readonly sentCount?: number | undefined
 }
 
-/** What a caller learns of its change. */
+/** The value after a change, and the result of its recipe. */
 export interface Applied {
   readonly value: unknown
   readonly result?: unknown
@@ -57,10 +57,10 @@ export function commit(
   recipe: Recipe,
   facts: CommitFacts,
 ): Commit {
-  const { life, clocks, sentCount } = facts
+  const { generation, clocks, sentCount } = facts
   const base = absorb(plan, record, others)
   // A server that may have lost changes must not reuse their write ids.
-  const isOwn = base.writer !== '' && base.life === life
+  const isOwn = base.writer !== '' && base.generation === generation
   const writer = !plan.merges ? onlyWriter : isOwn ? base.writer : facts.newWriter
   const before = shownValue(plan, base, clocks)
   const nowMs = Math.max(...clocks)
@@ -74,7 +74,7 @@ export function commit(
   if (version === base && sentCount === undefined) return { next: undefined, version, applied }
   const count = Math.max(base.count, sentCount ?? 0) + 1
   const tags = (base.tags + facts.tag).slice(-tagsMaxOf(plan) * tagLength)
-  return { next: { ...version, writer, life, count, tags, settledMs: 0 }, version, applied }
+  return { next: { ...version, writer, generation, count, tags, settledMs: 0 }, version, applied }
 }
 
 interface Editing {

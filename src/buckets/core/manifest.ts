@@ -18,9 +18,9 @@ type Manifest = readonly [servers: readonly string[], entries: readonly Entry[]]
 /** Thrown when a server holds data that does not fit this client. The whole call then stops. */
 export class Mismatch extends Error {}
 
-/** What a server's manifest lacks. It must be stored before the bucket's keys are written there. */
+/** A manifest that covers a bucket. A server must store it before the bucket's keys are written there. */
 export interface ManifestUpdate {
-  /** True if the server does not know the bucket, so its manifest says nothing about the other servers' data. */
+  /** True if the server does not know the bucket, so the other servers may still contradict the client. */
   readonly isNew: boolean
   readonly expected: string | undefined
   readonly next: string

@@ -33,7 +33,7 @@ export function join(plan: BucketPlan, a: Version, b: Version): Joined {
 export function absorb(plan: BucketPlan, record: KeyRecord, incoming: Version): KeyRecord {
   const { state, body, touchedMs, isForked } = join(plan, record, incoming)
   if (body === record.body) return record
-  // If others know more of this server's writer than the server, it has lost data. That writer must never write again.
+  // A server that receives changes of its own writer has lost data. That writer must never write again.
   const written = (of: Version['state']): number => (of ? highestOf(of.seen, record.writer as ReplicaId) : 0)
   const isRetired = isForked === true || written(state) > written(record.state)
   return { ...record, state, body, touchedMs, writer: isRetired ? '' : record.writer, settledMs: 0 }
@@ -46,12 +46,15 @@ export interface Held {
   readonly nowMs: number
 }
 
+/** A time in the future comes from a clock that was wrong, and would keep the key until then. */
+export const isSettled = ({ record, nowMs }: Held): boolean => record.settledMs > 0 && record.settledMs <= nowMs
+
 export type RepairStep = 'keep' | 'copy' | 'expire' | 'settle' | 'wait' | 'remove'
 
 /**
  * Returns the next step for a key, given the answers of all servers and their merged version.
  *
- * The grace starts when all servers hold the deletion, so no backup that is younger has the value. Each server's clock
+ * The grace starts when all servers hold the deletion, so no later backup has the value. Each server's clock
  * is compared only with itself.
  */
 export function nextStep(plan: BucketPlan, answers: readonly Held[], version: Version, graceMs: number): RepairStep {
@@ -66,5 +69,5 @@ export function nextStep(plan: BucketPlan, answers: readonly Held[], version: Ve
   if (isDeleted && holders.every(held => isDue(held) && isCurrent(held))) return 'remove'
   if (!answers.every(isCurrent)) return 'copy'
   if (!isDeleted) return 'keep'
-  return holders.some(({ record }) => record.settledMs === 0) ? 'settle' : 'wait'
+  return holders.every(isSettled) ? 'wait' : 'settle'
 }

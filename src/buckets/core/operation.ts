@@ -14,8 +14,8 @@ import { digest, type KeyRecord, tagLength } from './record'
 export interface Sent {
   readonly id: string
   readonly home: string
-  /** The digest of the home's life. */
-  readonly life: string
+  /** The digest of the home's generation. */
+  readonly generation: string
   /** The change can only have a position above this one. */
   readonly count: number
 }
@@ -36,24 +36,28 @@ export function findTag({ tags }: KeyRecord, id: string): string | undefined {
 }
 
 /** Returns true if a change was never applied, given that its tag is not in its home's record. */
-export function isUnapplied(plan: BucketPlan, record: KeyRecord, life: string, sent: Sent): boolean {
+export function isUnapplied(plan: BucketPlan, record: KeyRecord, generation: string, sent: Sent): boolean {
   const since = record.count - sent.count
   // If the home has lost data, another server may still have the change. A single history has no other copy.
-  const isIntact = !plan.merges || (life === sent.life && since >= 0)
+  const isIntact = !plan.merges || (generation === sent.generation && since >= 0)
   return isIntact && since <= tagsMaxOf(plan)
 }
 
 /** @param target Identifies the method, the bucket and the key. */
-export function encodeOperation({ servers }: BucketPlan, target: string, { id, home, life, count }: Sent): OperationId {
-  return operationId(`${id}.${servers.indexOf(home)}.${life}.${digest(target, 8)}`, count + 1)
+export function encodeOperation(
+  { servers }: BucketPlan,
+  target: string,
+  { id, home, generation, count }: Sent,
+): OperationId {
+  return operationId(`${id}.${servers.indexOf(home)}.${generation}.${digest(target, 8)}`, count + 1)
 }
 
 /** Throws unless the text is the operation of this target. */
 export function decodeOperation({ servers, label }: BucketPlan, target: string, text: unknown): Sent {
-  const [, id = '', index, life = '', hash, number] = (typeof text === 'string' && form.exec(text)) || []
+  const [, id = '', index, generation = '', hash, number] = (typeof text === 'string' && form.exec(text)) || []
   const home = servers[Number(index)]
   invariant(home !== undefined && hash === digest(target, 8) && Number(number) > 0, 'argument', () => {
     return `${label}: cannot resume ${show(text)}. Pass the operation of an unknown outcome of the same method and key.`
   })
-  return { id, home, life, count: Number(number) - 1 }
+  return { id, home, generation, count: Number(number) - 1 }
 }

@@ -24,8 +24,8 @@ export interface Version {
 export interface KeyRecord extends Version {
   /** The writer id of this server's changes. Empty if its next change needs a new one. */
   readonly writer: string
-  /** The digest of the server's life at its last change. The writer id is valid only in that life. */
-  readonly life: string
+  /** The digest of the server's generation at its last change. The writer id is valid only in that generation. */
+  readonly generation: string
   /** The position of this server's last change. It only grows, so a record's text never repeats. */
   readonly count: number
   /** The tags of its last changes, oldest first, each `tagLength` characters long. */
@@ -36,7 +36,7 @@ export interface KeyRecord extends Version {
 
 export const tagLength = 10
 export const noVersion: Version = { state: undefined, body: '', touchedMs: 0 }
-const noRecord: KeyRecord = { ...noVersion, writer: '', life: '', count: 0, tags: '', settledMs: 0 }
+const noRecord: KeyRecord = { ...noVersion, writer: '', generation: '', count: 0, tags: '', settledMs: 0 }
 
 const prefix = 'meldkit-bucket-1'
 const form = /^meldkit-bucket-1 (\d{1,15}) (\d{1,15}) (\d{1,15}) ([\w-]*) ([\w-]*) ([\w-]*) ([\w-]*)$/
@@ -54,8 +54,8 @@ export function versionOf({ stored, codec }: BucketPlan, state: Version['state']
   return { state, touchedMs, body: state === undefined ? '' : toBase64Url(codec.encode(withoutHistory(stored, state))) }
 }
 
-export function encodeRecord({ touchedMs, settledMs, count, writer, life, tags, body }: KeyRecord): string {
-  return `${prefix} ${touchedMs} ${settledMs} ${count} ${writer} ${life} ${tags} ${body}`
+export function encodeRecord({ touchedMs, settledMs, count, writer, generation, tags, body }: KeyRecord): string {
+  return `${prefix} ${touchedMs} ${settledMs} ${count} ${writer} ${generation} ${tags} ${body}`
 }
 
 /**
@@ -65,12 +65,12 @@ export function encodeRecord({ touchedMs, settledMs, count, writer, life, tags, 
  */
 export function decodeRecord(plan: BucketPlan, text: string | undefined, known: readonly Version[] = []): KeyRecord {
   if (text === undefined) return noRecord
-  const [, touched, settled, count, writer = '', life = '', tags = '', body] = form.exec(text) ?? []
+  const [, touched, settled, count, writer = '', generation = '', tags = '', body] = form.exec(text) ?? []
   if (body === undefined || tags.length % tagLength !== 0)
     throw new Error('The key holds data that buckets did not write. Use another prefix or table, or remove the key.')
   const state = body === '' ? undefined : (known.find(each => each.body === body)?.state ?? decodeBody(plan, body))
   const numbers = { touchedMs: Number(touched), settledMs: Number(settled), count: Number(count) }
-  return { state, body, writer, life, tags, ...numbers }
+  return { state, body, writer, generation, tags, ...numbers }
 }
 
 function decodeBody({ codec, label }: BucketPlan, body: string): Delta<AnyCrdt> {

@@ -5,7 +5,7 @@ import {
   type BucketBackend,
   type BuiltInBackend,
   checkedBackend,
-  checkedLives,
+  checkedInspection,
   checkedScan,
   missingFunctions,
 } from '../../quorum/kv/backend'
@@ -18,8 +18,8 @@ export interface BackendSubject {
   /** Creates a backend. All that it returns must use the same data, if possible through separate connections. */
   readonly backend: () => BucketBackend | BuiltInBackend
   /**
-   * Ways to make the server lose data, by name, such as a flush or a restart from a snapshot. Each must resolve when the
-   * server answers again. Without them, nothing tests that the life changes.
+   * Functions that make the server lose data, by name, such as a flush or a restart from a snapshot. Each must resolve
+   * when the server answers again. Without them, nothing tests that the generation changes.
    */
   readonly losses?: Readonly<Record<string, () => unknown>>
 }
@@ -58,9 +58,9 @@ function demandText(found: string | undefined, expected: string | undefined, wha
   demand(found === expected, `${what} was ${show(found)}, expected ${show(expected)}`)
 }
 
-/** Replaces a key's text in its current life. */
+/** Replaces a key's text in its current generation. */
 async function swap(backend: BucketBackend, key: string, expected?: string, next?: string): Promise<boolean> {
-  return backend.replace(key, expected, next, (await backend.inspect(key)).life)
+  return backend.replace(key, expected, next, (await backend.inspect(key)).generation)
 }
 
 async function scanAll(backend: BucketBackend, prefix: string): Promise<ReadonlySet<string>> {
@@ -118,12 +118,12 @@ const laws: readonly BackendLaw[] = [
     'one winner',
     'Of simultaneous writes that expect the same text, exactly one succeeds.',
     async ({ a, b, start: key }) => {
-      const { life } = await a.inspect(key)
+      const { generation } = await a.inspect(key)
       for (let round = 0, text: string | undefined; round < 20; round++) {
         const texts = Array.from({ length: 8 }, (_, at) => `${round}.${at}`)
         const write = (next: string, at: number): Promise<boolean> => {
           const backend = at % 2 === 0 ? a : b
-          return round % 2 === 0 ? backend.replace(key, text, next, life) : backend.compareAndSet(key, text, next)
+          return round % 2 === 0 ? backend.replace(key, text, next, generation) : backend.compareAndSet(key, text, next)
         }
         const results = await Promise.all(texts.map(write))
         const winners = texts.filter((_, at) => results[at])
@@ -134,17 +134,20 @@ const laws: readonly BackendLaw[] = [
     },
   ],
   [
-    'life',
-    'All clients see one life while no data is lost, and replace changes nothing in another life.',
+    'generation',
+    'All clients see one generation while no data is lost, and replace changes nothing in another generation.',
     async ({ a, b, start: key }) => {
-      const { life } = await a.inspect(key)
-      const other = `${life}0`
-      demand(!(await a.replace(key, undefined, 'one', other)), 'replace created a key in another life')
-      demand(await b.replace(key, undefined, 'one', life), 'replace refused the life that another client had read')
-      demand(!(await a.replace(key, 'one', 'two', other)), 'replace changed a key in another life')
-      demand(!(await a.replace(key, 'one', undefined, other)), 'replace removed a key in another life')
+      const { generation } = await a.inspect(key)
+      const other = `${generation}0`
+      demand(!(await a.replace(key, undefined, 'one', other)), 'replace created a key in another generation')
+      demand(
+        await b.replace(key, undefined, 'one', generation),
+        'replace refused the generation that another client had read',
+      )
+      demand(!(await a.replace(key, 'one', 'two', other)), 'replace changed a key in another generation')
+      demand(!(await a.replace(key, 'one', undefined, other)), 'replace removed a key in another generation')
       demandText(await b.get(key), 'one', 'the text after refused writes')
-      demandText((await b.inspect(key)).life, life, 'the life after a write')
+      demandText((await b.inspect(key)).generation, generation, 'the generation after a write')
     },
   ],
   [
@@ -177,17 +180,18 @@ const laws: readonly BackendLaw[] = [
 ]
 
 const lossLaw = (name: string, lose: () => unknown): BackendLaw => [
-  `life after ${name}`,
-  'The life changes to a new one whenever the server may have lost data, so earlier requests fail.',
+  `generation after ${name}`,
+  'The generation changes to a new one whenever the server may have lost data, so earlier requests fail.',
   async ({ a, b, start: key }) => {
-    const lives = [(await a.inspect(key)).life]
+    const generations = [(await a.inspect(key)).generation]
     for (const round of ['one', 'two']) {
       await swap(a, key, await a.get(key), round)
       await lose()
-      const { text, life } = await b.inspect(key)
-      demand(!lives.includes(life), `the life ${show(life)} had been used before`)
-      for (const old of lives) demand(!(await a.replace(key, text, 'late', old)), 'replace accepted an earlier life')
-      lives.push(life)
+      const { text, generation } = await b.inspect(key)
+      demand(!generations.includes(generation), `the generation ${show(generation)} had been used before`)
+      for (const old of generations)
+        demand(!(await a.replace(key, text, 'late', old)), 'replace accepted an earlier generation')
+      generations.push(generation)
     }
   },
 ]
@@ -213,7 +217,7 @@ export function backendLaws({ backend, losses = {} }: BackendSubject): readonly 
     const made = backend() as BucketBackend
     const missing = missingFunctions(made)
     demand(missing.length === 0, `it lacks ${missing.join(', ')}`)
-    return { ...checkedBackend(made), ...checkedLives(made), scanKeys: checkedScan(made) }
+    return { ...checkedBackend(made), ...checkedInspection(made), scanKeys: checkedScan(made) }
   }
 
   async function runLaw([name, says, run]: BackendLaw): Promise<void> {

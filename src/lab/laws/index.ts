@@ -1,5 +1,5 @@
 /**
- * Property tests for application invariants, replicated data types, engines and backends. Requires the package fast-check.
+ * Property tests for application invariants, replicated data types, engines and backends. Requires fast-check.
  *
  * @packageDocumentation
  */

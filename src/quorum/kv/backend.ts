@@ -38,13 +38,13 @@ export interface KvPage {
  */
 export interface BucketBackend extends KvBackend {
   /**
-   * Reads a key together with the server's life and clock. It must not answer from a cache.
+   * Reads a key together with the server's generation and clock. It must not answer from a cache.
    *
    * @param other A second key to read. It may be read at another moment, or from another node.
    */
   readonly inspect: (key: string, other?: string) => Promise<Inspection>
   /**
-   * Like `compareAndSet`, but resolves to false if the key's `life` has changed. Without `next`, it removes the key.
+   * Like `compareAndSet`, but resolves to false in another `generation`. Without `next`, it removes the key.
    *
    * Both checks and the write are one atomic step. `expected` and `next` are never both `undefined`, and never empty.
    */
@@ -52,12 +52,12 @@ export interface BucketBackend extends KvBackend {
     key: string,
     expected: string | undefined,
     next: string | undefined,
-    life: string,
+    generation: string,
   ) => Promise<boolean>
   readonly scanKeys: (prefix: string, cursor?: string) => Promise<KvPage>
 }
 
-/** What `inspect` finds on a server. */
+/** The answer of `inspect`. */
 export interface Inspection {
   /** The key's text, or `undefined` if it has none. */
   readonly text: string | undefined
@@ -67,7 +67,7 @@ export interface Inspection {
    * Identifies the server's current run. It must change to a new text whenever the key may have lost a write: after a
    * restart, a failover, a restore or a flush. Each change makes stored values a little larger.
    */
-  readonly life: string
+  readonly generation: string
   /** The server's clock, in whole milliseconds since 1970. */
   readonly now: number
   /** True if the server refuses writes, as a full one or a replica does. A change then starts on another server. */
@@ -104,24 +104,30 @@ export const missingFunctions = (backend: KvBackend): readonly string[] =>
   ['get', 'compareAndSet', 'scanKeys', 'inspect', 'replace'].filter(name => typeof Object(backend)[name] !== 'function')
 
 /** Like `checkedBackend`, for the two functions that a `BucketBackend` adds. */
-export function checkedLives(backend: BucketBackend): Pick<BucketBackend, 'inspect' | 'replace'> {
+export function checkedInspection(backend: BucketBackend): Pick<BucketBackend, 'inspect' | 'replace'> {
   return {
     async inspect(key, otherKey) {
       const found: unknown = await backend.inspect(key, otherKey)
-      const { text = null, other = null, life, now, isReadOnly } = Object(found) as Readonly<Record<string, unknown>>
+      const {
+        text = null,
+        other = null,
+        generation,
+        now,
+        isReadOnly,
+      } = Object(found) as Readonly<Record<string, unknown>>
       const hasTexts = (text === null || typeof text === 'string') && (other === null || typeof other === 'string')
-      if (hasTexts && typeof life === 'string' && Number.isSafeInteger(now) && (now as number) >= 0)
+      if (hasTexts && typeof generation === 'string' && Number.isSafeInteger(now) && (now as number) >= 0)
         return {
           text: text ?? undefined,
           other: other ?? undefined,
-          life,
+          generation,
           now: now as number,
           isReadOnly: !!isReadOnly,
         }
-      throw new Error(`The backend's inspect must resolve to { text, life, now }, got ${show(found)}.`)
+      throw new Error(`The backend's inspect must resolve to { text, generation, now }, got ${show(found)}.`)
     },
-    async replace(key, expected, next, life) {
-      const isSet: unknown = await backend.replace(key, expected, next, life)
+    async replace(key, expected, next, generation) {
+      const isSet: unknown = await backend.replace(key, expected, next, generation)
       if (typeof isSet === 'boolean') return isSet
       throw new Error(`The backend's replace must resolve to true or false, got ${show(isSet)}.`)
     },

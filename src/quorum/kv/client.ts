@@ -158,7 +158,7 @@ export interface PurgeableQuorumKv<Value = Json> extends ListableQuorumKv<Value>
    * Removes the records of deleted keys from the servers. Call it regularly, from any process.
    *
    * @remarks
-   * A key is gone after three runs that are each more than `grace` apart. A fourth removes the note that timed them.
+   * Three runs, each more than `grace` apart, remove a key. A fourth removes the note that timed them.
    *
    * All servers must be up, and an emptied one needs `repair` first. Other clients and other runs can keep working.
    *

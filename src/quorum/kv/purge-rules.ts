@@ -41,15 +41,15 @@ export const stampOf = (views: readonly View[]): string =>
     .flatMap(({ record }) => [record.promised, record.accepted].map(each => `${each.counter} ${each.proposer}`))
     .join()
 
-export const noteOf = ({ now, life }: View, stamp: string): string =>
-  notePrefix + JSON.stringify([`${now}`, life, stamp])
+export const noteOf = ({ now, generation }: View, stamp: string): string =>
+  notePrefix + JSON.stringify([`${now}`, generation, stamp])
 
 /** Returns the age of a server's note by its own clock, or nothing if the note must be written again. */
-export function ageOf({ other = '', life, now }: View, stamp: string): number | undefined {
-  const [since, notedLife, notedStamp] = stringsAfter(notePrefix, other) ?? []
+export function ageOf({ other = '', generation, now }: View, stamp: string): number | undefined {
+  const [since, notedGeneration, notedStamp] = stringsAfter(notePrefix, other) ?? []
   const ageMs = now - Number(since)
-  // In another life, the server may have another clock.
-  return notedStamp === stamp && notedLife === life && ageMs >= 0 ? ageMs : undefined
+  // In another generation, the server may have another clock.
+  return notedStamp === stamp && notedGeneration === generation && ageMs >= 0 ? ageMs : undefined
 }
 
 /** Returns true if no record has changed for the grace period, by the clock of every server. */

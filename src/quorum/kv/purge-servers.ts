@@ -3,7 +3,7 @@
 import { invariant, show } from '../../core/base/error'
 import {
   type BucketBackend,
-  checkedLives,
+  checkedInspection,
   checkedScan,
   type Inspection,
   type KvBackend,
@@ -36,7 +36,8 @@ export function checkPurgeable(backends: Readonly<Record<string, KvBackend>>): v
 export function checkSameKeys(name: string, hasSameKeys: boolean): void {
   invariant(hasSameKeys, 'argument', () => {
     const remedy = 'A wrapper must map the keys of all five functions.'
-    return `quorumKv: purge cannot use the backend ${show(name)}, whose inspect or replace does not see what get sees. ${remedy} ${guide}`
+    const cause = 'whose inspect or replace does not see what get sees'
+    return `quorumKv: purge cannot use the backend ${show(name)}, ${cause}. ${remedy} ${guide}`
   })
 }
 
@@ -48,7 +49,7 @@ export function purgeServer(
   steps: Steps,
   onFailure: (error: unknown) => void,
 ): PurgeServer {
-  const lives = checkedLives(backend)
+  const generations = checkedInspection(backend)
   const scanKeys = checkedScan(backend)
 
   async function ask<Answer>(request: () => Promise<Answer>): Promise<Answer> {
@@ -63,20 +64,20 @@ export function purgeServer(
     }
   }
 
-  /** A wrapper that maps only some functions would let the others reach another store, which has another marker. */
+  /** A wrapper that maps only some functions would let the rest reach another store, which has another marker. */
   async function seesMarker(): Promise<boolean> {
     const { id, state } = await markers.check(name)
     // Removing a healed record there would take the server's vote on that key away again.
     if (state === 'emptied') throw new Error('The backend has lost its data. Call repair first.')
-    const { text, life }: Inspection = await lives.inspect(markerKey)
+    const { text, generation }: Inspection = await generations.inspect(markerKey)
     const isSame = text !== undefined && text === (await backend.get(markerKey)) && decodeMarker(text).id === id
-    return isSame && lives.replace(markerKey, text, text, life)
+    return isSame && generations.replace(markerKey, text, text, generation)
   }
 
   return {
     name,
-    inspect: (key, other) => ask(() => lives.inspect(key, other)),
-    replace: (key, expected, next, life) => ask(() => lives.replace(key, expected, next, life)),
+    inspect: (key, other) => ask(() => generations.inspect(key, other)),
+    replace: (key, expected, next, generation) => ask(() => generations.replace(key, expected, next, generation)),
     compareAndSet: (key, expected, next) => ask(() => backend.compareAndSet(key, expected, next)),
     scanKeys: (prefix, cursor) => ask(() => scanKeys(prefix, cursor)),
     async check() {

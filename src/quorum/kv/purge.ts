@@ -1,4 +1,4 @@
-/** Removes the records of deleted keys, and leftover tickets. It scans each server once, and `purge-rules.ts` decides. */
+/** Removes the records of deleted keys, and leftover tickets. It scans each server, and `purge-rules.ts` decides. */
 
 import { show } from '../../core/base/error'
 import { ok } from '../../core/base/outcome'
@@ -76,7 +76,7 @@ export async function purge(
   /** Replaces each record that is unchanged. Resolves to true if there was one. */
   async function replace(key: string, views: readonly View[], next: (view: View) => string | undefined) {
     const replaced = await onEach(views, (server, view) => {
-      return view.text !== undefined && server.replace(recordKey(key), view.text, next(view), view.life)
+      return view.text !== undefined && server.replace(recordKey(key), view.text, next(view), view.generation)
     })
     return replaced.includes(true)
   }
@@ -94,9 +94,9 @@ export async function purge(
 
   async function removeNotes(key: string, views: readonly View[]): Promise<void> {
     await onEach(views, async (server, { other }) => {
-      // In a Redis Cluster, the note may be on another node than the record, with another life.
+      // In a Redis Cluster, the note may be on another node than the record, with another generation.
       if (other !== undefined)
-        await server.replace(noteKey(key), other, undefined, (await server.inspect(noteKey(key))).life)
+        await server.replace(noteKey(key), other, undefined, (await server.inspect(noteKey(key))).generation)
     })
   }
 
@@ -136,8 +136,8 @@ export async function purge(
 
   async function visit(server: PurgeServer, stored: string): Promise<void> {
     if (stored.startsWith(turnKey(''))) {
-      const { text, life } = await server.inspect(stored)
-      if (isLeftover(text, cluster.now())) await server.replace(stored, text, undefined, life)
+      const { text, generation } = await server.inspect(stored)
+      if (isLeftover(text, cluster.now())) await server.replace(stored, text, undefined, generation)
       return
     }
     const isNote = notedKey(stored) !== undefined

@@ -28,7 +28,7 @@ export const markerKey = '~server'
 export const membersKey = '~members'
 
 /** The backend key with which Redis and PostgreSQL backends notice that their server was emptied. See `Inspection`. */
-export const lifeKey = '~life'
+export const generationKey = '~generation'
 
 /** Returns the backend key of a user's key. Keys with one leading `~` are internal. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)

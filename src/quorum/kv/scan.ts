@@ -2,7 +2,7 @@
  * Finds the keys that have a record, including deleted ones, in sorted windows of a bounded size.
  *
  * An acknowledged write is on a write quorum, and only records without a value are removed. So any read quorum of
- * servers that have kept their data has its key. Servers return keys in any order, so each window takes a complete scan.
+ * servers that have kept their data has its key. Servers return keys in any order, so each window takes a full scan.
  */
 
 import { overloaded } from '../../core/base/admission'

@@ -25,24 +25,29 @@ const search = (scenario: keyof typeof scenarios, breaks: string, ...patches: Pa
 const story = (name: keyof typeof stories, ...patches: Patch[]): Mutant => ({ story: name, patches })
 
 export const safeguards: Readonly<Record<string, Mutant>> = {
-  'a new writer id in each life': search('eventual with lost data', missing, [commit, ' && base.life === life', '']),
-  'the check of the life in replace': story(
+  'a new writer id in each generation': search('eventual with lost data', missing, [
+    commit,
+    ' && base.generation === generation',
+    '',
+  ]),
+  'the check of the generation in replace': story(
     'a rollback between the read and the write of a change loses no other change',
     [
       requests,
-      'server.replace(storedKey, text, next && encodeRecord(next), life)',
-      'next ? server.compareAndSet(storedKey, text, encodeRecord(next)) : server.replace(storedKey, text, next, life)',
+      'server.replace(storedKey, text, next && encodeRecord(next), generation)',
+      'next ? server.compareAndSet(storedKey, text, encodeRecord(next)) : ' +
+        'server.replace(storedKey, text, next, generation)',
     ],
   ),
   'a random writer id for each record': story('a tombstone from a backup leaves a recreated key alone', [
-    home,
-    'newWriter: digest(newId(), 12)',
-    'newWriter: digest(answers[0].server.name + life, 12)',
+    'keys.ts',
+    'newWriter: digest(unique, 12)',
+    'newWriter: digest(answers[0].server.name + generation, 12)',
   ]),
   'keeping writer ids on their server': search('eventual', missing, [
     merge,
     "writer: isRetired ? '' : record.writer",
-    "life: incoming.life ?? record.life, writer: incoming.writer ?? ''",
+    "generation: incoming.generation ?? record.generation, writer: incoming.writer ?? ''",
   ]),
   'retiring a writer that is behind': story(
     'a server that gets back only some of its changes after an unnoticed loss reuses no write id',
@@ -70,7 +75,11 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
     [consensus, "sent && !isUnapplied(plan, record, '', sent)", 'false'],
   ),
   'retrying only at the home': search('eventual', twice, [home, 'change.reads, sent?.home)', 'change.reads)']),
-  'retrying only in the same life': search('quorum with lost data', twice, [operation, 'life === sent.life && ', '']),
+  'retrying only in the same generation': search('quorum with lost data', twice, [
+    operation,
+    'generation === sent.generation && ',
+    '',
+  ]),
   'retrying only if the count has not fallen': story(
     'a resumed change counts once after an unnoticed loss at its home',
     [operation, ' && since >= 0', ''],
@@ -95,7 +104,7 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
   ),
   'doubting a change after a restart': story(
     'a change that a reader saw is not failed after its single server has lost it',
-    [home, 'isInDoubt ||= life !== sent.life', ''],
+    [home, 'isInDoubt ||= generation !== sent.generation', ''],
   ),
   'the outcome unknown': search('quorum', failedIsVisible, ['keys.ts', 'sent === undefined ?', 'true ?']),
   'the outcome unknown in strong keys': search('strong', notLinearizable, [
@@ -144,7 +153,7 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
   ),
   'removing only when all servers answer': story(
     'a key stays deleted when a server returns after the grace, is repaired and rolls back',
-    [home, 'isAll = answers.length === all.length', 'isAll = true'],
+    ['repair-key.ts', 'isAll = answers.length === all.length', 'isAll = true'],
   ),
   'a new grace after each change': story(
     'a second delete of a key gets a grace of its own',
@@ -219,9 +228,9 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
     'a client with another list of servers cannot write, even if its nearest server is new',
     [requests, 'update?.isNew !== true', 'true'],
   ),
-  'reading the manifest in each life': story('a running instance restores the manifest of an emptied server', [
+  'reading the manifest in each generation': story('a running instance restores the manifest of an emptied server', [
     requests,
-    ' && lives.has(plain.life)',
+    ' && generations.has(plain.generation)',
     '',
   ]),
 }

@@ -8,21 +8,21 @@ export type Route = (send: () => Promise<unknown>, server: string, method: Metho
 
 export class TestServer {
   texts = new Map<string, string>()
-  life = 1
+  generation = 1
   skewMs = 0
 
   /** Returns a function that restarts the server with its current data. */
-  backUp(): (options?: { keepsLife?: boolean }) => void {
+  backUp(): (options?: { keepsGeneration?: boolean }) => void {
     const texts = new Map(this.texts)
-    return ({ keepsLife = false } = {}) => {
+    return ({ keepsGeneration = false } = {}) => {
       this.texts = new Map(texts)
-      if (!keepsLife) this.life++
+      if (!keepsGeneration) this.generation++
     }
   }
 
   empty(): void {
     this.texts = new Map()
-    this.life++
+    this.generation++
   }
 
   /** Returns the stored keys that belong to a user's key. */
@@ -40,11 +40,12 @@ export class TestServer {
   readonly backend: BucketBackend = {
     get: async key => this.texts.get(key),
     compareAndSet: async (key, expected, next) => this.swap(key, expected, next),
-    replace: async (key, expected, next, life) => life === `${this.life}` && this.swap(key, expected, next),
+    replace: async (key, expected, next, generation) =>
+      generation === `${this.generation}` && this.swap(key, expected, next),
     inspect: async (key, other) => ({
       text: this.texts.get(key),
       other: other && this.texts.get(other),
-      life: `${this.life}`,
+      generation: `${this.generation}`,
       now: Math.floor(Date.now() + this.skewMs),
     }),
     scanKeys: async (prefix, cursor = '') => {

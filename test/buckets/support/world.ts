@@ -163,7 +163,7 @@ export class World {
         send('read', key, () => ({
           text: to.texts.get(key),
           other: other === undefined ? undefined : to.texts.get(other),
-          life: `${to.incarnation}`,
+          generation: `${to.incarnation}`,
           now: Math.floor(this.nowMs + to.skewMs),
         })),
       replace: (key, expected, next, seen) =>

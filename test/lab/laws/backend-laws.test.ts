@@ -23,7 +23,8 @@ const mutants: [law: string, fault: string, Mutant][] = [
     'compare and set',
     'removes a key whatever its text',
     (backend, { texts }) => ({
-      replace: (key, expected, next, life) => backend.replace(key, next ? expected : texts.get(key), next, life),
+      replace: (key, expected, next, generation) =>
+        backend.replace(key, next ? expected : texts.get(key), next, generation),
     }),
   ],
   [
@@ -34,8 +35,8 @@ const mutants: [law: string, fault: string, Mutant][] = [
     }),
   ],
   [
-    'life',
-    'ignores the life',
+    'generation',
+    'ignores the generation',
     (_, server) => ({ replace: async (key, ...rest) => server.swap(key, rest[0], rest[1]) }),
   ],
   [
@@ -49,10 +50,10 @@ const mutants: [law: string, fault: string, Mutant][] = [
     backend => ({ scanKeys: async prefix => ({ keys: (await backend.scanKeys(prefix)).keys }) }),
   ],
   [
-    'life after a flush',
-    'keeps its life',
+    'generation after a flush',
+    'keeps its generation',
     (backend, server) => ({
-      inspect: async key => ({ ...(await backend.inspect(key)), life: 'always' }),
+      inspect: async key => ({ ...(await backend.inspect(key)), generation: 'always' }),
       replace: async (key, expected, next) => server.swap(key, expected, next),
     }),
   ],
@@ -69,7 +70,7 @@ test.each(mutants)('the law "%s" catches a backend that %s', async (law, _, muta
   await expect(run(mutate)).rejects.toEqual(errorNaming('law', law))
 })
 
-test('a backend of quorumKv is told which functions it lacks', async () => {
+test('the laws name the functions that a backend of quorumKv lacks', async () => {
   const { get, compareAndSet } = memoryBackend()
   const [check] = backendLaws({ backend: () => ({ get, compareAndSet }) as BucketBackend })
   await expect(check!.run()).rejects.toEqual(errorNaming('law', 'scanKeys, inspect, replace'))

@@ -80,7 +80,7 @@ test(
   staged(async ({ time, machines, client, purges, putAndDelete }) => {
     for (const key of ['k', 'noted', 'mixed']) await putAndDelete(key)
     const tombstone = machines.a.texts.get('k')!
-    for (const key of ['~life', '~buckets', '~b/k', '~s/k', '~s/~purge:k']) machines.a.texts.set(key, tombstone)
+    for (const key of ['~generation', '~buckets', '~b/k', '~s/k', '~s/~purge:k']) machines.a.texts.set(key, tombstone)
     for (const key of ['foreign', 'mixed', '~turn:foreign', '~purge:noted']) machines.a.texts.set(key, 'other')
     const expected = new Map(machines.a.texts)
     expected.delete('k')

@@ -51,9 +51,9 @@ export const purgeMutants: readonly PurgeMutant[] = [
     scenario: 'one clock that jumps ahead does not shorten the grace',
   },
   {
-    name: 'a note that outlives its life',
-    patch: ['purge-rules.ts', 'notedLife === life && ', ''],
-    scenario: 'a clock is not compared with that of an earlier life',
+    name: 'a note that outlives its generation',
+    patch: ['purge-rules.ts', 'notedGeneration === generation && ', ''],
+    scenario: 'a clock is not compared with that of an earlier generation',
   },
   {
     name: 'a note from the future',
@@ -117,7 +117,7 @@ export const purgeMutants: readonly PurgeMutant[] = [
   },
   {
     name: 'no check of replace',
-    patch: ['purge-servers.ts', ' && lives.replace(markerKey, text, text, life)', ''],
+    patch: ['purge-servers.ts', ' && generations.replace(markerKey, text, text, generation)', ''],
     scenario: 'a wrapper that maps only some functions is refused',
   },
 ]

@@ -68,7 +68,7 @@ function deafClient({ client }: Stage) {
   return Object.assign(state, { kv })
 }
 
-/** Leaves an applied update `unknown`, deletes its key, runs `meanwhile`, and expects the resumed call to be a no-op. */
+/** Leaves an applied update `unknown`, deletes its key, runs `meanwhile`, and expects no effect from resuming it. */
 async function resumesOnce(stage: Stage, meanwhile: () => Promise<unknown>): Promise<void> {
   const { time, client, done } = stage
   const deaf = deafClient(stage)
@@ -83,7 +83,7 @@ async function resumesOnce(stage: Stage, meanwhile: () => Promise<unknown>): Pro
   expect(await done(client().get('k'))).toBeUndefined()
 }
 
-/** Server a forgets the promise that it gave to a slow update, and is repaired. Another update overtakes the slow one. */
+/** Server a forgets the promise that it gave to a slow update, and is repaired. Another update overtakes it. */
 async function overtake({ machines, client, done, time }: Stage, slow: Promise<Outcome<string>>, release: () => void) {
   await time.pass(0)
   machines.a.empty()
@@ -131,10 +131,10 @@ export const scenarios = {
       await stage.purge()
     }),
 
-  async 'a clock is not compared with that of an earlier life'(stage: Stage) {
+  async 'a clock is not compared with that of an earlier generation'(stage: Stage) {
     await stage.putAndDelete()
     await stage.purge()
-    for (const machine of Object.values(stage.machines)) Object.assign(machine, { life: 2, offsetMs: 10 * grace })
+    for (const machine of Object.values(stage.machines)) Object.assign(machine, { generation: 2, offsetMs: 10 * grace })
     await keepsTombstones(stage)
   },
 

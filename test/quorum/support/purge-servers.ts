@@ -1,4 +1,4 @@
-// Servers in memory with their own clocks and lives, for the tests of `purge`.
+// Servers in memory with their own clocks and generations, for the tests of `purge`.
 
 import type { BucketBackend } from 'meldkit/quorum'
 
@@ -16,12 +16,12 @@ export type Network = <Answer>(send: () => Promise<Answer>, request: Request) =>
 
 export class Machine {
   readonly texts = new Map<string, string>()
-  life = 1
+  generation = 1
   offsetMs = 0
 
   empty(): void {
     this.texts.clear()
-    this.life++
+    this.generation++
   }
 
   /** Returns the stored keys, without those that a server always keeps. */
@@ -41,11 +41,12 @@ export function machinesOf(now: () => number, count = 3, pageMax = 4) {
     return {
       get: async key => texts.get(key),
       compareAndSet: async (key, expected, next) => swap(key, expected, next),
-      replace: async (key, expected, next, life) => life === `${machine.life}` && swap(key, expected, next),
+      replace: async (key, expected, next, generation) =>
+        generation === `${machine.generation}` && swap(key, expected, next),
       inspect: async (key, other) => ({
         text: texts.get(key),
         other: other === undefined ? undefined : texts.get(other),
-        life: `${machine.life}`,
+        generation: `${machine.generation}`,
         now: 1_800_000_000_000 + now() + machine.offsetMs,
       }),
       async scanKeys(prefix, cursor) {
@@ -65,8 +66,8 @@ export function through(servers: Servers, network: Network): Servers {
     get: key => network(() => to.get(key), { server, method: 'get', key }),
     compareAndSet: (key, expected, next) =>
       network(() => to.compareAndSet(key, expected, next), { server, method: 'compareAndSet', key, next }),
-    replace: (key, expected, next, life) =>
-      network(() => to.replace(key, expected, next, life), { server, method: 'replace', key, next }),
+    replace: (key, expected, next, generation) =>
+      network(() => to.replace(key, expected, next, generation), { server, method: 'replace', key, next }),
     inspect: (key, other) => network(() => to.inspect(key, other), { server, method: 'inspect', key }),
     scanKeys: (key, cursor) => network(() => to.scanKeys(key, cursor), { server, method: 'scanKeys', key }),
   })

@@ -19,7 +19,7 @@ export const noCounts = () => ({ ok: 0, resumed: 0, removed: 0, recreated: 0, re
 export interface Result {
   readonly verdict: Verdict
   readonly counts: ReturnType<typeof noCounts>
-  /** What the servers hold beyond the records of live keys, after the faults and four more runs. */
+  /** The texts on the servers beyond the records of live keys, after the faults and four more runs. */
   readonly leftovers: readonly string[]
 }
 
@@ -181,7 +181,7 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
 
   /** One server restarts with its data, and the clock of another jumps. */
   async function disturb(): Promise<void> {
-    if (random() < 0.5) machines[pick(names)]!.life++
+    if (random() < 0.5) machines[pick(names)]!.generation++
     else machines.a!.offsetMs += pick([-day, day])
   }
 

@@ -111,7 +111,7 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
 
   test('both drivers detect the restart of one node', async () => {
     const [first, second] = [await drivers.ioredis(), await drivers['node-redis']()]
-    const { life } = await second.inspect('k')
+    const { generation } = await second.inspect('k')
     await detectsLoss(first, async () => {
       const at = await ownerOf('k')
       await admins[at]!.save()
@@ -120,6 +120,6 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
       await healthy()
     })
     await expect.poll(() => second.inspect('k').catch(String)).toMatchObject({ text: 'after' })
-    expect(await second.replace('k', 'after', 'stale', life)).toBe(false)
+    expect(await second.replace('k', 'after', 'stale', generation)).toBe(false)
   })
 })

@@ -179,8 +179,8 @@ async function faultsAfterRestore(backends: Named, snapshot: Snapshot): Promise<
 /** The mutant: a backend that never reports a loss of data. */
 const blindToLoss = (backend: BucketBackend): BucketBackend => ({
   ...backend,
-  inspect: async (key, other) => ({ ...(await backend.inspect(key, other)), life: 'constant' }),
-  replace: async (key, expected, next) => backend.replace(key, expected, next, (await backend.inspect(key)).life),
+  inspect: async (key, other) => ({ ...(await backend.inspect(key, other)), generation: 'constant' }),
+  replace: async (key, expected, next) => backend.replace(key, expected, next, (await backend.inspect(key)).generation),
 })
 
 function restartsFromSnapshots(connect: (space: string) => Promise<BucketBackend[]>, snapshot: Snapshot): void {
@@ -248,19 +248,19 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
 
   test('a backend detects the promotion of a replica', async () => {
     const [primary, replica] = [ioredis(nodes[1]!), ioredis(nodes[2]!)]
-    const { life } = await redisBackend<BucketBackend>(primary).inspect('k')
+    const { generation } = await redisBackend<BucketBackend>(primary).inspect('k')
     await replica.replicaof('127.0.0.1', nodes[1]!.port)
     await expect.poll(() => replica.info('replication')).toContain('master_link_status:up')
     await replica.replicaof('NO', 'ONE')
-    expect(await redisBackend<BucketBackend>(replica).replace('promoted', undefined, 'stale', life)).toBe(false)
+    expect(await redisBackend<BucketBackend>(replica).replace('promoted', undefined, 'stale', generation)).toBe(false)
   })
 
   test('SCRIPT FLUSH does not count as a loss of data', async () => {
     const client = ioredis(nodes[1]!)
     const backend: BucketBackend = redisBackend(client)
-    const { life } = await backend.inspect('script')
+    const { generation } = await backend.inspect('script')
     await client.script('FLUSH')
-    expect(await backend.replace('script', undefined, 'stored', life)).toBe(true)
+    expect(await backend.replace('script', undefined, 'stored', generation)).toBe(true)
   })
 })
 
@@ -318,8 +318,8 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
   test('VACUUM and REINDEX do not count as a loss of data', async () => {
     const client = poolOf(0)
     const backend: BucketBackend = postgresBackend(client, { table: 'kept' })
-    const { life } = await backend.inspect('k')
+    const { generation } = await backend.inspect('k')
     for (const command of ['VACUUM FREEZE', 'VACUUM FULL', 'REINDEX TABLE']) await client.query(`${command} kept`)
-    expect((await backend.inspect('k')).life).toBe(life)
+    expect((await backend.inspect('k')).generation).toBe(generation)
   })
 })

@@ -167,7 +167,7 @@ describe.skipIf(!hasRedis)('on Redis', () => {
       await settled(buckets(schema, nearest(backends, at), patient).eventual.change('n', count => count.increment()))
     expect(await settled(buckets(schema, backends, patient).eventual.read('n'))).toBe(10_000)
     for (const backend of Object.values(backends)) {
-      expect(await storedKeys(backend, '')).toEqual(['~b/eventual/n', '~buckets', '~life'])
+      expect(await storedKeys(backend, '')).toEqual(['~b/eventual/n', '~buckets', '~generation'])
       expect((await backend.get('~b/eventual/n'))!.length).toBeLessThanOrEqual(1500)
     }
   })

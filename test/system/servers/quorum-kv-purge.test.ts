@@ -23,7 +23,7 @@ async function stored(servers: Servers): Promise<string[]> {
     const all = await allKeys({ list: async ({ cursor } = {}) => ({ kind: 'ok', value: await scanKeys('', cursor) }) })
     keys.push(...new Set(okValue(all)))
   }
-  return keys.filter(key => !['~server', '~members', '~life'].includes(key))
+  return keys.filter(key => !['~server', '~members', '~generation'].includes(key))
 }
 
 async function purgesDeletedKeys(servers: Servers, emptyFirst: () => Promise<unknown>): Promise<void> {

@@ -27,7 +27,7 @@ test('values, mutators and results follow the schema', async () => {
   await db.orders.read('ann')
 })
 
-test('what buckets refuses does not compile', () => {
+test('arguments that buckets refuses do not compile', () => {
   // @ts-expect-error causal needs a store
   buckets({ posts: causal(pnCounter()) }, { main })
   // @ts-expect-error a register cannot be removed

@@ -19,7 +19,7 @@ import { systemPlatform } from './platform'
  */
 export function memoryBackend<Backend extends BuiltInBackend = BuiltInBackend>(): Backend {
   const texts = new Map<string, string>()
-  let life: string | undefined
+  let generation: string | undefined
 
   function swap(key: string, expected: string | undefined, next: string | undefined): boolean {
     if (texts.get(key) !== expected) return false
@@ -33,12 +33,12 @@ export function memoryBackend<Backend extends BuiltInBackend = BuiltInBackend>()
     compareAndSet: async (key, expected, next) => swap(key, expected, next),
     scanKeys: async prefix => ({ keys: [...texts.keys()].filter(key => key.startsWith(prefix)) }),
     async inspect(key, other) {
-      // Some hosts forbid random numbers while a module loads, so the life is chosen on first use.
-      life ??= systemPlatform.newId()
+      // Some hosts forbid random numbers while a module loads, so the generation is chosen on first use.
+      generation ??= systemPlatform.newId()
       const now = systemPlatform.now()
-      return { text: texts.get(key), other: other === undefined ? undefined : texts.get(other), life, now }
+      return { text: texts.get(key), other: other === undefined ? undefined : texts.get(other), generation, now }
     },
-    replace: async (key, expected, next, seenLife) => seenLife === life && swap(key, expected, next),
+    replace: async (key, expected, next, seenGeneration) => seenGeneration === generation && swap(key, expected, next),
   }
   return backend as BuiltInBackend as Backend
 }

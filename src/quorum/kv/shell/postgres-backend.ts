@@ -10,7 +10,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
 import type { BucketBackend, BuiltInBackend, Inspection } from '../backend'
-import { lifeKey } from '../record'
+import { generationKey } from '../record'
 
 /** The part of a pg `Pool` or `Client`, of PGlite or of postgres.js that `postgresBackend` uses. */
 export type PostgresBackendClient =
@@ -27,7 +27,7 @@ const createdElsewhere: readonly unknown[] = ['23505', '42P07', '42710']
 interface InspectedRow {
   readonly record: Uint8Array | null
   readonly other: Uint8Array | null
-  readonly life: string
+  readonly generation: string
   readonly seconds: number | string
   readonly read_only: string
 }
@@ -35,9 +35,15 @@ interface InspectedRow {
 const textOf = (bytes: Uint8Array | null): string | undefined => (bytes === null ? undefined : decodeUtf8(bytes))
 const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: unknown }).code
 
-function inspectionOf({ record, other, life, seconds, read_only }: InspectedRow): Inspection {
+function inspectionOf({ record, other, generation, seconds, read_only }: InspectedRow): Inspection {
   const now = Math.floor(Number(seconds) * 1000)
-  return { text: textOf(record), other: textOf(other), life, now, ...(read_only === 'on' && { isReadOnly: true }) }
+  return {
+    text: textOf(record),
+    other: textOf(other),
+    generation,
+    now,
+    ...(read_only === 'on' && { isReadOnly: true }),
+  }
 }
 
 /**
@@ -108,19 +114,21 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
 
   // The start time changes with each restart and failover. A marker row gets a new transaction id when it is inserted
   // again: after the table was emptied, and by a restore from a dump.
-  const life = `encode(timestamptz_send(pg_postmaster_start_time()) || xidsend(xmin), 'hex')`
-  const atMarker = `FROM ${name} WHERE hash = sha256('${lifeKey}')`
+  const generation = `encode(timestamptz_send(pg_postmaster_start_time()) || xidsend(xmin), 'hex')`
+  const atMarker = `FROM ${name} WHERE hash = sha256('${generationKey}')`
   // Statements are not prepared, so each subquery and each implicit cast costs planning time in every request.
-  const inspect = (other: string): string => `SELECT (${select}) AS record, ${other} AS other, ${life} AS life,
+  const inspect = (
+    other: string,
+  ): string => `SELECT (${select}) AS record, ${other} AS other, ${generation} AS generation,
     date_part('epoch'::text, now()) AS seconds, current_setting('transaction_read_only') AS read_only ${atMarker}`
   const inspectOne = inspect('NULL')
   const inspectTwo = inspect(`(SELECT record FROM ${name} WHERE hash = sha256($2))`)
-  const isAlive = `(SELECT ${life} ${atMarker}) = encode($2::bytea, 'escape')`
-  const isUnchanged = `hash = sha256($1) AND record = $3 AND ${isAlive}`
-  const insertIfAlive = `INSERT INTO ${name} (hash, key, record) SELECT sha256($1), $1, $3::bytea WHERE ${isAlive}
+  const isCurrent = `(SELECT ${generation} ${atMarker}) = encode($2::bytea, 'escape')`
+  const isUnchanged = `hash = sha256($1) AND record = $3 AND ${isCurrent}`
+  const insertIfCurrent = `INSERT INTO ${name} (hash, key, record) SELECT sha256($1), $1, $3::bytea WHERE ${isCurrent}
     ON CONFLICT DO NOTHING RETURNING 1`
-  const updateIfAlive = `UPDATE ${name} SET record = $4 WHERE ${isUnchanged} RETURNING 1`
-  const deleteIfAlive = `DELETE FROM ${name} WHERE ${isUnchanged} RETURNING 1`
+  const updateIfCurrent = `UPDATE ${name} SET record = $4 WHERE ${isUnchanged} RETURNING 1`
+  const deleteIfCurrent = `DELETE FROM ${name} WHERE ${isUnchanged} RETURNING 1`
 
   /** Under SERIALIZABLE, even a read can fail because of writes to other keys. */
   async function read(sql: string, ...texts: readonly string[]): Promise<readonly unknown[]> {
@@ -160,13 +168,13 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
       for (let tries = 0; tries < 3; tries++) {
         const rows = await (other === undefined ? read(inspectOne, key) : read(inspectTwo, key, other))
         if (rows.length > 0) return inspectionOf(rows[0] as InspectedRow)
-        await swap(insert, lifeKey, 'meldkit-life-1')
+        await swap(insert, generationKey, 'meldkit-generation-1')
       }
-      throw new Error(`The table ${name} keeps losing the key "${lifeKey}".`)
+      throw new Error(`The table ${name} keeps losing the key "${generationKey}".`)
     },
-    replace(key, expected, next, life) {
-      const sql = expected === undefined ? insertIfAlive : next === undefined ? deleteIfAlive : updateIfAlive
-      return swap(sql, key, life, ...[expected, next].filter(text => text !== undefined))
+    replace(key, expected, next, generation) {
+      const sql = expected === undefined ? insertIfCurrent : next === undefined ? deleteIfCurrent : updateIfCurrent
+      return swap(sql, key, generation, ...[expected, next].filter(text => text !== undefined))
     },
   }
   return backend as BuiltInBackend as Backend

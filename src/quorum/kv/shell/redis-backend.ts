@@ -4,7 +4,7 @@ import { isWellFormed } from '../../../clocks/replica-id'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
 import type { BucketBackend, BuiltInBackend } from '../backend'
-import { lifeKey, markerKey } from '../record'
+import { generationKey, markerKey } from '../record'
 import { choiceKey, prefixChoice } from './key-prefix'
 import { getText, isCluster, type RedisBackendClient, type RedisBackendCluster, scanPage, send } from './redis-driver'
 
@@ -14,12 +14,12 @@ redis.call('SET', KEYS[1], ARGV[1])
 return 1`
 
 /**
- * Computes the server's life. The replication id changes with each restart and promotion, but not with a flush.
+ * Computes the server's generation. The replication id changes with each restart and promotion, but not with a flush.
  *
- * A flush removes the marker in KEYS[2]. A server that cannot store a new one, as a full one, gets a new life each time.
+ * A flush removes the marker in KEYS[2]. A full server cannot store a new one, and gets a new generation each time.
  * In a cluster, a script can only use keys of one slot, so the node's count of flushes replaces the marker.
  */
-const lifeScript = `local mark
+const generationScript = `local mark
 if KEYS[2] then
   mark = redis.call('GET', KEYS[2])
   if not mark then mark = table.concat(redis.call('TIME'), '.') redis.pcall('SET', KEYS[2], mark) end
@@ -27,14 +27,15 @@ else
   local stats = redis.call('INFO', 'commandstats')
   mark = (stats:match('_flushall:calls=%d+') or '') .. (stats:match('_flushdb:calls=%d+') or '')
 end
-local life = redis.call('INFO', 'replication'):match('master_replid:(%x+)') .. mark
+local generation = redis.call('INFO', 'replication'):match('master_replid:(%x+)') .. mark
 `
 /** The SET changes nothing, because its condition is false. A full or read-only server still refuses it. */
-const inspectScript = `${lifeScript}local time, text = redis.call('TIME'), redis.call('GET', KEYS[1])
+const inspectScript = `${generationScript}local time, text = redis.call('TIME'), redis.call('GET', KEYS[1])
 local refusal = redis.pcall('SET', KEYS[1], '', text and 'NX' or 'XX') and 'refused' or ''
-return {life, time[1], time[2], text or '', KEYS[3] and redis.call('GET', KEYS[3]) or '', refusal}`
+return {generation, time[1], time[2], text or '', KEYS[3] and redis.call('GET', KEYS[3]) or '', refusal}`
 /** An empty argument stands for a missing key. */
-const replaceScript = `${lifeScript}if life ~= ARGV[3] or (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
+const replaceScript = `${generationScript}
+if generation ~= ARGV[3] or (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
 if ARGV[2] == '' then redis.call('DEL', KEYS[1]) else redis.call('SET', KEYS[1], ARGV[2]) end
 return 1`
 
@@ -76,10 +77,15 @@ export function redisBackend<Backend extends BuiltInBackend = BuiltInBackend>(
   const baseOf = (): Promise<string> | string => choice?.base() ?? prefix
   const isSharded = isCluster(client)
 
-  /** Runs a script that starts with `lifeScript`. */
-  function withLife(script: string, base: string, keys: readonly string[], ...args: string[]): Promise<unknown> {
+  /** Runs a script that starts with `generationScript`. */
+  function evalWithGeneration(
+    script: string,
+    base: string,
+    keys: readonly string[],
+    ...args: string[]
+  ): Promise<unknown> {
     const [key = '', ...others] = keys.map(each => base + each)
-    const all = isSharded ? [key] : [key, base + lifeKey, ...others]
+    const all = isSharded ? [key] : [key, base + generationKey, ...others]
     return send(client, key, 'eval', script, `${all.length}`, ...all, ...args)
   }
 
@@ -101,15 +107,16 @@ export function redisBackend<Backend extends BuiltInBackend = BuiltInBackend>(
     async inspect(key, other) {
       const base = await baseOf()
       const [reply, apart] = await Promise.all([
-        withLife(inspectScript, base, other === undefined ? [key] : [key, other]),
+        evalWithGeneration(inspectScript, base, other === undefined ? [key] : [key, other]),
         isSharded && other !== undefined ? getText(client, base + other) : undefined,
       ])
-      const [life = '', seconds, micros, text, beside, refusal] = (reply as readonly unknown[]).map(String)
+      const [generation = '', seconds, micros, text, beside, refusal] = (reply as readonly unknown[]).map(String)
       const now = Number(seconds) * 1000 + Math.floor(Number(micros) / 1000)
-      return { text: text || undefined, other: beside || apart, life, now, ...(refusal && { isReadOnly: true }) }
+      return { text: text || undefined, other: beside || apart, generation, now, ...(refusal && { isReadOnly: true }) }
     },
-    replace: async (key, expected, next, life) =>
-      Number(await withLife(replaceScript, await baseOf(), [key], expected ?? '', next ?? '', life)) === 1,
+    replace: async (key, expected, next, generation) =>
+      Number(await evalWithGeneration(replaceScript, await baseOf(), [key], expected ?? '', next ?? '', generation)) ===
+      1,
   }
   return backend as BuiltInBackend as Backend
 }

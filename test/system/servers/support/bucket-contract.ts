@@ -22,7 +22,7 @@ export async function settled<Value>(call: Promise<Outcome<Value> & { done: Prom
 }
 
 /** Keys that mean something to a cluster, a pattern, SQL or the stored form. */
-const oddKeys = ['', '{}', '{a}b', 'a*[b]\\', "it's $1", 'nul\0', '~life', 'é/🙂']
+const oddKeys = ['', '{}', '{a}b', 'a*[b]\\', "it's $1", 'nul\0', '~generation', 'é/🙂']
 
 export async function obeysLaws(backend: BucketBackend, losses: Record<string, () => unknown> = {}): Promise<void> {
   for (const check of backendLaws({ backend: () => backend, losses })) await check.run()
@@ -69,16 +69,17 @@ export async function servesBuckets(backends: Named): Promise<void> {
 
 /** Checks that a backend refuses the writes that are based on a read from before `lose`. */
 export async function detectsLoss(backend: BucketBackend, lose: () => Promise<unknown>, key = 'k'): Promise<void> {
-  const { life, text } = await backend.inspect(key)
-  expect(await backend.replace(key, text, 'before', life)).toBe(true)
-  expect(await backend.inspect(key)).toMatchObject({ life, text: 'before' })
+  const { generation, text } = await backend.inspect(key)
+  expect(await backend.replace(key, text, 'before', generation)).toBe(true)
+  expect(await backend.inspect(key)).toMatchObject({ generation, text: 'before' })
   await lose()
   // Nothing has read the server since, so the write itself must notice. One of the two texts is the current one.
-  for (const expected of [undefined, 'before']) expect(await backend.replace(key, expected, 'stale', life)).toBe(false)
+  for (const expected of [undefined, 'before'])
+    expect(await backend.replace(key, expected, 'stale', generation)).toBe(false)
   const after = await backend.inspect(key)
-  expect(after.life).not.toBe(life)
-  expect(await backend.replace(key, after.text, 'stale', life)).toBe(false)
-  expect(await backend.replace(key, after.text, 'after', after.life)).toBe(true)
-  expect(await backend.replace(key, 'after', undefined, life)).toBe(false)
-  expect(await backend.inspect(key)).toMatchObject({ life: after.life, text: 'after' })
+  expect(after.generation).not.toBe(generation)
+  expect(await backend.replace(key, after.text, 'stale', generation)).toBe(false)
+  expect(await backend.replace(key, after.text, 'after', after.generation)).toBe(true)
+  expect(await backend.replace(key, 'after', undefined, generation)).toBe(false)
+  expect(await backend.inspect(key)).toMatchObject({ generation: after.generation, text: 'after' })
 }
