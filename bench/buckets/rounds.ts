@@ -1,4 +1,5 @@
 /** Measures several kinds of calls in alternating rounds, each with a fixed number of concurrent callers. */
+import { setTimeout } from 'node:timers/promises'
 import { median } from '../shared/figures'
 import { quantiles } from '../shared/latency'
 
@@ -53,6 +54,8 @@ async function runRound({ call }: Job, { roundMs, requests }: Plan) {
     }
   })
   const rate = (1000 * counts.ok) / (performance.now() - startMs)
+  // A strong call needs only a majority. Its requests to the last server must not count for the next job.
+  for (let sent = -1; sent !== requests(); await setTimeout(25)) sent = requests()
   const { user, system } = process.cpuUsage(cpuBefore)
   return { ...counts, latencies, rate, cpuMicros: (user + system) / counts.ok, sent: requests() - sentBefore }
 }

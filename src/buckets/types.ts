@@ -61,7 +61,10 @@ export interface BucketListOptions extends Pick<KvListOptions, 'prefix' | 'limit
 export type BucketOutcome<Success> = (Success | Failed | Unknown) & {
   /** The last error of each server whose request failed, by name. Absent if none had failed by the outcome. */
   readonly errors?: Readonly<Record<string, unknown>>
-  /** Resolves when copying to the other servers has ended. Await it if your process freezes after its response. */
+  /**
+   * Resolves when copying to the other servers has ended. Await it if your process freezes after its response. A strong
+   * key needs no more than the majority that has it, so there it resolves at once.
+   */
   readonly done: Promise<void>
 }
 
