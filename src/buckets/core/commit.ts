@@ -5,7 +5,7 @@
  * processes change it. A change counts only once its home has stored the new record with a compare-and-set.
  */
 
-import { versionOf as vectorOf } from '../../clocks/checked/causal-context'
+import { versionOf as vectorOf } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { utf8Length } from '../../codec/utf8'
 import { change } from '../../replica/change'
