@@ -107,8 +107,8 @@ With an emptied server, it also copies every key there. That row is from one run
     ),
     '## Method',
     `- One process runs the built package with its default options, and has ${callers} concurrent callers. \
-Each caller awaits the outcome and \`done\` before its next call. So the rate includes the background copying of eventual and quorum keys, and p99 \
-includes the wait behind other callers.
+Each caller awaits the outcome and \`done\` before its next call. So the rate includes the background copying of \
+eventual and quorum keys, and p99 includes the wait behind other callers.
 - The rows of a table take turns, for ${rounds} rounds of ${roundMs} ms after a warm-up. Rates, shares and processor \
 times are medians of the rounds. The other columns cover all their calls.
 - The servers run on the same machine and share its cores. They do not wait for a disk, which maximizes Meldkit's \
