@@ -82,7 +82,9 @@ async function examplesIn(installed) {
 }
 
 /** The programs that need a database run in test/system/servers. */
-const needsOnlyMeldkit = program => /^import /m.test(program) && !/ from '(?!meldkit)/.test(program)
+function needsOnlyMeldkit(program) {
+  return /^import /m.test(program) && !/ from '(?!meldkit)/.test(program)
+}
 
 /** The declarations of a library that exports its rules must need no private name of Meldkit. */
 function exportedRules() {
