@@ -9,5 +9,5 @@ const db = buckets({ hits: eventual(pnCounter()) }, { main: memoryBackend() }, {
 
 const minute = Math.floor(Date.now() / 60_000)
 const hits = await db.hits.change(`ann/${minute}`, count => count.increment())
-hits.kind === 'ok' && hits.value // => 1
+console.log(hits.kind === 'ok' ? hits.value : hits.reason) // prints 1
 // #endregion
