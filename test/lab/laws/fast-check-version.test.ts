@@ -12,7 +12,11 @@ async function loadWith(changes: object) {
   return { laws: await import('../../../src/lab/laws/index'), counter, likes: { likes: eventual(pnCounter()) } }
 }
 
-afterEach(() => vi.doUnmock('fast-check'))
+// Test files share their modules, so later ones must not find those that have the changed fast-check.
+afterEach(() => {
+  vi.doUnmock('fast-check')
+  vi.resetModules()
+})
 
 const explanation = /^meldkit\/laws failed with fast-check 6\.0\.0, and is tested with fast-check 3, 4 and 5\. [^\n]*$/
 
