@@ -3,7 +3,7 @@
 import { type Duration, duration, isDuration } from '../core/base/duration'
 import { invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
-import { type BucketBackend, type BuiltInBackend, missingFunctions } from '../quorum/kv/backend'
+import { type BucketBackend, type BuiltInBackend, checkDistinct, missingFunctions } from '../quorum/kv/backend'
 import { type StepLimits, sharedSignal } from '../quorum/kv/steps'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
 import { quorumMembersMax } from '../quorum/systems/quorums'
@@ -32,10 +32,7 @@ export function checkBackends(
       'argument',
       () => `buckets: the backend ${show(name)} lacks ${missing.join(', ')}. ${remedy}`,
     )
-    const [first] = entries.find(([, other]) => other === backend) ?? []
-    invariant(first === name, 'argument', () => {
-      return `buckets: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
-    })
+    checkDistinct('buckets', entries, name, backend)
   }
 }
 

@@ -14,9 +14,19 @@ import { type Call, type Finished, startCall } from './call'
 import type { BucketPlan } from './core/bucket'
 import type { Applied, Commit } from './core/commit'
 import { findTag, isUnapplied, type Sent, tagOf } from './core/operation'
-import { digest, isExpired, shownValue, type Version } from './core/record'
+import { isExpired, shownValue, type Version } from './core/record'
 import { type Answer, type KeyRequests, keyPrefixOf, keyRequests } from './key-requests'
-import { type Change, clocksOf, commitAt, forgottenReason, type Keys, succeeded, tooFew, unfinished } from './keys'
+import {
+  type Change,
+  clocksOf,
+  commitAt,
+  forgottenReason,
+  generationOf,
+  type Keys,
+  succeeded,
+  tooFew,
+  unfinished,
+} from './keys'
 import { repairKey } from './repair-key'
 import { scanServer } from './scan'
 import type { Server, Servers } from './servers'
@@ -85,7 +95,7 @@ export function homeKeys(servers: Servers, plan: BucketPlan): Keys {
         await call.wait(8 << ++errors)
         continue
       }
-      const generation = digest(home.generation, 10)
+      const generation = generationOf(home)
       const version = requests.merged(answers)
       if (sent !== undefined) {
         const tag = findTag(home.record, id)

@@ -46,7 +46,8 @@ export interface KeyRequests {
 }
 
 /** Keys with one leading `~` are internal to `quorumKv`, so both can use one prefix or table. */
-export const keyPrefixOf = ({ name }: BucketPlan): string => `~b/${name}/`
+export const recordPrefix = '~b/'
+export const keyPrefixOf = ({ name }: BucketPlan): string => `${recordPrefix}${name}/`
 
 /** The nodes of a cluster each have a generation, and each restart adds one. */
 const generationsMax = 1024

@@ -54,6 +54,9 @@ export interface Keys {
 
 export const clocksOf = (answers: readonly Answer[]): readonly number[] => answers.map(({ nowMs }) => nowMs)
 
+/** Returns a server's generation as records and operation ids store it. */
+export const generationOf = ({ generation }: Answer): string => digest(generation, 10)
+
 /** Runs a recipe on the record of the first answer. `unique` must never repeat. */
 export function commitAt(
   plan: BucketPlan,
@@ -62,9 +65,9 @@ export function commitAt(
   recipe: Recipe,
   { tag, unique, sent }: { readonly tag: string; readonly unique: string; readonly sent?: Sent | undefined },
 ): Commit {
-  const { record, generation } = answers[0] as Answer
-  const facts = { generation: digest(generation, 10), clocks: clocksOf(answers), newWriter: digest(unique, 12) }
-  return commit(plan, record, version, recipe, { ...facts, tag, sentCount: sent?.count })
+  const home = answers[0] as Answer
+  const facts = { generation: generationOf(home), clocks: clocksOf(answers), newWriter: digest(unique, 12) }
+  return commit(plan, home.record, version, recipe, { ...facts, tag, sentCount: sent?.count })
 }
 
 export const tooFew = (needed: number, { servers }: BucketPlan): string =>

@@ -8,6 +8,7 @@ import { abortedReason, keysMax, messageOf } from '../quorum/kv/steps'
 import type { RunOutcome } from '../quorum/protocols/run-operation'
 import { type Consensus, consensusPrefix } from './consensus-keys'
 import { Mismatch } from './core/manifest'
+import { recordPrefix } from './key-requests'
 import type { Keys, Repaired, RepairRun } from './keys'
 import { scanServer } from './scan'
 import type { Servers } from './servers'
@@ -73,7 +74,7 @@ export async function repair(
     const { done: _, ...probe } = await keys.read('', 1, run)
     if (probe.kind !== 'ok' && isMismatch(probe)) return probe
   }
-  await repairAll('~b/', rest => rest)
+  await repairAll(recordPrefix, rest => rest)
   if (kv !== undefined) {
     const options = { deadline: run.deadlineMs, ...(run.signal && { signal: run.signal }) }
     note(await kv.repair(options))

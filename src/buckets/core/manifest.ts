@@ -35,7 +35,7 @@ function decodeManifest(text: string): Manifest {
     const [servers, entries] = JSON.parse(text.startsWith(prefix) ? text.slice(prefix.length) : '') as Manifest
     if (servers.every(name => typeof name === 'string') && entries.every(isEntry)) return [servers, entries]
   } catch {
-    // It has the same remedy as any other wrong form.
+    // Invalid JSON gets the same error as JSON of another form, below.
   }
   throw new Error(`The key ${show(manifestKey)} holds data that buckets did not write. Use another prefix or table.`)
 }

@@ -1,7 +1,7 @@
 /** The servers of `quorumKv` and `buckets`: the contracts of one backend, and the checks of its answers. */
 
 import { isWellFormed } from '../../clocks/replica-id'
-import { show } from '../../core/base/error'
+import { invariant, show } from '../../core/base/error'
 
 /**
  * One server of a `quorumKv`: a map from keys to texts with an atomic compare-and-set.
@@ -83,6 +83,24 @@ export interface BuiltInBackend extends KvBackend, Partial<Pick<BucketBackend, '
 export type ScanKeys = NonNullable<KvBackend['scanKeys']>
 export type KeyMethod = 'get' | 'compareAndSet'
 
+function checkedWrite(method: string, isSet: unknown): boolean {
+  if (typeof isSet === 'boolean') return isSet
+  throw new Error(`The backend's ${method} must resolve to true or false, got ${show(isSet)}.`)
+}
+
+/** Throws if a backend has an earlier name too, because its server would then count twice. */
+export function checkDistinct(
+  caller: string,
+  entries: readonly (readonly [string, KvBackend])[],
+  name: string,
+  backend: KvBackend,
+): void {
+  const [first] = entries.find(([, other]) => other === backend) ?? []
+  invariant(first === name, 'argument', () => {
+    return `${caller}: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
+  })
+}
+
 /** Rejects answers of the wrong type. */
 export function checkedBackend(backend: KvBackend): KvBackend {
   return {
@@ -91,11 +109,8 @@ export function checkedBackend(backend: KvBackend): KvBackend {
       if (text === undefined || typeof text === 'string') return text
       throw new Error(`The backend's get must resolve to a string or undefined, got ${show(text)}.`)
     },
-    async compareAndSet(key, expected, next) {
-      const isSet: unknown = await backend.compareAndSet(key, expected, next)
-      if (typeof isSet === 'boolean') return isSet
-      throw new Error(`The backend's compareAndSet must resolve to true or false, got ${show(isSet)}.`)
-    },
+    compareAndSet: async (key, expected, next) =>
+      checkedWrite('compareAndSet', await backend.compareAndSet(key, expected, next)),
   }
 }
 
@@ -126,11 +141,8 @@ export function checkedInspection(backend: BucketBackend): Pick<BucketBackend, '
         }
       throw new Error(`The backend's inspect must resolve to { text, generation, now }, got ${show(found)}.`)
     },
-    async replace(key, expected, next, generation) {
-      const isSet: unknown = await backend.replace(key, expected, next, generation)
-      if (typeof isSet === 'boolean') return isSet
-      throw new Error(`The backend's replace must resolve to true or false, got ${show(isSet)}.`)
-    },
+    replace: async (key, expected, next, generation) =>
+      checkedWrite('replace', await backend.replace(key, expected, next, generation)),
   }
 }
 

@@ -11,7 +11,7 @@ import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/
 import { checkThat, checkWhole } from '../systems/checks'
 import { quorumMembersMax } from '../systems/quorums'
 import { majorityOf } from '../systems/standard'
-import { deferred, type KvBackend, type KvPage } from './backend'
+import { checkDistinct, deferred, type KvBackend, type KvPage } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
 import { type Cluster, newCluster } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
@@ -405,10 +405,7 @@ function clusterOf(
       const remedy = 'Wrap a client in redisBackend or postgresBackend.'
       return `quorumKv: the backend ${show(name)} needs get and compareAndSet. ${remedy}`
     })
-    const [first] = entries.find(([, other]) => other === backend) as [string, KvBackend]
-    invariant(first === name, 'argument', () => {
-      return `quorumKv: ${show(first)} and ${show(name)} are the same backend. Use a separate server for each name.`
-    })
+    checkDistinct('quorumKv', entries, name, backend)
   }
   checkThat(typeof options === 'object' && options !== null, 'quorumKv: the options must be an object', options)
   const { reason } = options as { readonly reason?: string }

@@ -49,7 +49,7 @@ export function purgeServer(
   steps: Steps,
   onFailure: (error: unknown) => void,
 ): PurgeServer {
-  const generations = checkedInspection(backend)
+  const checked = checkedInspection(backend)
   const scanKeys = checkedScan(backend)
 
   async function ask<Answer>(request: () => Promise<Answer>): Promise<Answer> {
@@ -69,15 +69,15 @@ export function purgeServer(
     const { id, state } = await markers.check(name)
     // Removing a healed record there would take the server's vote on that key away again.
     if (state === 'emptied') throw new Error('The backend has lost its data. Call repair first.')
-    const { text, generation }: Inspection = await generations.inspect(markerKey)
+    const { text, generation }: Inspection = await checked.inspect(markerKey)
     const isSame = text !== undefined && text === (await backend.get(markerKey)) && decodeMarker(text).id === id
-    return isSame && generations.replace(markerKey, text, text, generation)
+    return isSame && checked.replace(markerKey, text, text, generation)
   }
 
   return {
     name,
-    inspect: (key, other) => ask(() => generations.inspect(key, other)),
-    replace: (key, expected, next, generation) => ask(() => generations.replace(key, expected, next, generation)),
+    inspect: (key, other) => ask(() => checked.inspect(key, other)),
+    replace: (key, expected, next, generation) => ask(() => checked.replace(key, expected, next, generation)),
     compareAndSet: (key, expected, next) => ask(() => backend.compareAndSet(key, expected, next)),
     scanKeys: (prefix, cursor) => ask(() => scanKeys(prefix, cursor)),
     async check() {

@@ -42,7 +42,7 @@ export const safeguards: Readonly<Record<string, Mutant>> = {
   'a random writer id for each record': story('a tombstone from a backup leaves a recreated key alone', [
     'keys.ts',
     'newWriter: digest(unique, 12)',
-    'newWriter: digest(answers[0].server.name + generation, 12)',
+    'newWriter: digest(home.server.name + home.generation, 12)',
   ]),
   'keeping writer ids on their server': search('eventual', missing, [
     merge,

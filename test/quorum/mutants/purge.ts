@@ -117,7 +117,7 @@ export const purgeMutants: readonly PurgeMutant[] = [
   },
   {
     name: 'no check of replace',
-    patch: ['purge-servers.ts', ' && generations.replace(markerKey, text, text, generation)', ''],
+    patch: ['purge-servers.ts', ' && checked.replace(markerKey, text, text, generation)', ''],
     scenario: 'a wrapper that maps only some functions is refused',
   },
 ]
