@@ -31,7 +31,7 @@ export const holdsEmptyRecord = (view: View): boolean => view.text !== undefined
 
 export function stageOf(views: readonly View[]): Stage {
   if (views.some(holdsValue)) return 'value'
-  if (views.some(({ record }) => record.value !== undefined)) return 'tombstones'
+  if (views.some(({ text, record }) => record.value !== undefined || isConfirmed(text))) return 'tombstones'
   return views.some(({ text }) => text !== undefined) ? 'promises' : 'nothing'
 }
 
@@ -58,6 +58,6 @@ export function isDue(views: readonly View[], graceMs: number): boolean {
   return views.every(view => (ageOf(view, stamp) ?? -1) >= graceMs)
 }
 
-/** Returns the text of a record that keeps only its promise. A provisional record stays provisional. */
-export const promiseOf = ({ text, record }: View): string =>
-  encodeRecord({ promised: record.promised, accepted: noBallot, value: undefined }, isConfirmed(text))
+/** Returns the text of a record that keeps only its promise. It is provisional, because it may soon be the last one. */
+export const promiseOf = ({ record }: View): string =>
+  encodeRecord({ promised: record.promised, accepted: noBallot, value: undefined }, false)

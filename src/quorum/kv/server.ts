@@ -43,7 +43,7 @@ export interface KeyServer {
 const swapsMax = 4
 const refusal: AcceptorAnswer<Register> = { kind: 'refused', ballot: noBallot }
 
-/** Counts the servers that have a record of the key, during one attempt. */
+/** Counts the servers on which a record of the key outlasts one attempt. */
 export interface Holders {
   readonly add: (server: string) => void
   /** Lets a server wait until a quorum has a record. */
@@ -65,7 +65,8 @@ export function keyServer(
     const text = await backend.get(recordKey(key))
     if (admitted !== undefined) await admitted
     const record = decodeRecord(key, text)
-    if (text !== undefined) holders.add(server)
+    // `purge` may be about to remove a bare promise, unless this attempt changes it.
+    if (record.value !== undefined) holders.add(server)
     if (isConfirmed(text)) return { text, record, counts: true }
     const { id, state } = await markers.check(server, backend)
     if (state === 'emptied') return { text, record, counts: false }
@@ -82,8 +83,8 @@ export function keyServer(
       if (found.text !== text) return found
     }
     const ownSince = seen.ownSince ?? text
-    if (confirms) return { text, record, counts: true, ownSince }
     holders.add(server)
+    if (confirms) return { text, record, counts: true, ownSince }
     // A repair heals only the keys that a scan finds. So a vote counts only if it still exists when a scan would.
     if (seen.counts) await holders.quorum(server)
     const counts = seen.counts && (await markers.check(server, backend)).id === seen.markerId

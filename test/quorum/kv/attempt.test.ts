@@ -270,8 +270,7 @@ describe('one server', () => {
     ['a provisional', 'a', false, promiseOf(1, false)],
     ['a confirmed', 'a', true, promiseOf(1)],
   ])('with %s record and the emptied servers "%s", it counts: %s', async (_, emptied, counts, text) => {
-    const { server, holders } = serverWith(text, { emptied })
-    expect([(await server.load()).counts, holders.add.mock.calls.length]).toEqual([counts, text ? 1 : 0])
+    expect((await serverWith(text, { emptied }).server.load()).counts).toBe(counts)
   })
 
   test('is read again if its repair ended after the read', async () => {

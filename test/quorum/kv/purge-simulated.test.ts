@@ -58,11 +58,19 @@ test.each(
   inVirtualTime((time, release, name) => scenarios[name](stageOf(time, quorumKv), releases.get(release))),
 )
 
+test.each([
+  'a call does not count on promises that are removed meanwhile',
+  'a promise that an interrupted run leaves behind does not count by itself',
+] as const)(
+  'with the repair of 7355b2a, %s',
+  inVirtualTime((time, name) => scenarios[name](stageOf(time, quorumKv), releases.get('7355b2a'))),
+)
+
 test.each(purgeMutants.map(mutant => [mutant.name, mutant] as const))(
   'a scenario catches %s',
-  inVirtualTime(async (time, _, { patch, scenario }) => {
+  inVirtualTime(async (time, _, { patch, scenario, release = '' }) => {
     const stage = stageOf(time, await mutantBuild(patch))
-    await expect(scenarios[scenario](stage)).rejects.toThrow(/expected|resolved|Expected ok/)
+    await expect(scenarios[scenario](stage, releases.get(release))).rejects.toThrow(/expected|resolved|Expected ok/)
   }),
 )
 

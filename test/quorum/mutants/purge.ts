@@ -7,6 +7,8 @@ export interface PurgeMutant {
   readonly name: string
   readonly patch: Patch
   readonly scenario: keyof typeof scenarios
+  /** The release that runs beside the purge, if only its clients need the safeguard. */
+  readonly release?: string
   /** True if the random simulation must catch it too. */
   readonly isCommon?: boolean
 }
@@ -85,11 +87,13 @@ export const purgeMutants: readonly PurgeMutant[] = [
     name: 'a repair that ignores notes',
     patch: ['repair.ts', ' ?? notedKey(stored)', ''],
     scenario: 'a repair heals a key that was removed during a call',
+    release: '7355b2a',
   },
   {
     name: 'no grace before the note is removed',
     patch: ['purge.ts', "stage === 'nothing' && isDue(views, graceMs)", "stage === 'nothing'"],
     scenario: 'a repair heals a key that was removed during a call',
+    release: '7355b2a',
   },
   {
     name: 'a client that remembers accepted ballots',
@@ -107,8 +111,19 @@ export const purgeMutants: readonly PurgeMutant[] = [
   },
   {
     name: 'a first step that confirms a record',
-    patch: ['purge-rules.ts', 'isConfirmed(text)', 'true'],
-    scenario: 'a provisional record stays provisional',
+    patch: ['purge-rules.ts', 'value: undefined }, false)', 'value: undefined }, true)'],
+    scenario: 'a confirmed promise becomes provisional before it is removed',
+  },
+  {
+    name: 'a second step that removes confirmed promises',
+    patch: ['purge-rules.ts', ' || isConfirmed(text)', ''],
+    scenario: 'a confirmed promise becomes provisional before it is removed',
+  },
+  {
+    name: 'a call that counts on the promises that it has read',
+    patch: ['server.ts', 'if (record.value !== undefined) holders', 'if (text !== undefined) holders'],
+    scenario: 'a call does not count on promises that are removed meanwhile',
+    release: '7355b2a',
   },
   {
     name: 'no check of inspect',

@@ -84,13 +84,30 @@ async function resumesOnce(stage: Stage, meanwhile: () => Promise<unknown>): Pro
 }
 
 /** Server a forgets the promise that it gave to a slow update, and is repaired. Another update overtakes it. */
-async function overtake({ machines, client, done, time }: Stage, slow: Promise<Outcome<string>>, release: () => void) {
+async function overtake(stage: Stage, slow: Promise<Outcome<string>>, release: () => void, repairer?: Build) {
+  const { machines, client, done, time } = stage
   await time.pass(0)
   machines.a.empty()
-  expect(await done(client().repair())).toEqual(['a'])
+  expect(await done(client(undefined, repairer).repair())).toEqual(['a'])
   await done(client(lacking('b')).update('k', append('q')))
   release()
   expect(await done(slow)).toContain('qp')
+}
+
+/** An update reads the promises just before their removal, and its first write reaches only server a. */
+async function removeDuringCall(stage: Stage, writer?: Build, repairer?: Build): Promise<void> {
+  const { time, client, purge, purges, putAndDelete } = stage
+  await putAndDelete()
+  await purges(2)
+  const [first, second] = [gate(), gate()]
+  const network: Network = (send, { server, key, method }) =>
+    key === 'k' && method === 'compareAndSet' ? (server === 'a' ? first : second).opened.then(send) : send()
+  const slow = client(network, writer).update('k', append('p'))
+  await time.pass(0)
+  expect((await purge()).removed).toBe(1)
+  await purge()
+  first.open()
+  await overtake(stage, slow, second.open, repairer)
 }
 
 async function keepsTombstones({ machines, purge }: Stage): Promise<void> {
@@ -99,7 +116,7 @@ async function keepsTombstones({ machines, purge }: Stage): Promise<void> {
   expect(machines.b.texts.get('k')).toBe(before)
 }
 
-/** `other` is the build of the client that runs beside the purge. */
+/** `other` is the build of the client or repair that runs beside the purge. */
 export const scenarios = {
   async 'a tombstone that an interrupted run leaves behind does not beat a new value'(stage: Stage, other?: Build) {
     const { time, client, done, purges, putAndDelete } = stage
@@ -191,19 +208,25 @@ export const scenarios = {
     expect(await done(slow)).toBe('qp')
   },
 
-  async 'a repair heals a key that was removed during a call'(stage: Stage, other?: Build) {
-    const { time, client, purge, purges, putAndDelete } = stage
+  'a repair heals a key that was removed during a call': (stage: Stage, other?: Build) =>
+    removeDuringCall(stage, other),
+
+  'a call does not count on promises that are removed meanwhile': (stage: Stage, other?: Build) =>
+    removeDuringCall(stage, undefined, other),
+
+  async 'a promise that an interrupted run leaves behind does not count by itself'(stage: Stage, other?: Build) {
+    const { time, client, machines, purges, putAndDelete } = stage
     await putAndDelete()
     await purges(2)
-    const [first, second] = [gate(), gate()]
+    const interrupted = client((send, { server, key, method }) =>
+      server === 'a' && key === 'k' && method === 'replace' ? wait(5).then(down) : send(),
+    )
+    expect((await time.wait(interrupted.purge({ grace }))).kind).toBe('failed')
+    expect(Object.values(machines).map(({ texts }) => texts.has('k'))).toEqual([true, false, false])
+    const { opened, open } = gate()
     const network: Network = (send, { server, key, method }) =>
-      key === 'k' && method === 'compareAndSet' ? (server === 'a' ? first : second).opened.then(send) : send()
-    const slow = client(network, other).update('k', append('p'))
-    await time.pass(0)
-    expect((await purge()).removed).toBe(1)
-    await purge()
-    first.open()
-    await overtake(stage, slow, second.open)
+      server !== 'a' && key === 'k' && method === 'compareAndSet' ? opened.then(send) : send()
+    await overtake(stage, client(network, other).update('k', append('p')), open, other)
   },
 
   async 'a client forgets the ballots that it saw before a purge'(stage: Stage, other?: Build) {
@@ -239,15 +262,11 @@ export const scenarios = {
     expect(stage.stored()).toEqual([])
   },
 
-  async 'a provisional record stays provisional'({ machines, client, done, purges, time }: Stage) {
+  async 'a confirmed promise becomes provisional before it is removed'({ machines, client, done, purges }: Stage) {
     await done(client().get('first use'))
-    await time.wait(client((send, { next }) => (isAccept(next) ? down() : send())).put('k', 'x', { deadline: 1 }))
-    machines.b.texts.set('k', 'meldkit-kv-1 [9,"w/1",9,"w/1",0,0,0,[]]')
+    for (const { texts } of Object.values(machines)) texts.set('k', 'meldkit-kv-1 [9,"w/1",0,""]')
     await purges(2)
-    expect([machines.a, machines.b].map(({ texts }) => texts.get('k')?.slice(0, 13))).toEqual([
-      'meldkit-kv-1?',
-      'meldkit-kv-1 ',
-    ])
+    expect(machines.b.texts.get('k')).toBe('meldkit-kv-1?[9,"w/1",0,""]')
   },
 
   async 'a wrapper that maps only some functions is refused'({ time, build, servers, stored, ...stage }: Stage) {

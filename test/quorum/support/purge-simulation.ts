@@ -75,10 +75,20 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     return from<string>(through(servers, network), { read, write, deadline, now, random, newId })
   }
 
-  const clients = [build, build, ...released].map(from => ({ from, kv: open(from, faulty(0.01)) }))
+  // A repair without keys needs upgraded clients. Today's repair also works without them, and so does 0.3's in the
+  // seeds in which only today's clients write.
+  const areUpgraded = seed % 6 === 0
+  const clients = [build, build, ...(areUpgraded ? [] : released)].map(from => ({
+    from,
+    kv: open(from, faulty(0.01)),
+    /** A released instance keeps an unknown call open, so it must end within that call's grace. */
+    endMs: Infinity,
+  }))
 
   async function call(key: string, name: 'get' | 'put' | 'update' | 'delete'): Promise<void> {
     const client = pick(clients)
+    const startMs = time.now()
+    if (startMs > client.endMs) Object.assign(client, { kv: open(client.from, faulty(0.01)), endMs: Infinity })
     const kv = random() < 0.2 ? open(client.from, faulty(0.01)) : client.kv
     const input = `${ids++};`
     const make = (options = {}): Promise<Outcome<unknown>> => {
@@ -93,9 +103,8 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
       outcome = await make({ operation: outcome.operation })
       if (outcome.kind === 'ok') counts.resumed++
     }
-    // An earlier release keeps the ballots of an unknown call, which matters once a server is emptied.
-    if (outcome.kind === 'unknown' && isEmptying && released.includes(client.from))
-      client.kv = open(client.from, faulty(0.01))
+    if (outcome.kind === 'unknown' && isEmptying && client.from !== build && kv === client.kv)
+      client.endMs = Math.min(client.endMs, startMs + grace)
     if (outcome.kind !== 'ok') return void recorder[outcome.kind](invoked)
     recorder.ok(invoked, { output: outcome.value ?? null })
     counts.ok++
@@ -171,9 +180,10 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     for (const _ of upTo(write - 1)) machines[pick(names)]!.empty()
     for (let isRepaired = false; !isRepaired; ) {
       await wait(random() * pick([10, grace]))
-      const from = pick([build, build, ...released])
+      const from = pick([build, ...released])
       const kv = open(from, faulty(0.002))
-      isRepaired = (await (from === build ? kv.repair() : kv.repair(keys))).kind === 'ok'
+      const findsKeys = from === build || (areUpgraded && 'list' in kv)
+      isRepaired = (await (findsKeys ? kv.repair() : kv.repair(keys))).kind === 'ok'
     }
     counts.repaired++
     await wait(grace)
