@@ -1,4 +1,4 @@
-// `buckets` on a real Redis Cluster of three nodes, through both drivers.
+// `buckets` and `purge` on a real Redis Cluster of three nodes, through both drivers.
 
 import { Cluster, Redis } from 'ioredis'
 import { buckets } from 'meldkit/buckets'
@@ -12,6 +12,7 @@ import { startRedis } from '../../../scripts/servers/redis'
 import { okValue, upTo } from '../../quorum/support/kv'
 import { ignore, named, patient } from './support/bucket-clients'
 import { counters, detectsLoss, obeysLaws, servesBuckets, settled } from './support/bucket-contract'
+import { purgesDeletedKeys } from './support/purge-contract'
 
 describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
   const groups: ServerGroup[] = []
@@ -91,6 +92,11 @@ describe.skipIf(!haveServers('redis'))('a Redis Cluster', () => {
 
     test('works as one of three servers', async () =>
       servesBuckets(named([await drivers[driver](), memoryBackend(), memoryBackend()])))
+
+    test('purge removes deleted keys', async () =>
+      purgesDeletedKeys(named([await drivers[driver](), memoryBackend(), memoryBackend()]), () =>
+        Promise.all(admins.map(admin => admin.flushall())),
+      ))
 
     test.each(['flushall', 'flushdb'])('detects %s on one node', async command =>
       detectsLoss(await drivers[driver](), async () => admins[await ownerOf('k')]!.call(command)),
