@@ -2,7 +2,7 @@
 
 import { addWinsSet, causal, eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import { buckets } from 'meldkit/buckets'
-import { type BucketBackend, type KvBackend, memoryBackend, quorumKv } from 'meldkit/quorum'
+import { type BucketBackend, type KvBackend, type ListableQuorumKv, memoryBackend, quorumKv } from 'meldkit/quorum'
 import { expectTypeOf, test } from 'vitest'
 
 const schema = { carts: eventual(addWinsSet<string>()), votes: quorum(pnCounter()), seats: strong(register('free')) }
@@ -49,4 +49,9 @@ test('a built-in backend is a BucketBackend, and its variable still takes a cust
   backends.a = plain
   const own: ReturnType<typeof memoryBackend> = { get: plain.get, compareAndSet: plain.compareAndSet }
   quorumKv({ ...backends, own })
+})
+
+test('quorumKv has purge, and a value of its ReturnType needs none', () => {
+  expectTypeOf(quorumKv<number>({ main }).purge).toBeFunction()
+  expectTypeOf<ReturnType<typeof quorumKv<number>>>().toEqualTypeOf<ListableQuorumKv<number>>()
 })

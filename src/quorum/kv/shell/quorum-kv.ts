@@ -1,7 +1,7 @@
 /** `quorumKv` with this machine's clock, timers and random ids. */
 import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
-import { kvClient, type PurgeableQuorumKv, type QuorumKvOptions } from '../client'
+import { kvClient, type ListableQuorumKv, type PurgeableQuorumKv, type QuorumKvOptions } from '../client'
 import { linkPrefixChoices } from './key-prefix'
 import { systemPlatform } from './platform'
 import { warningOfUnknownOptions } from './unknown-options'
@@ -36,6 +36,15 @@ import { warningOfUnknownOptions } from './unknown-options'
  *
  * @see docs/quorums.md
  */
+export function quorumKv<Value = Json>(
+  backends: Readonly<Record<string, KvBackend>>,
+  options?: QuorumKvOptions,
+): PurgeableQuorumKv<Value>
+/** `ReturnType<typeof quorumKv>` selects this signature, so that your own value of that type needs no `purge`. */
+export function quorumKv<Value = Json>(
+  backends: Readonly<Record<string, KvBackend>>,
+  options?: QuorumKvOptions,
+): ListableQuorumKv<Value>
 export function quorumKv<Value = Json>(
   backends: Readonly<Record<string, KvBackend>>,
   options: QuorumKvOptions = {},
