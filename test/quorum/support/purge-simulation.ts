@@ -75,20 +75,11 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     return from<string>(through(servers, network), { read, write, deadline, now, random, newId })
   }
 
-  // A repair without keys needs upgraded clients. Today's repair also works without them, and so does 0.3's in the
-  // seeds in which only today's clients write.
-  const areUpgraded = seed % 6 === 0
-  const clients = [build, build, ...(areUpgraded ? [] : released)].map(from => ({
-    from,
-    kv: open(from, faulty(0.01)),
-    /** A released instance keeps an unknown call open, so it must end within that call's grace. */
-    endMs: Infinity,
-  }))
+  const writers = seed % 6 === 0 ? [build, build] : [build, build, ...released]
+  const clients = writers.map(from => ({ from, kv: open(from, faulty(0.01)) }))
 
   async function call(key: string, name: 'get' | 'put' | 'update' | 'delete'): Promise<void> {
     const client = pick(clients)
-    const startMs = time.now()
-    if (startMs > client.endMs) Object.assign(client, { kv: open(client.from, faulty(0.01)), endMs: Infinity })
     const kv = random() < 0.2 ? open(client.from, faulty(0.01)) : client.kv
     const input = `${ids++};`
     const make = (options = {}): Promise<Outcome<unknown>> => {
@@ -103,8 +94,6 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
       outcome = await make({ operation: outcome.operation })
       if (outcome.kind === 'ok') counts.resumed++
     }
-    if (outcome.kind === 'unknown' && isEmptying && client.from !== build && kv === client.kv)
-      client.endMs = Math.min(client.endMs, startMs + grace)
     if (outcome.kind !== 'ok') return void recorder[outcome.kind](invoked)
     recorder.ok(invoked, { output: outcome.value ?? null })
     counts.ok++
@@ -180,10 +169,9 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     for (const _ of upTo(write - 1)) machines[pick(names)]!.empty()
     for (let isRepaired = false; !isRepaired; ) {
       await wait(random() * pick([10, grace]))
-      const from = pick([build, ...released])
-      const kv = open(from, faulty(0.002))
-      const findsKeys = from === build || (areUpgraded && 'list' in kv)
-      isRepaired = (await (findsKeys ? kv.repair() : kv.repair(keys))).kind === 'ok'
+      const kv = open(pick([build, ...released]), faulty(0.002))
+      // The repair of 0.2 cannot scan for keys.
+      isRepaired = (await ('list' in kv ? kv.repair() : kv.repair(keys))).kind === 'ok'
     }
     counts.repaired++
     await wait(grace)
