@@ -177,10 +177,12 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     await wait(grace)
   }
 
+  /** A single server's clock measures the grace alone, so its jump counts towards the age of a call. */
+  const jumpMs = n === 1 ? (grace - resumeMsMax - deadline - lateMsMax) / 2 : day
   /** One server restarts with its data, and the clock of another jumps. */
   async function disturb(): Promise<void> {
     if (random() < 0.5) machines[pick(names)]!.generation++
-    else machines.a!.offsetMs += pick([-day, day])
+    else machines.a!.offsetMs += pick([-day, jumpMs])
   }
 
   const reliable = (): Client => open(build, send => send())
