@@ -171,7 +171,8 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
       await wait(random() * pick([10, grace]))
       const kv = open(pick([build, ...released]), faulty(0.002))
       // The repair of 0.2 cannot scan for keys.
-      isRepaired = (await ('list' in kv ? kv.repair() : kv.repair(keys))).kind === 'ok'
+      const canScan: boolean = 'list' in kv
+      isRepaired = (await (canScan ? kv.repair() : kv.repair(keys))).kind === 'ok'
     }
     counts.repaired++
     await wait(grace)
