@@ -30,6 +30,7 @@ const deadline = 500
 /** A call's last resumption and its latest request both end within the grace. */
 const resumeMsMax = 1500
 const lateMsMax = 1200
+const callMsMax = resumeMsMax + deadline + lateMsMax
 const keys = ['x', 'y', '~z']
 const day = 86_400_000
 
@@ -47,6 +48,7 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
   const isOver = (): boolean => elapsedMs() > 25 * grace
   const running: Promise<unknown>[] = []
   let ids = 0
+  let lastCallMs = 0
   /** A server that no client can reach. */
   let outage = { server: '', untilMs: 0 }
   for (const machine of Object.values(machines)) machine.offsetMs = Math.floor((random() - 0.5) * 10 * day)
@@ -79,6 +81,7 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
   const clients = writers.map(from => ({ from, kv: open(from, faulty(0.01)) }))
 
   async function call(key: string, name: 'get' | 'put' | 'update' | 'delete'): Promise<void> {
+    lastCallMs = elapsedMs()
     const client = pick(clients)
     const kv = random() < 0.2 ? open(client.from, faulty(0.01)) : client.kv
     const input = `${ids++};`
@@ -178,10 +181,11 @@ export async function simulatePurges(time: VirtualTime, seed: number, setup: Set
     await wait(grace)
   }
 
-  /** A single server's clock measures the grace alone, so its jump counts towards the age of a call. */
-  const jumpMs = n === 1 ? (grace - resumeMsMax - deadline - lateMsMax) / 2 : day
   /** One server restarts with its data, and the clock of another jumps. */
   async function disturb(): Promise<void> {
+    // A single server's clock measures the grace alone, so its jump counts towards the age of a running call.
+    const agesCall = n === 1 && elapsedMs() - lastCallMs <= callMsMax
+    const jumpMs = agesCall ? (grace - callMsMax) / 2 : day
     if (random() < 0.5) machines[pick(names)]!.generation++
     else machines.a!.offsetMs += pick([-day, jumpMs])
   }
