@@ -128,9 +128,10 @@ export function codeMirror(
       shown,
       EditorView.decorations.from(shown, ({ carets }) => carets),
       EditorState.readOnly.computeN([shown], state => (state.field(shown).isReadOnly ? [true] : [])),
-      // CodeMirror puts empty images around a widget, and a word could wrap there.
+      // CodeMirror puts empty images around a widget, and a word could wrap there. They must stay rendered, or Chromium
+      // stops or doubles a composition beside them.
       EditorView.baseTheme({
-        '.cm-widgetBuffer:has(+ .meldkit-caret), .meldkit-caret + .cm-widgetBuffer': { display: 'none' },
+        '.cm-widgetBuffer:has(+ .meldkit-caret), .meldkit-caret + .cm-widgetBuffer': { position: 'absolute' },
       }),
       EditorView.updateListener.of(({ view }) => view.plugin(plugin)?.report()),
       redirectedHistory(shown, direction => !!cores[0]?.can(direction)),

@@ -112,6 +112,33 @@ export const scenarios: Record<string, Scenario> = {
     await settled(room, 'a12b')
   },
 
+  async 'a word is composed at the caret of another user'(room) {
+    const { alice, bob } = room
+    await given(room, 'ab')
+    let text = 'ab'
+    // The middle, start and end of the line, and the end of a selection.
+    for (const [anchor, at] of [
+      [1, 1],
+      [0, 0],
+      [6, 6],
+      [2, 3],
+    ] as const) {
+      const showing = (word: string): string => text.slice(0, at) + word + text.slice(at)
+      await bob.reload()
+      await eventually(alice.carets).toEqual([])
+      await settled(room, text)
+      await Promise.all([alice.select(at), bob.select(anchor, at)])
+      await eventually(alice.carets).toHaveLength(1)
+      for (const word of ['に', 'にほ']) {
+        await alice.compose(word)
+        await eventually(bob.text).toBe(showing(word))
+      }
+      await alice.commit('日本')
+      text = showing('日本')
+      await settled(room, text)
+    }
+  },
+
   async 'a cancelled composition leaves nothing, and shows what waited'(room) {
     await given(room, 'ab')
     await room.alice.select(1)
