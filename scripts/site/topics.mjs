@@ -198,7 +198,7 @@ const store = [
     title: 'Run a server',
     summary: 'Serve many documents, authorize clients, and collect metrics.',
     guide: 'docs/rooms.md',
-    first: ['rooms', 'RoomServerOptions', 'ManagedRoomServer'],
+    first: ['rooms', 'RoomServerOptions', 'OperatedRoomServer'],
     pattern: /^meldkit\/(rooms|telemetry) |src\/runtime\/(access|observer|connections)|\/(content-rules|change-filter)/,
     subtopics: { Rooms: /^meldkit\/rooms /, Telemetry: /telemetry|observer/, 'Tokens and permissions': /./ },
   },

@@ -21,6 +21,6 @@ export type {
 } from './options'
 export type { RateLimit, RateLimits } from './rate-limits'
 export { forgetRoom, type ReadRoomOptions, readRoom, type SavedRoom, withoutRoom } from './saved-rooms'
-export type { ManagedRoomServer, RoomServer } from './server'
+export type { ManagedRoomServer, OperatedRoomServer, PurgeOptions, PurgeReport, RoomServer } from './server'
 export { rooms } from './socket-server'
 export type { RoomVersion, RoomVersions, TextDifference, VersionDifference } from './versions'

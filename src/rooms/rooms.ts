@@ -42,7 +42,7 @@ import { type Registry, registry } from './registry'
 import type { Room } from './room'
 import { roomCopies } from './room-copies'
 import { endsWithin, lanes as newLanes, within } from './scheduling'
-import type { ManagedRoomServer } from './server'
+import type { OperatedRoomServer } from './server'
 import { nameSet, nameSetSchema, serverStores } from './server-stores'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
@@ -152,7 +152,7 @@ export async function serve<S>(
   schema: Schema,
   options: RoomServerOptions,
   sockets: Sockets,
-): Promise<ManagedRoomServer<S>> {
+): Promise<OperatedRoomServer<S>> {
   const { exists, actions, clock = systemClock, replica = 'server', connectionsMax = 10_000, observer } = options
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
@@ -320,7 +320,7 @@ export async function serve<S>(
     throw storageFailure(`rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
   })
   if (does.feeds || does['follow-ups']) due.start()
-  return Object.freeze<ManagedRoomServer<S>>({
+  return Object.freeze<OperatedRoomServer<S>>({
     ...management({
       ...environment,
       backend,
@@ -329,6 +329,7 @@ export async function serve<S>(
       deleted,
       openRooms,
       registry: open,
+      stores,
       wake: due.wake,
       register: followUps.register,
     }),

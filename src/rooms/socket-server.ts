@@ -6,7 +6,7 @@ import { cluster } from './cluster/cluster'
 import { openEntrance } from './entrance'
 import { checkRoomsOptions, type RoomServerOptions } from './options'
 import { serve } from './rooms'
-import type { ManagedRoomServer } from './server'
+import type { OperatedRoomServer } from './server'
 
 /**
  * Starts a WebSocket server for many documents, with one store per room. A client selects its room by URL.
@@ -31,7 +31,7 @@ import type { ManagedRoomServer } from './server'
 export async function rooms<const S, User = unknown>(
   schema: CheckedSchema<S>,
   options: RoomServerOptions<NoInfer<S>, User>,
-): Promise<ManagedRoomServer<S>> {
+): Promise<OperatedRoomServer<S>> {
   checkRoomsOptions(options as RoomServerOptions)
   return serve(schema as Schema, { ...options } as RoomServerOptions, { openEntrance, cluster })
 }

@@ -28,7 +28,7 @@ import type { Room } from '../room'
 import { type LogSource, loadMs, readLog } from '../room-log'
 import type { RoomSession } from '../saved-storage'
 import { ignore, signal, sleep, within } from '../scheduling'
-import { type Backend, replaceIn } from '../storages'
+import { type Backend, replaceIn, rewriteIn } from '../storages'
 import { type Forwarded, type Forwarder, later, notOwner, otherProcess, remoteRoom } from './forward'
 import { type Notice, notices, outranks, profileOf } from './notices'
 import { owners, type Process, processes, silentTicks, suspectTicks, tickMs } from './processes'
@@ -208,8 +208,17 @@ export function cluster(host: ClusterHost): Cluster {
     )
   }
 
-  /** Resolves to the session of a room, or to the key of the claim that keeps it. */
-  async function claim(room: string, evict: () => void, isForced: boolean): Promise<RoomSession | string> {
+  /**
+   * Resolves to the session of a room, or to the key of the claim that keeps it.
+   *
+   * @param ignoresLoss true if the caller replaces the data, or accepts its loss.
+   */
+  async function claim(
+    room: string,
+    evict: () => void,
+    isForced: boolean,
+    ignoresLoss = isForced,
+  ): Promise<RoomSession | string> {
     await announced
     await known.handedOver(room)
     if (address === null) {
@@ -264,7 +273,7 @@ export function cluster(host: ClusterHost): Cluster {
     if ('key' in won) return won.key
     mine.session = won
     if (isTakeover && !isForced) host.tookOver()
-    if (revisionIn(won.records) >= revision || isForced) return won
+    if (revisionIn(won.records) >= revision || ignoresLoss) return won
     const remedy = 'Its strong and quorum fields stop until you restore it, or call members.acceptLoss() on its store.'
     onError(
       new StorageError('damaged', `${engine.label} has lost data of the closed room ${show(room)}. ${remedy}`),
@@ -291,6 +300,8 @@ export function cluster(host: ClusterHost): Cluster {
     },
     read: async room => ({ records: await readLog(sourceOf(room)) }),
     replace: async (room, ...rest) => replaceIn((await claim(room, ignore, true)) as RoomSession, ...rest),
+    rewrite: async (room, replacement) =>
+      rewriteIn((await claim(room, ignore, true, false)) as RoomSession, engine.label, replacement),
     names: engine.inspector && (() => streamsIn(engine, prefix)),
     screen(room, { from, to, signed, signature }) {
       if (to !== self) return otherProcess

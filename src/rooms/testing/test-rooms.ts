@@ -17,7 +17,7 @@ import type { ChangedValues, CheckedSchema, Store } from '../../store/store'
 import { everyType } from '../../store/versions'
 import { checkRoomsOptions, type RoomServerOptions } from '../options'
 import { serve } from '../rooms'
-import type { ManagedRoomServer } from '../server'
+import type { OperatedRoomServer } from '../server'
 import { hookCalls } from './hook-calls'
 import { testNetwork } from './network'
 import type { Bandwidth } from './throttle'
@@ -43,7 +43,7 @@ export interface TestClientOptions<S = unknown> extends StoreOptions<ChangedValu
  */
 export interface TestRooms<S> extends AsyncDisposable {
   /** The running server. `restart` replaces it. */
-  readonly server: ManagedRoomServer<S>
+  readonly server: OperatedRoomServer<S>
   /** The clock of the server and its clients. `wallMs()` is `Date.now()`, plus the time that `advance` has skipped. */
   readonly clock: Clock
   /**
@@ -341,7 +341,7 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
       return result
     }
 
-  const listen = (): Promise<ManagedRoomServer<S>> =>
+  const listen = (): Promise<OperatedRoomServer<S>> =>
     serve(schema as Schema, serverOptions, { openEntrance: async (_, lobby) => network.listen(lobby) })
 
   async function openClient(client: Client<S>): Promise<Store<S>> {
