@@ -33,6 +33,7 @@ import { saved } from '../store/node-instance'
 import { type Opened, openWithParts } from '../store/open'
 import type { Store } from '../store/store'
 import type { StructState } from '../types/struct'
+import { storageFailure } from './errors'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
 import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups'
 import type { ServerIntake } from './intake'
@@ -40,6 +41,7 @@ import { turnToLoad } from './large-rooms'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
+import { changesSince } from './purge/hand-over'
 import { identityIn, isTombstone } from './records'
 import type { Opener } from './registry'
 import type { Admitted, Holding, Room } from './room'
@@ -135,6 +137,8 @@ class LocalRoom implements Room, Transport, DiskOwner {
   #host: TransportHost | undefined
   readonly #disk: RoomDisk
   #uncount: () => void = ignore
+  /** Resolves once the store has its storage back. */
+  #rewriting: Promise<void> | undefined
   readonly #kind: RoomKind
   readonly #name: string
 
@@ -208,6 +212,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
+    if (this.#rewriting) await this.#rewriting
     if (!connection.isServer) Object.assign(connection, { intake: this.#kind.intake.of(this.opened.context) })
     if (this.draining === undefined || connection.isServer)
       return this.isGone() ? undefined : this.#host?.connected(connection)
@@ -248,23 +253,39 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const { supervisor } = this.opened.context
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
+      if (this.#rewriting) await this.#rewriting
       await this.#rush(() => saved(supervisor.instance))
-      const isSaved = supervisor.storage().kind === 'open' && supervisor.instance.disk.isIdle()
+      const { disk } = supervisor.instance
+      const isSaved = supervisor.storage().kind === 'open' && disk.isIdle() && !this.#rewriting
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
       await sleep(this.#kind.clock, reopenMs)
     }
   }
 
   async read(): Promise<Loaded> {
-    const { shell, disk } = this.opened.context.currentNode()
-    // A busy room is never idle, so wait for two writes only: the running one and the next cover all earlier changes.
-    await this.#rush(async () => {
-      for (const _ of [1, 2]) {
-        shell.write()
-        await disk.writing
-      }
-    })
+    await this.#flush()
     return this.#disk.read()
+  }
+
+  rewrite(work: () => Promise<void>): Promise<void> {
+    const { supervisor, plan } = this.opened.context
+    const done = supervisor.restartAfter(async instance => {
+      const { shell, peers, disk } = instance
+      await peers.stop('restarting')
+      const before = shell.state
+      await this.#flush()
+      disk.stop()
+      await this.#rush(async () => disk.writing)
+      const storage = supervisor.storage()
+      if (storage.kind === 'failing') throw storageFailure(`rooms: ${this.#name} cannot be saved. ${storage.reason}`)
+      instance.handedOver = changesSince(plan, before)
+      this.feeds?.pause()
+      await this.#disk.closeFor(work)
+    })
+    this.#rewriting = done.catch(ignore).then(() => {
+      this.#rewriting = undefined
+    })
+    return this.#rewriting.then(() => done)
   }
 
   settle(): Promise<unknown> {
@@ -301,6 +322,17 @@ class LocalRoom implements Room, Transport, DiskOwner {
     this.feeds?.stop()
     this.followUps?.stop()
     this.#uncount()
+  }
+
+  /** A busy room is never idle, so this waits for two writes only: the running one and the next cover all changes. */
+  #flush(): Promise<void> {
+    const { shell, disk } = this.opened.context.currentNode()
+    return this.#rush(async () => {
+      for (const _ of [1, 2]) {
+        shell.write()
+        await disk.writing
+      }
+    })
   }
 
   #rush(work: () => Promise<void>): Promise<void> {

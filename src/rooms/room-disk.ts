@@ -88,6 +88,12 @@ export class RoomDisk implements Storage {
     })
   }
 
+  /** Closes the session, and runs `work` before the storage can be opened again. */
+  async closeFor(work: () => Promise<void>): Promise<void> {
+    const closed = this.close()
+    await this.#enqueue(() => closed.then(work))
+  }
+
   close(): Promise<void> {
     this.#held?.resolve()
     this.#held = undefined
@@ -103,7 +109,7 @@ export class RoomDisk implements Storage {
 
   async #reopen(): Promise<void> {
     const owner = this.#owner
-    const session = await openSession(this.#storage)
+    const session = await this.#whenIdle(() => openSession(this.#storage))
     try {
       if ((identityIn(session.records) ?? owner.identity) !== owner.identity) {
         owner.evict()

@@ -41,4 +41,6 @@ export interface Room extends Closable {
   readonly holdings: () => readonly Holding[]
   /** Resolves to its records, with all changes that it has accepted before. */
   readonly read?: () => Promise<Loaded>
+  /** Releases its storage for `work`, and then restarts on the new records. Its clients reconnect. */
+  readonly rewrite?: (work: () => Promise<void>) => Promise<void>
 }

@@ -19,6 +19,8 @@ export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
   /** Opens a room for the server itself, which has to release it. */
   readonly lend: (room: string) => Promise<Lent>
+  /** Resolves to false unless the open stores of a room have saved their changes. */
+  readonly save: (room: string) => Promise<boolean>
   /** Closes the stores that are still open. */
   readonly close: () => Promise<void>
 }
@@ -28,7 +30,7 @@ export const contextOf = (store: object): StoreContext => contextBehind(store) a
 
 /** @param copies is given if a room may be in another process, or move there. */
 export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): ServerStores {
-  const closers = new Set<() => Promise<void>>()
+  const closers = new Map<() => Promise<void>, readonly [room: string, lent: Lent]>()
 
   /** A hook may have closed the room's store, or the room may be in another process. */
   async function lendOwn(room: string): Promise<Lent> {
@@ -66,11 +68,15 @@ export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): Serv
       })
       const members = copies && Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
       const handle = roomHandle(lent.opened, { close, ...(members && { members }) }, copies !== undefined)
-      closers.add(close)
+      closers.set(close, [room, lent])
       return handle.store as never
     },
+    async save(room) {
+      const saving = Array.from(closers.values(), ([name, lent]) => name !== room || lent.save())
+      return (await Promise.all(saving)).every(Boolean)
+    },
     async close() {
-      await Promise.all(Array.from(closers, close => close()))
+      await Promise.all(Array.from(closers.keys(), close => close()))
       await copies?.closeUnused()
     },
   }

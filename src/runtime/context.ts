@@ -46,6 +46,8 @@ export interface NodeInstance {
    * the lock of its storage, and from the final write of a page that was left.
    */
   lastSaved?: Dots | undefined
+  /** Adapts each request that passes its state to the next instance. */
+  handedOver?: (request: NodeRequest, next: NodeState) => NodeRequest
 }
 
 /** The stream of a relay engine, as receipts, bounded reads and the status use it. */

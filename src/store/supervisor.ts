@@ -107,10 +107,8 @@ export class Supervisor implements OwnRoom {
   async begin(room?: string): Promise<void> {
     this.room = room
     const begun = this.#changing.then(async () => {
-      // Only the first instance loads in slices. Nothing can use or close the store meanwhile.
-      const slicer = features.slices.isLoaded() ? features.slices.get().slicerOf(this.#host.clock) : undefined
       const session = await this.#take()
-      await this.#startOrClose(session, this.spares && (await this.spares.find(session)), slicer)
+      await this.#startOrClose(session, this.spares && (await this.spares.find(session)), this.#slicer())
       await this.instance.peers.start()
     })
     this.#changing = begun.catch(nothing)
@@ -173,6 +171,13 @@ export class Supervisor implements OwnRoom {
     return this.#enqueue(() => this.#connect(this.instance, retryMsMin))
   }
 
+  /** Runs `work`, which may stop the instance and rewrite its records. Then it starts a new one, even after an error. */
+  restartAfter(work: (instance: NodeInstance) => Promise<void>): Promise<void> {
+    const done = this.#changing.then(() => work(this.instance))
+    this.#changing = done.catch(nothing)
+    return this.#enqueue(() => this.#regain(true, undefined, this.#slicer())).then(() => done)
+  }
+
   storage(): StorageStatus {
     const { storage } = this.#host.options
     if (storage === undefined) return { kind: 'memory' }
@@ -208,6 +213,10 @@ export class Supervisor implements OwnRoom {
     if (isFromClient && !this.#dials()) return
     this.room = this.#isEarly ? roomNameIn(room) : room
     this.instance.disk.keep(roomRecord(this.room))
+  }
+
+  #slicer(): Slicer | undefined {
+    return features.slices.isLoaded() ? features.slices.get().slicerOf(this.#host.clock) : undefined
   }
 
   #dials(): boolean | undefined {
@@ -342,7 +351,7 @@ export class Supervisor implements OwnRoom {
     // Other tabs may have the same data in their databases, in an older or a newer version.
     const copy = (merged || this.spares?.isInUse()) && { isCopy: true }
     for (const [i, request] of [...copied, ...kept].entries())
-      next.shell.insist(`handover ${i}`, { ...request, ...copy })
+      next.shell.insist(`handover ${i}`, { ...(instance?.handedOver?.(request, next.shell.state) ?? request), ...copy })
     if (merged) next.shell.report(merged.effects)
     this.spares?.started(found, merged)
     host.questions?.ended('The store restarted. Retry with the same operation id.')
@@ -370,7 +379,7 @@ export class Supervisor implements OwnRoom {
     await this.#atMost(disk.writing)
   }
 
-  async #replace(session: StorageSession | undefined, given?: Found): Promise<void> {
+  async #replace(session: StorageSession | undefined, given?: Found, slicer?: Slicer): Promise<void> {
     const before = this.instance
     const found = given ?? (this.spares && (await this.spares.find(session)))
     this.#replacedMs = this.#host.clock.monotonicMs()
@@ -378,7 +387,7 @@ export class Supervisor implements OwnRoom {
     // Each new instance reconnects, so this backoff grows faster than that of trial writes.
     if ((session ?? found?.own) && this.#failure !== undefined)
       this.#firstRetryMs = Math.min(this.#retryMs * 16, retryMsMax)
-    await this.#startOrClose(session, found)
+    await this.#startOrClose(session, found, slicer)
     await before.peers.stop('restarting')
     await this.#connect(this.instance, retryMsMin)
   }
@@ -429,7 +438,7 @@ export class Supervisor implements OwnRoom {
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
-  async #regain(isRestored = false, freed?: StorageSession): Promise<void> {
+  async #regain(isRestored = false, freed?: StorageSession, slicer?: Slicer): Promise<void> {
     if (this.#isResting()) return
     this.#cancelRetry()
     if (freed === undefined) await this.#unlock()
@@ -438,7 +447,7 @@ export class Supervisor implements OwnRoom {
       if (session !== undefined) await this.#tryOut(session)
       if (this.#isResting()) await session?.close()
       // An instance with a temporary name can wait for the lock as it is.
-      else if (session || isRestored || this.instance.disk.found) await this.#replace(session)
+      else if (session || isRestored || this.instance.disk.found) await this.#replace(session, undefined, slicer)
       else this.#host.settled()
     } catch (error) {
       const isUnusable = freed !== undefined && this.#trial === undefined

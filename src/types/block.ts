@@ -41,7 +41,7 @@ export function buildingBlock<State>(
 }
 
 /**
- * Declares that the codec and the join of a type only combine those of its parts, so that a large state can be handled
+ * Declares that the codec, join and compaction of a type only combine those of its parts, so that a large state can be handled
  * part by part. `keys` is a map without values.
  */
 export interface Composite {
@@ -50,6 +50,7 @@ export interface Composite {
   readonly read: unknown
   readonly write: unknown
   readonly join: unknown
+  readonly compact: unknown
 }
 
 /** Adds that declaration to the members of a type, and returns them. */

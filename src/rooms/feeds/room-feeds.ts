@@ -203,6 +203,8 @@ export interface FeedsHost {
 export interface RoomFeeds {
   /** Writes the changes of the store, with the journals. */
   readonly write: (changes: readonly RecordChange[]) => Promise<void>
+  /** Stops the deliveries until `restart`. */
+  readonly pause: () => void
   /** Starts again from a storage that was reopened. */
   readonly restart: (session: RoomSession) => Promise<void>
   /** Resolves once each feed has caught up or failed. */
@@ -279,9 +281,13 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
   }
 
   const isBehind = (): boolean => deliveries.some(each => each.isBehind())
+  const pause = (): void => {
+    for (const each of deliveries) each.stop()
+  }
   start(disk.session, context, contentOf(context))
   return {
     isBehind,
+    pause,
     async write(changes) {
       const before = content
       const after = contentAfter(context, before, changes)
@@ -295,7 +301,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
       for (const each of prepared) each.saved()
     },
     async restart(session) {
-      for (const each of deliveries) each.stop()
+      pause()
       const copy = await openCopy(host.schema, { records: new Map(session.records) })
       start(session, copy.context, copy.content)
     },
@@ -303,7 +309,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
       await Promise.all(deliveries.map(each => each.settle()))
     },
     stop() {
-      for (const each of deliveries) each.stop()
+      pause()
       if (isBehind()) registration ??= host.register(room)
       registration?.end(isBehind())
     },

@@ -17,7 +17,7 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
 }
 
 /** Returns how a method of a type combines those of its parts, or undefined if it must be called as a whole. */
-export function compositionOf(type: AnyCrdt, method: 'read' | 'write' | 'join'): Composite['kind'] | undefined {
+export function compositionOf(type: AnyCrdt, method: Exclude<keyof Composite, 'kind'>): Composite['kind'] | undefined {
   return type.composite?.[method] === type[method] ? type.composite.kind : undefined
 }
 
