@@ -6,11 +6,14 @@
  */
 
 import { DecodeError } from '../../codec/format'
+import type { Steps } from '../../core/base/steps'
 import { champGet, champSet } from '../../core/collections/champ'
 import { persist, persistVote } from '../../protocol/kernel/effects'
+import type { Slicer } from '../../protocol/kernel/slicer'
 import { schemasOf } from '../../protocol/state/schema-state'
 import { ForkedReplicaError } from '../../replica/chain'
 import type { Schemas } from '../../types/contract'
+import { hasRecords } from '../membership/field-types'
 import { numberedRecord, numberMark } from '../membership/numbered-records'
 import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
@@ -28,10 +31,12 @@ export function fieldOfRecord(name: string): string | undefined {
   return name.slice(name.startsWith(recordPrefix + numberMark) ? name.indexOf(' ') + 1 : recordPrefix.length)
 }
 
+const encodedIn = (name: string, bytes: Uint8Array): readonly Uint8Array[] =>
+  name.startsWith(recordPrefix + numberMark) ? decodeLog(bytes) : [decodeRecord(bytes).copy]
+
 /** Returns the copy or the changes in a record. Throws `DecodeError`. */
 export function copiesIn({ decode }: Copies, name: string, bytes: Uint8Array, schemas: Schemas | undefined): Copy[] {
-  const encoded = name.startsWith(recordPrefix + numberMark) ? decodeLog(bytes) : [decodeRecord(bytes).copy]
-  return encoded.map(each => decode(each, {}, schemas))
+  return encodedIn(name, bytes).map(each => decode(each, {}, schemas))
 }
 
 /** A copy, with its history if it is a map or set. */
@@ -88,13 +93,25 @@ export function saveCopy(
 
 const costOf = ({ length }: Uint8Array): number => Math.max(length, recordBytesMin)
 
-/** Loads a field's copy from its records. Returns an error if they are unreadable, incomplete or contradictory. */
-export function loadCopy(
-  context: QuorumContext,
+/** A field's copy as its records have it. */
+interface StoredCopy {
+  readonly held: Held
+  readonly log: Omit<Kept, 'history'>
+}
+
+/** A copy, or the error if its records are unreadable, incomplete or contradictory. */
+export type ReadCopy = StoredCopy | DecodeError | ForkedReplicaError
+
+/** Reads the records of a field. It yields only with a slicer. */
+export function* readCopy(
   key: string,
   field: QuorumField,
   records: FieldRecords,
-): DecodeError | ForkedReplicaError | undefined {
+  schemas: Schemas | undefined,
+  slicer?: Slicer,
+): Steps<ReadCopy> {
+  const { type } = field.declared
+  const layouts = hasRecords(type) ? schemas : undefined
   let held: Held = { copy: undefined }
   let room = 0
   let terms = undefined as string | undefined
@@ -103,7 +120,11 @@ export function loadCopy(
     const bytes = records.get(name)
     if (bytes === undefined) return new DecodeError('truncated', 0, `the record ${name}`, 'a later one')
     try {
-      held = heldWith(field, held, copiesIn(field.copies, name, bytes, schemasOf(context)))
+      for (const encoded of encodedIn(name, bytes)) {
+        const rows = slicer && type.isKeyed ? yield* slicer.decode(type, encoded, layouts) : undefined
+        if (slicer && rows) yield* slicer.measure(type, rows.state)
+        held = heldWith(field, held, [rows ?? field.copies.decode(encoded, {}, schemas)])
+      }
     } catch (error) {
       if (error instanceof DecodeError || error instanceof ForkedReplicaError) return error
       throw error
@@ -113,6 +134,18 @@ export function loadCopy(
       terms = JSON.stringify(decodeRecord(bytes).terms)
     } else room -= costOf(bytes)
   }
-  hold(context, key, held, { records: records.size - 1, room, terms })
+  return { held, log: { records: records.size - 1, room, terms } }
+}
+
+/** Loads a field's copy from its records, unless they were `read` already. Returns the error if that has failed. */
+export function loadCopy(
+  context: QuorumContext,
+  key: string,
+  field: QuorumField,
+  records: FieldRecords,
+  read = readCopy(key, field, records, schemasOf(context)).next().value as ReadCopy,
+): DecodeError | ForkedReplicaError | undefined {
+  if (!('held' in read)) return read
+  hold(context, key, read.held, read.log)
   return undefined
 }

@@ -8,6 +8,7 @@ import { contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causa
 import { DecodeError, type Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
+import type { Steps } from '../../core/base/steps'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { isHistory } from '../../protocol/base/field-set'
@@ -34,7 +35,7 @@ import { type CopyAsk, type QuorumMessage, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, type History, isShortOnly, noVersion, type Rows } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
-import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
+import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, type ReadCopy, readCopy, saveCopy } from './records'
 import { type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
 
 type Read = Pick<Extract<CopyAsk, { kind: 'read' }>, 'key' | 'name' | 'known'>
@@ -266,17 +267,30 @@ function isNewer(error: unknown): boolean {
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
-export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { records, damaged }: NodeStart): void {
+export function loadCopies(
+  context: QuorumContext,
+  { data }: QuorumSettings,
+  { records, damaged, slicer }: NodeStart,
+): void {
   noteDamaged(context, recordPrefix, damaged)
   const fields = new Map<string, Map<string, Uint8Array>>()
   for (const [name, bytes] of records) {
     const key = fieldOfRecord(name)
     if (key !== undefined) fields.set(key, (fields.get(key) ?? new Map()).set(name, bytes))
   }
+  function* readAll(): Steps<ReadonlyMap<string, ReadCopy>> {
+    const all = new Map<string, ReadCopy>()
+    for (const [key, own] of fields) {
+      const field = data.get(key)
+      if (field !== undefined) all.set(key, yield* readCopy(key, field, own, schemasOf(context), slicer))
+    }
+    return all
+  }
+  const prepared = slicer?.prepare(recordPrefix, records, readAll())
   for (const [key, own] of fields) {
     const field = data.get(key)
     if (field === undefined) loadUndeclared(context, key, own)
-    const error = field && loadCopy(context, key, field, own)
+    const error = field && loadCopy(context, key, field, own, prepared?.get(key))
     if (field === undefined || error === undefined) continue
     invariant(!isOtherType(error), 'schema', () => {
       const found = `the record ${recordPrefix}${key} on disk is of another type`
