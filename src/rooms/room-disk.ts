@@ -115,12 +115,13 @@ export class RoomDisk implements Storage {
         owner.evict()
         throw storageFailure(`rooms: another process has deleted the room ${owner.identity}.`)
       }
+      // A feed may write as soon as it has restarted.
+      this.session = session
       await owner.reopened(session)
     } catch (error) {
       await session.close()
       throw error
     }
-    this.session = session
   }
 
   /** Runs a step after the queued ones, or synchronously if there are none. */

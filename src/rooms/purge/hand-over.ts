@@ -1,6 +1,7 @@
 /** Keeps the changes that a room's store makes during a purge, without saving its deleted content again. */
 
 import { contextLeq } from '../../clocks/causal-context'
+import type { ReplicatedRequest } from '../../protocol/kernel/node-event'
 import type { NodeState } from '../../protocol/state/node-state'
 import { diff } from '../../replica/diff'
 import type { NodeInstance } from '../../runtime/context'
@@ -10,7 +11,7 @@ import type { Plan } from '../../runtime/plan'
 export function changesSince(plan: Plan, saved: NodeState): NonNullable<NodeInstance['handedOver']> {
   return (request, next) => {
     if (request.kind !== 'join') return request
-    const { of, delta } = request
+    const { of, delta } = request as Extract<ReplicatedRequest, { kind: 'join' }>
     const known = saved[of].sync.replica
     // Something else may have replaced the records. The whole state is then the only copy.
     const isStored = contextLeq(known.seen, next[of].sync.replica.seen)

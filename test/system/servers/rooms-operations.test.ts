@@ -10,6 +10,7 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { hooks, table } from '../../../examples/sql/hooks'
 import { haveServers, program } from '../../../scripts/servers/programs'
 import { manageRooms } from '../../rooms/managing'
+import { purgeRoom } from '../../rooms/purge/support/purging'
 import { deadline, items, schema, sellOne, serve } from '../../rooms/support'
 import { networkTo } from './support/faults'
 import { engineKinds, poolAt, relayOf } from './support/relays'
@@ -34,6 +35,12 @@ for (const kind of engineKinds)
       const engine = relayOf(kind, address)
       const { value } = await readRoom(schema, 'b', { engine }).finally(engine.close)
       expect({ ...value, cart: [...value.cart] }).toEqual({ cart: ['private'], note: '', stock: 9, motd: 'hello' })
+    })
+
+    test('a room is purged, and its stream loses the deleted content', async () => {
+      const { address } = await startEngine(kind)
+      const serving = await serve({ engine: relayOf(kind, address) })
+      await purgeRoom(serving, await serve({ engine: relayOf(kind, address) }))
     })
 
     test('an idle server is not ready while the engine is silent', async () => {
