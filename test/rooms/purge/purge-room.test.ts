@@ -85,7 +85,14 @@ describe('while a purge runs', () => {
     const purging = server.purge('a')
     await reached.opened
     const reopened = async () => (await serverOf(own, options)).open('a')
-    return { server, room, purging, reopened, resume: resumed.open, stored: () => secretsIn(bytesIn(storage.records())) }
+    return {
+      server,
+      room,
+      purging,
+      reopened,
+      resume: resumed.open,
+      stored: () => secretsIn(bytesIn(storage.records())),
+    }
   }
 
   test('an open store keeps its changes and listeners, and does not save the deleted content again', async () => {

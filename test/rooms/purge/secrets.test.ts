@@ -2,17 +2,42 @@
 // @module-tag deep
 
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
-import { isDeep } from '../../support/depth'
-import { current, histories, runHistory } from './support/history'
-import { kinds, withoutCompression } from './support/secrets'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { byDepth, isDeep, slow } from '../../support/depth'
+import { current, histories, type Release, runHistory } from './support/history'
+import { lastRelease } from './support/last-release'
+import { type Kind, kinds, withoutCompression } from './support/secrets'
 
-test.each(Object.entries(kinds))('a purge erases every hidden secret: %s', async (_, kind) => {
+async function check(kind: Kind, releases: readonly Release[], numRuns: number): Promise<void> {
   withoutCompression()
   let erased = 0
   const property = fc.asyncProperty(histories, async steps => {
-    erased += await runHistory(kind, [current, current, current], steps)
+    erased += await runHistory(kind, releases, steps)
   })
-  await fc.assert(property, { numRuns: Number(process.env.RUNS ?? 2), includeErrorInReport: true, endOnFailure: !process.env.SHRINK })
+  await fc.assert(property, { numRuns, includeErrorInReport: true, endOnFailure: !process.env.SHRINK })
   expect(erased).toBeGreaterThan(0)
+}
+
+const runs = Number(process.env.RUNS ?? byDepth(4, 30, 500))
+
+test.each(Object.entries(kinds))('a purge erases every hidden secret: %s', (_, kind) =>
+  check(kind, [current, current, current], isDeep ? runs : 2),
+)
+
+describe('with clients of release 0.3', slow, () => {
+  let released: Release
+  beforeAll(async () => {
+    released = await lastRelease()
+  })
+
+  test.each(Object.entries(kinds))('%s', (_, kind) => check(kind, [released, current, released], runs))
+})
+
+test.each(['removeWinsSet', 'richText', 'tree of structs'])('an ordinary compaction leaves secrets: %s', async name => {
+  const { type, ...rest } = kinds[name]!
+  const ordinary: Kind['type'] = m => {
+    const own = type(m)
+    return { ...own, compact: (state: unknown, horizon: object) => own.compact(state, { ...horizon, isPurge: false }) }
+  }
+  await expect(check({ ...rest, type: ordinary }, [current, current, current], 30)).rejects.toThrow('in the storage')
 })

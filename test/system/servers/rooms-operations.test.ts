@@ -13,6 +13,7 @@ import { manageRooms } from '../../rooms/managing'
 import { purgeRoom } from '../../rooms/purge/support/purging'
 import { deadline, items, schema, sellOne, serve } from '../../rooms/support'
 import { networkTo } from './support/faults'
+import { rawBytes } from './support/raw-bytes'
 import { engineKinds, poolAt, relayOf } from './support/relays'
 import { startEngine } from './support/room-processes'
 
@@ -40,7 +41,7 @@ for (const kind of engineKinds)
     test('a room is purged, and its stream loses the deleted content', async () => {
       const { address } = await startEngine(kind)
       const serving = await serve({ engine: relayOf(kind, address) })
-      await purgeRoom(serving, await serve({ engine: relayOf(kind, address) }))
+      await purgeRoom(serving, await serve({ engine: relayOf(kind, address) }), () => rawBytes(kind, address))
     })
 
     test('an idle server is not ready while the engine is silent', async () => {

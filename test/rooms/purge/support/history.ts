@@ -90,7 +90,10 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
     expect(found(await app.server.backup('room')), 'in a backup').toEqual(expected)
     const after = await visit()
     expect(after.value, 'after the purge').toEqual(before.value)
-    expect(found(after.exported).filter(number => !shown.includes(number)), 'at a new client').toEqual([])
+    expect(
+      found(after.exported).filter(number => !shown.includes(number)),
+      'at a new client',
+    ).toEqual([])
     erased += stored.filter(number => !shown.includes(number)).length
   }
 

@@ -39,6 +39,9 @@ export async function purgeRoom(
   expect(await ann.stock.update(sellOne, deadline)).toMatchObject({ kind: 'ok', value: 8 })
   await room.close()
   const bob = await serving.join('p')
-  expect([items(bob), await bob.motd.read(deadline)]).toMatchObject([['client', 'server'], { kind: 'ok', value: 'hello' }])
+  expect([items(bob), await bob.motd.read(deadline)]).toMatchObject([
+    ['client', 'server'],
+    { kind: 'ok', value: 'hello' },
+  ])
   expect([ann.export(), bob.export(), await stored()].flatMap(secretsIn)).toEqual([])
 }

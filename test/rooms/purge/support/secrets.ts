@@ -167,10 +167,13 @@ const profile = structOf({ name, tags, done })
 const post = structOf({ name, note, likes })
 const items = sequenceOf(m => m.list())
 const listOf = (child: Kind): Kind => sequenceOf(m => m.list(child.type(m)), child)
-const movableOf = (child: Kind, rule?: Rule): Kind => sequenceOf(m => m.movableList(child.type(m), ...ruled(rule)), child)
+const movableOf = (child: Kind, rule?: Rule): Kind =>
+  sequenceOf(m => m.movableList(child.type(m), ...ruled(rule)), child)
 
 const withEachRule = (label: string, make: (rule: Rule) => Kind) =>
-  Object.fromEntries(([undefined, 'keep', 'delete'] as const).map(rule => [`${label}${rule ? `, ${rule}` : ''}`, make(rule)]))
+  Object.fromEntries(
+    ([undefined, 'keep', 'delete'] as const).map(rule => [`${label}${rule ? `, ${rule}` : ''}`, make(rule)]),
+  )
 
 /**
  * Counters, flags and `maxRegister` hold no text, and `growOnlySet` and `latticeRegister` delete nothing. The elements
