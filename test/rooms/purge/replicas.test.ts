@@ -8,6 +8,7 @@ import { hashWriter } from '../../../src/codec/hash-writer'
 import { atOnce } from '../../../src/protocol/storage/stepwise/steps'
 import { pieceEntries, piecesOf } from '../../../src/rooms/purge/pieces'
 import { withoutDeleted } from '../../../src/rooms/purge/replicas'
+import type { Loose } from './support/secrets'
 
 const Row = struct({ name: lwwRegister(''), note: text(), cells: lwwMap<number>() })
 const Sheet: meldkit.AnyCrdt = struct({ rows: orMap(Row, { onConflict: 'keep' }), tags: lwwMap<number>() })
@@ -19,7 +20,7 @@ const rows = fc.array(fc.record({ cells: fc.constantFrom(0, 0, 0, 0, 3, 100), is
 })
 
 function sheetOf(all: readonly { cells: number; isDeleted: boolean }[]) {
-  const [written] = change(Sheet, replica(Sheet, 'ann'), (sheet: any) => {
+  const [written] = change(Sheet, replica(Sheet, 'ann'), (sheet: Loose) => {
     for (const [i, { cells }] of all.entries()) {
       sheet.tags.set(`${i}`, i)
       sheet.rows.create(`${i}`)
@@ -27,7 +28,7 @@ function sheetOf(all: readonly { cells: number; isDeleted: boolean }[]) {
       for (let cell = 0; cell < cells; cell++) sheet.rows.at(`${i}`).cells.set(`${cell}`, cell)
     }
   })
-  return change(Sheet, written, (sheet: any) => {
+  return change(Sheet, written, (sheet: Loose) => {
     for (const [i, { cells, isDeleted }] of all.entries()) {
       sheet.rows.at(`${i}`).note.delete(2, 3)
       for (let cell = 0; cell < cells; cell += 2) sheet.rows.at(`${i}`).cells.delete(`${cell}`)
@@ -43,7 +44,10 @@ function hashOf({ state }: { state: unknown }): number {
 }
 
 test('the pieces together remove what one compaction removes, also at a replica that merges the result', () => {
-  const purging = { ...Sheet, compact: (state: any, horizon: any) => Sheet.compact(state, { ...horizon, ...flags }) }
+  const purging = {
+    ...Sheet,
+    compact: (state: Loose, horizon: Loose) => Sheet.compact(state, { ...horizon, ...flags }),
+  }
   const flags = { isOpen: true, isPurge: true }
   const property = fc.property(rows, all => {
     const before = sheetOf(all)

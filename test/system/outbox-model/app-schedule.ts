@@ -28,6 +28,8 @@ export type AppStep =
   | { readonly do: 'evict'; readonly user: string }
   /** These use the running server, and leave its other rooms as they are. A copy is a restore under another name. */
   | { readonly do: 'back up room' | 'restore room' | 'copy backup' | 'accept loss' }
+  /** The next steps run during the purge. */
+  | { readonly do: 'purge room' }
 
 /** Long enough for a room client to close a room that nobody uses. */
 const idleMs = 32_000
@@ -134,4 +136,10 @@ export function withApp(schedule: Schedule, { below, pick, has }: Dice, change: 
       ...inApp(step),
     ])
   return { ...schedule, isApp: true, hasRoles: true, users, steps: [...steps, ...drawSteps()] }
+}
+
+/** Adds purges, which must lose no change, call or result. */
+export function withPurges(schedule: Schedule, { below }: Dice): Schedule {
+  const steps = schedule.steps.flatMap((step): Step[] => (below(15) === 0 ? [{ do: 'purge room' }, step] : [step]))
+  return { ...schedule, steps }
 }

@@ -4,7 +4,7 @@
 // 2. Every tab has the guarantees of the first.
 // 3. A user's changes and calls have one order, and each result reaches the user (`call-checks.ts`).
 
-import type { ManagedRoomServer } from 'meldkit/rooms'
+import type { OperatedRoomServer } from 'meldkit/rooms'
 import { callsOf } from 'meldkit/store'
 import type { Disk } from '../../support/world/disk'
 import type { World } from '../../support/world/world'
@@ -70,6 +70,8 @@ export class App {
         return
       case 'evict':
         return this.evict(step.user)
+      case 'purge room':
+        return this.purge()
       default:
         if (this.rooms() && !cluster.servers.get('server')!.disk.isFull) await this.operate(step.do)
     }
@@ -89,8 +91,8 @@ export class App {
     }
   }
 
-  private rooms(): ManagedRoomServer<unknown> {
-    return this.cluster.servers.get('server')!.running?.rooms as ManagedRoomServer<unknown>
+  private rooms(): OperatedRoomServer<unknown> {
+    return this.cluster.servers.get('server')!.running?.rooms as OperatedRoomServer<unknown>
   }
 
   private async operate(verb: 'back up room' | 'restore room' | 'copy backup' | 'accept loss'): Promise<void> {
@@ -111,6 +113,16 @@ export class App {
       history.losses.push({ atMs: world.now(), keptMs: backup.atMs, isCrash: false, pending: this.cluster.unsent() })
       history.count('restored room')
     }
+  }
+
+  /** It rejects if the disk is full, the server closes, or the room has no data yet. */
+  private purge(): void {
+    this.rooms()
+      ?.purge('doc')
+      .then(
+        () => this.history.count('purged room'),
+        () => this.history.count('failed purge'),
+      )
   }
 
   private async acceptLoss(): Promise<void> {

@@ -3,7 +3,7 @@
 import type { WindowQuery } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import type { Capacity } from '../../support/world/network'
-import { type AppStep, withApp } from './app-schedule'
+import { type AppStep, withApp, withPurges } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
 import { rowFieldsOf, withRows } from './row-schedule'
@@ -41,6 +41,8 @@ export const firstSeedWithWindows = 6_000_001
 export const firstSeedWithEditors = 7_000_001
 /** Seeds from this one on have storages with spares, and suspend their tabs. They extend earlier schedules. */
 export const firstSeedWithSleep = 8_000_001
+/** Seeds from here add purges to the schedule of an application. Every second one has windows. */
+export const firstSeedWithPurges = 9_000_001
 const extendedBySleep = [firstSeedOfApps, 1, firstSeedOfApps + 500_000, firstSeedWithSwitches, firstSeedWithEditors]
 
 /** Seven seeds in a row have all topologies. */
@@ -327,6 +329,12 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   let drawn = 0
   const below = (count: number): number => randomBits(salt, 0, drawn++) % count
   const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
+  if (seed >= firstSeedWithPurges) {
+    const at = Math.floor((seed - firstSeedWithPurges) / 2)
+    const candidates = Array.from({ length: 28 }, (_, i) => firstSeedWithWindows + 28 * Math.floor(at / 7) + i)
+    const base = seed % 2 === 1 ? firstSeedOfApps + at : candidates.filter(isAppAt)[at % 7]!
+    return withPurges({ ...scheduleOf(base, features), seed }, dice)
+  }
   if (seed >= firstSeedWithSleep) {
     const [at, { length }] = [seed - firstSeedWithSleep, extendedBySleep]
     const awake = scheduleOf(extendedBySleep[at % length]! + Math.floor(at / length), features)

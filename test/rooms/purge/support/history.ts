@@ -8,7 +8,7 @@ import { open } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { expect } from 'vitest'
 import { table } from '../../support'
-import { type Draw, type Kind, type Library, plain, secretOf, secretsIn } from './secrets'
+import { type Draw, type Kind, type Library, type Loose, plain, secretOf, secretsIn } from './secrets'
 
 /** What a client needs of its release. */
 export type Release = Library & { open: typeof open; undoOf: typeof undoOf; memoryStorage: typeof memoryStorage }
@@ -29,7 +29,7 @@ const step = fc.record({
 export const histories = fc.array(step, { maxLength: 90, size: 'max' })
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never
 
-function schemaOf(m: Library, kind: Kind): any {
+function schemaOf(m: Library, kind: Kind): Loose {
   const agreedType = () => (kind.isPresence ? m.register('') : kind.type(m))
   return {
     eventual: m.eventual(kind.type(m)),
@@ -50,7 +50,7 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
   async function start(m: Release, transport = app.transport('room'), storage = m.memoryStorage()) {
     const report = (problem: unknown) => void problems.push(problem)
     const options = { peers: [transport], storage, clock: app.clock, onError: report, onRejected: report }
-    const store: any = await m.open(schemaOf(m, kind), options)
+    const store: Loose = await m.open(schemaOf(m, kind), options)
     const history = kind.isPresence ? undefined : m.undoOf(store, [...local])
     await app.settle()
     return { m, transport, storage, store, history, isOnline: true }
@@ -64,7 +64,7 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
     return done
   }
 
-  async function shownBy(store: any): Promise<unknown> {
+  async function shownBy(store: Loose): Promise<unknown> {
     const read = await settled(Promise.all(agreed.map(name => store[name].read())))
     expect(read).toMatchObject([{ kind: 'ok' }, { kind: 'ok' }])
     return plain([...local.map(name => store[name].value), ...read.map(({ value }) => value)])
@@ -115,7 +115,7 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
       user.history?.endStep()
     } else if (action === 'strong' || action === 'quorum') {
       if (!user.isOnline) continue
-      const { value } = await settled<any>(user.store[action].read())
+      const { value } = await settled<Loose>(user.store[action].read())
       const handle = user.store[action]
       // The room also stores what a strong change returns.
       const change = (edit: unknown) => [recipe(edit, value), secretOf(first + 4)][1]

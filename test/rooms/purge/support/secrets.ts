@@ -4,6 +4,9 @@ import type * as meldkit from 'meldkit'
 import { onTestFinished, vi } from 'vitest'
 import { packer } from '../../../../src/codec/pack'
 
+// biome-ignore lint/suspicious/noExplicitAny: one history edits every data type, in several releases.
+export type Loose = any
+
 /** Two characters that no other data has. Texts are edited only between secrets, so their bytes stay together. */
 export const secretOf = (number: number): string => String.fromCodePoint(0x20000 + number, 0x2a6d6)
 const width = secretOf(0).length
@@ -16,7 +19,7 @@ export function secretsIn(data: unknown): number[] {
 }
 
 /** Returns a value as JSON data. Maps and sets become objects, so their order does not count. */
-export function plain(value: any): unknown {
+export function plain(value: Loose): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value.roots ?? value)) return (value.roots ?? value).map(plain)
   const entries: [string, unknown][] = value.has ? [...value.entries()] : Object.entries(value)
@@ -41,8 +44,8 @@ type Rule = 'keep' | 'delete' | undefined
 
 /** A data type in any release, with a random edit of it. */
 export interface Kind {
-  readonly type: (m: Library) => any
-  readonly edit: (edit: any, value: any, draw: Draw) => unknown
+  readonly type: (m: Library) => Loose
+  readonly edit: (edit: Loose, value: Loose, draw: Draw) => unknown
   /** True if a deleted row with this type keeps its key. */
   readonly keepsKey?: boolean
   /** A `presence` has no undo, and cannot be strong. */
@@ -55,7 +58,7 @@ const secretKey = ({ secret }: Draw): string => {
   const text = secret()
   return `${text.codePointAt(0)}:${text}`
 }
-const keyIn = (value: any, draw: Draw, fresh = secretKey): string =>
+const keyIn = (value: Loose, draw: Draw, fresh = secretKey): string =>
   [...(value?.keys() ?? [])].sort()[draw.below((value?.size ?? 0) + 1)] ?? fresh(draw)
 const ruled = (onConflict: Rule) => (onConflict ? [{ onConflict }] : []) as []
 
@@ -84,7 +87,7 @@ function rangeIn(length: number, { below }: Draw, unit = 1): readonly [from: num
   return [from * unit, below(length / unit - from + 1) * unit]
 }
 
-function editText(edit: any, _: unknown, draw: Draw): void {
+function editText(edit: Loose, _: unknown, draw: Draw): void {
   const [from, count] = rangeIn(edit.length, draw, width)
   const insert = () => edit.insert(from, draw.secret() + draw.secret())
   oneOf(draw, insert, insert, () => edit.delete(from, count))
@@ -96,7 +99,7 @@ const richOf = (type: Kind['type'], names: readonly string[]): Kind => ({
   edit(edit, value, draw) {
     const [from, count] = rangeIn(edit.length, draw, width)
     const name = names[draw.below(names.length)]
-    const [id] = value?.spans.flatMap((span: any) => Object.keys(span.marks.comment ?? {})) ?? []
+    const [id] = value?.spans.flatMap((span: Loose) => Object.keys(span.marks.comment ?? {})) ?? []
     if (count === 0) return editText(edit, value, draw)
     oneOf(
       draw,
@@ -132,7 +135,7 @@ const rowsOf = (child: Kind, rule?: Rule): Kind => ({
   },
 })
 
-const nodesIn = (nodes: readonly any[] = []): any[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
+const nodesIn = (nodes: readonly Loose[] = []): Loose[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
 
 const treeOf = (child: Kind, rule?: Rule): Kind => ({
   type: m => m.tree(child.type(m), ...ruled(rule)),
