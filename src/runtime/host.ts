@@ -1,7 +1,7 @@
 /** The services that a store keeps across restarts of its node. `store/open-store.ts` implements them. */
 
 import type { OperationId, Outcome } from '../core/base/outcome'
-import type { NodeEffect, NodeReply } from '../protocol/kernel/node-event'
+import type { NodeEffect, NodeReply, RejectedWrite } from '../protocol/kernel/node-event'
 import type { NodeMessage } from '../protocol/wire/node-message'
 import type { Rights } from './access/access'
 import type { OwnerGuard } from './access/owner'
@@ -39,6 +39,8 @@ export interface StoreHost {
   readonly settled: () => void
   /** Called when a peer has rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
+  /** Set by a room server. Called when this store has rejected a write of a peer. */
+  onRejectedWrite?: (write: RejectedWrite) => void
 }
 
 /** The application's observer, as `observed.ts` wraps it. */

@@ -381,6 +381,9 @@ export class Shell {
       case 'rejected':
         peers.rejected(effect)
         break
+      case 'rejectedWrite':
+        host.onRejectedWrite?.(effect)
+        break
       case 'warning':
         logWarning(effect.text)
         break

@@ -157,6 +157,10 @@ export class RuledAccess implements Access {
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
   }
 
+  grantOf(peer: string): Grant | undefined {
+    return this.#known.get(peer)?.given
+  }
+
   rowsOf(peer: LinkedPeer): RowAccess | undefined {
     const { plan } = this.#parts
     if (this.#holdsAllRows(peer)) return undefined

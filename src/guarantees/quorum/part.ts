@@ -58,6 +58,7 @@ import {
   isOtherType,
   loadCopies,
   type QuorumSettings,
+  reportRejectedCopy,
   tryPeerCopy,
 } from './replica'
 import { readResponse, receiveChanges } from './rounds'
@@ -190,10 +191,12 @@ function receiveRequest(context: QuorumContext, settings: QuorumSettings, from: 
       readForClient(context, settings, ask.key, verdict.work)
       return
     case 'refuse':
+      reportRejectedCopy(context, from, ask, 'It has a forged change.')
       sendRefusal(context, from, 'quorum', ask.name)
       return
     case 'deny':
       note(context, 'quorum change rejected')
+      reportRejectedCopy(context, from, ask, verdict.reason)
       deny(context, from, 'quorum', ask.name, verdict.reason)
       return
   }

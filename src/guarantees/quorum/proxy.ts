@@ -13,7 +13,7 @@ import { changeBy, deny, hasVote, isVoter, rejectedBy } from '../membership/oper
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
 import { type Held, heldBy, heldWith } from './records'
-import { answerTo, hasBase, offeredIn, type QuorumSettings, tryPeerCopy } from './replica'
+import { answerTo, hasBase, offeredIn, type QuorumSettings, reportRejectedCopy, tryPeerCopy } from './replica'
 import type { QuorumContext, QuorumField, QuorumProxyWork } from './state'
 
 type Verdict =
@@ -77,8 +77,10 @@ export function answerFound(
 ): void {
   if (offered === undefined)
     send<QuorumMessage>(context, from, answerTo(context, from, { key, name, known }, field, found))
-  else if (!holds(field.copies, found.copy, offered.copies)) deny(context, from, 'quorum', name, offered.reason)
-  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
+  else if (!holds(field.copies, found.copy, offered.copies)) {
+    reportRejectedCopy(context, from, { key, name }, offered.reason)
+    deny(context, from, 'quorum', name, offered.reason)
+  } else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
 }
 
 function holds({ join }: Copies, held: Copy | undefined, offered: readonly Copy[]): boolean {

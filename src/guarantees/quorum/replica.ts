@@ -11,7 +11,7 @@ import { heapSize } from '../../core/base/heap-size'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { isHistory } from '../../protocol/base/field-set'
-import { answerWhenSaved, note, persist } from '../../protocol/kernel/effects'
+import { answerWhenSaved, note, persist, reportRejected } from '../../protocol/kernel/effects'
 import type { NodeStart } from '../../protocol/kernel/node-event'
 import { hiddenFor } from '../../protocol/state/partial-state'
 import { schemasOf } from '../../protocol/state/schema-state'
@@ -221,10 +221,25 @@ function store(
   if (next === undefined) return false
   if (exceeds(fieldBytesMax, next.copy, held.copy)) {
     note(context, 'copy too large')
+    reportRejectedCopy(
+      context,
+      from,
+      ask,
+      `The field would take more than ${fieldBytesMax} bytes (limits.fieldBytesMax).`,
+    )
     return false
   }
   if (next.copy !== held.copy) saveCopy(context, key, field.copies, next, data.has(key) ? undefined : terms)
   return true
+}
+
+export function reportRejectedCopy(
+  context: QuorumContext,
+  peer: string,
+  { key, name }: Pick<CopyAsk, 'key' | 'name'>,
+  reason: string,
+): void {
+  reportRejected(context, { peer, data: [key], reason, id: name.operation })
 }
 
 /** Returns true if a copy has grown and exceeds the memory limit. */

@@ -10,7 +10,7 @@ import { valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champEntries } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../protocol/base/change-filter'
 import { isHidden } from '../../protocol/base/field-set'
-import { note, nowMs } from '../../protocol/kernel/effects'
+import { note, nowMs, reportRejected } from '../../protocol/kernel/effects'
 import { hiddenFor, syncWith } from '../../protocol/state/partial-state'
 import { connectionOf } from '../membership/operations'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
@@ -254,6 +254,7 @@ function receiveSlot(context: WeakContext, sender: Sender, at: number, incoming:
   const now = nowMs(context)
   if (isTooFar(context, incoming.stamp)) {
     note(context, 'weak stamp too far ahead')
+    reportSlot(context, from, at, incoming, "Its time is too far ahead of this server's clock.")
     return
   }
   const { name, expireMs } = timingAt(context, at)
@@ -313,12 +314,15 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
   // Peers that declare the field may use a longer expiry, and would mistake an expired copy for a removal.
   if (field.isCarried && untilMs <= now && incoming.content !== undefined) return
   const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: incoming.content } } as const
-  if (from !== nobody && changeFilter({ ...change, before: () => known?.content }) !== undefined) {
+  const reason = from === nobody ? undefined : changeFilter({ ...change, before: () => known?.content })
+  if (reason !== undefined) {
     note(context, 'weak slot forbidden')
+    reportSlot(context, from, at, incoming, reason)
     return
   }
   if (known === undefined && !tryMakeRoom(context, at, field)) {
     note(context, 'weak field full')
+    reportSlot(context, from, at, incoming, `The field has the values of ${field.writersMax} writers (writersMax).`)
     return
   }
   const isOver = untilMs <= now
@@ -333,6 +337,12 @@ function acceptSlot(context: WeakContext, sender: Sender, at: number, incoming: 
   const awaitsReminder = field.isRepeated && (connection?.isTab || connection?.isPort)
   const slot = { stamp, beat, content, untilMs, from, origin, isPrivate, awaitsReminder }
   shareSlot(context, at, writer, slot, isPlain ? repeatDelayOf(field) : undefined)
+}
+
+/** Reports a rejected value. Its heartbeats repeat its timestamp, and its removal at a disconnect is no write. */
+function reportSlot(context: WeakContext, peer: string, at: number, slot: WireSlot, reason: string): void {
+  if (slot.content !== undefined)
+    reportRejected(context, { peer, data: [timingAt(context, at).name], reason, id: `${slot.writer} ${slot.stamp}` })
 }
 
 /** Evicts a tombstone if the field is full. Returns true if another writer fits. */

@@ -4,7 +4,7 @@ import type { OperationId, Outcome } from '../../core/base/outcome'
 import type { Moment } from '../../core/base/protocol'
 import type { Voting } from '../state/node-state'
 import type { ClassMessage, MembersMessage, NodeMessage } from '../wire/node-message'
-import type { NodeReply } from './node-event'
+import type { NodeReply, RejectedWrite } from './node-event'
 import type { Part, StepContext, Timer } from './part'
 
 /**
@@ -37,6 +37,11 @@ export function persist(context: StepContext, key: string, value: Uint8Array | u
 /** Records that a rare branch ran, for tests and the simulator. */
 export function note(context: StepContext, text: string): void {
   context.effects.push({ kind: 'note', note: text })
+}
+
+/** Reports that this node has rejected a write of a peer. */
+export function reportRejected(context: StepContext, write: RejectedWrite): void {
+  context.effects.push({ kind: 'rejectedWrite', ...write })
 }
 
 export function reply(context: StepContext, operation: OperationId, outcome: Outcome<NodeReply>): void {

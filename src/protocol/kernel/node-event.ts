@@ -53,6 +53,7 @@ export type NodeEffect<Message = NodeMessage> =
         readonly delta: Delta<AnyCrdt>
       }
     }
+  | ({ readonly kind: 'rejectedWrite' } & RejectedWrite)
   /** Sends changes to many peers. Only used on reliable connections, see `SyncOptions`. */
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
   /** A line for the console. */
@@ -61,6 +62,18 @@ export type NodeEffect<Message = NodeMessage> =
   | { readonly kind: 'error'; readonly text: string }
   /** A peer sent an invalid or forbidden message, so the host must close its connection. */
   | { readonly kind: 'disconnect'; readonly peer: string; readonly reason: string }
+
+/** A write of a peer that this node has rejected. It is only for monitoring: the peer gets its own answer. */
+export interface RejectedWrite {
+  readonly peer: string
+  /** The stored names of the fields. The peer may have invented them. */
+  readonly data: readonly string[]
+  readonly reason: string
+  /** Set for the call of an action. */
+  readonly action?: string
+  /** Set if the peer may send the same write again. Its repeats have the same id. */
+  readonly id?: string
+}
 
 /** A request with its operation id. */
 export type RequestEvent<Request> = Extract<ProtocolEvent<never, Request, never>, { readonly kind: 'request' }>

@@ -10,7 +10,7 @@ import type { DataClass } from '../base/data-class'
 import { withoutFields } from '../base/field-set'
 import { votersOf } from '../base/members'
 import type { ClassSettings } from '../kernel/class-settings'
-import { note, persist, send, setTimer } from '../kernel/effects'
+import { note, persist, reportRejected, send, setTimer } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import { confirmedOf, isServer, markDirty, setFollower } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
@@ -113,6 +113,8 @@ export function applyEffect(
 ): void {
   switch (effect.kind) {
     case 'send':
+      if (effect.message.kind === 'rejected')
+        reportRejected(context, { peer: effect.to, data: effect.message.data, reason: effect.message.reason })
       // A client sends data to its server only from its outbox, the queue of pending changes.
       if (!('bytes' in effect.message && effect.message.kind !== 'answer' && followsServer(context, effect.to)))
         send(context, effect.to, { to: of, sync: effect.message })

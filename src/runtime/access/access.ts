@@ -41,6 +41,8 @@ export interface Access {
    * one.
    */
   readonly follow: (peer: LinkedPeer, isNew: boolean) => void
+  /** Returns the permissions of a peer, also shortly after it has disconnected. */
+  readonly grantOf: (peer: string) => Grant | undefined
   /** Returns undefined if no read rule applies to a peer. */
   readonly rowsOf: (peer: LinkedPeer) => RowAccess | undefined
   /** Changes the permissions of a connected peer; false ends its connections. */

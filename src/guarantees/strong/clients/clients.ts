@@ -162,7 +162,7 @@ function addProposal(
 
   // A client without write permission may still run an update that changes nothing. It is not recorded.
   if (reason !== undefined) {
-    if (data.length > 0) rejectChange(context, via ?? from, name, reason)
+    if (data.length > 0) rejectChange(context, via ?? from, name, reason, data)
     else add(true)
     return
   }

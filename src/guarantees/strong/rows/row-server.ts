@@ -21,7 +21,7 @@ import { isReadOnly } from '../clients/permissions'
 import { deadlineOf, isExpiring, refuseOverloaded, sweepMs } from '../consensus/deadlines'
 import { enqueueOwn } from '../consensus/proposer'
 import { slowTurnMsMax } from '../consensus/proxies'
-import { fieldOfEntry, mapOf, type RegisterValue } from '../register/register-value'
+import { fieldOfEntry, fieldsOfEntries, mapOf, type RegisterValue } from '../register/register-value'
 import type { RowQueue, RowRequest, Turn } from '../state/row-state'
 import {
   agreedState,
@@ -218,7 +218,7 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     // A write that conflicted may fit now, after a later write of the same round. It then joins the next round.
     if (verdict.is === 'applies' || (wantsTurn && mustWait(request, turns))) again.push(request)
     else if (verdict.is === 'denied') {
-      rejectChange(context, from, name, verdict.reason)
+      rejectChange(context, from, name, verdict.reason, fieldsOfEntries(Object.keys(write?.entries ?? {})))
     } else if (verdict.is === 'done')
       answer(context, request, { is: 'done', result: verdict.result }, places, verdict.version)
     else if (verdict.is === 'lost') answer(context, request, { is: 'lost', reason: verdict.reason }, places, version)

@@ -2,7 +2,7 @@
 
 import { operationIdParts } from '../../../core/base/outcome'
 import type { Scalar } from '../../../core/collections/key'
-import { note, send } from '../../../protocol/kernel/effects'
+import { note, reportRejected, send } from '../../../protocol/kernel/effects'
 import type { MembersRequest } from '../../../protocol/kernel/node-event'
 import type { StepContext } from '../../../protocol/kernel/part'
 import type { AskName, DeniedMessage } from '../../../protocol/wire/node-message'
@@ -198,8 +198,15 @@ export function requestReread(context: StepContext, peer: string, name: AskName)
   send<StrongMessage>(context, peer, answerMessage(name, { kind: 'refused', ballot: noBallot }))
 }
 
-export function rejectChange(context: StepContext, peer: string, name: AskName, reason: string): void {
+export function rejectChange(
+  context: StepContext,
+  peer: string,
+  name: AskName,
+  reason: string,
+  data: readonly string[] = [],
+): void {
   note(context, 'strong change rejected')
+  reportRejected(context, { peer, data, reason, id: name.operation })
   deny(context, peer, 'strong', name, reason)
 }
 

@@ -11,6 +11,7 @@ import { decode } from '../../../replica/encode'
 import { type Delta, type Replica, seedingOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes } from '../../base/data-class'
+import { reportRejected } from '../../kernel/effects'
 import { contactOf, moveLink, post, setContact } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { elsewhere, memoryFor, sizeProblem } from '../../replicated/memory-limits'
@@ -121,8 +122,10 @@ export const requestResend = (sender: Omit<Inbound, 'settings'>): void =>
   blockSender(sender, { kind: 'resend', of: sender.of, isSplit: true })
 
 /** Refuses entries without recording a rejection, so that another sender can still get them accepted. */
-export const sendDrop = (sender: Inbound, reason: Reason): void =>
+export function sendDrop(sender: Inbound, reason: Reason): void {
+  reportRejected(sender.context, { peer: sender.from, data: reason.data, reason: reason.reason })
   blockSender(sender, { kind: 'drop', of: sender.of, reason })
+}
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
 export function permissionProblem({ settings, from, of }: Inbound, data: readonly string[]): string | undefined {

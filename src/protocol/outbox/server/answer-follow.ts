@@ -28,7 +28,7 @@ import {
 } from '../../base/ledger'
 import { hasMarkedMaps, markedMaps, withMarkedMaps } from '../../base/row-markers'
 import type { ClassSettings } from '../../kernel/class-settings'
-import { partFor } from '../../kernel/effects'
+import { partFor, reportRejected } from '../../kernel/effects'
 import {
   addVoids,
   confirmedOf,
@@ -115,6 +115,10 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   }
   if (context.outbox.isEdge) for (const of of classes) listTaken(context, from, of)
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
+  // A reset has the reasons why this store has refused the changes of a repair.
+  for (const { action, reasons } of [eventual, causal])
+    if (action === 'reset')
+      for (const { data, reason } of reasons) reportRejected(context, { peer: from, data, reason })
   if (eventual.action !== 'open' || causal.action !== 'open') return
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)

@@ -12,7 +12,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { unionOf } from '../../base/ledger'
 import { timeSpan } from '../../base/steady-clock'
-import { note } from '../../kernel/effects'
+import { note, reportRejected } from '../../kernel/effects'
 import {
   addVoids,
   contactOf,
@@ -29,6 +29,7 @@ import { keepOwn } from '../../replicated/class-data'
 import { dotsOf } from '../../state/entry'
 import type { Checked, Parked } from '../../state/link'
 import { joinOf } from '../../state/pages'
+import { namesHeld } from '../../sync/core/leaf-fields'
 import { markedDots, markersOf } from '../common/agreement'
 import { refuseForged, requestResend, typeOf } from '../common/incoming'
 import { released } from '../common/link-receiving'
@@ -44,7 +45,10 @@ type Version = Replica<AnyCrdt>
 /** Records the new voids of a submit, and merges the changes that are not parked. */
 export function commit(inbound: Inbound, decisions: Decisions): void {
   if (decisions.hasLowered) sendClock(inbound)
-  if (decisions.reasons.length > 0) recordVoids(inbound, decisions)
+  if (decisions.reasons.length > 0) {
+    recordVoids(inbound, decisions)
+    reportVoids(inbound, decisions)
+  }
   addAwaited(inbound, decisions.known)
   mergeChecked(inbound, decisions.ready, decisions.replica)
 }
@@ -77,6 +81,19 @@ function recordVoids({ context, settings, of }: Inbound, { reasons, voided }: De
   if (settings[of].isVolatile) publishVoids(context, of, voids)
   else setClass(context, of, { unsavedVoids: joinContexts(before.unsavedVoids, voids) })
   note(context, 'change voided')
+}
+
+/** A reason names no field if the change is too large, or builds on a rejected one. Its entry has the fields then. */
+function reportVoids({ context, settings, from, of }: Inbound, { reasons, entries }: Decisions): void {
+  let at = 0
+  for (const { delta } of entries) {
+    const next = reasons[at]
+    if (next === undefined) return
+    if (contextsDisjoint(next.dots, dotsOf(delta))) continue
+    const data = next.data.length > 0 ? next.data : namesHeld(settings[of].type, delta.state)
+    reportRejected(context, { peer: from, data, reason: next.reason })
+    at++
+  }
 }
 
 /** Makes checked changes part of confirmed state. `after` is the replica with them. */
