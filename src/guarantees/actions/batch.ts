@@ -13,7 +13,7 @@ import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../co
 import { classes, type DataClass } from '../../protocol/base/data-class'
 import { isAlone, votersOf } from '../../protocol/base/members'
 import type { ClassSettings } from '../../protocol/kernel/class-settings'
-import { persist } from '../../protocol/kernel/effects'
+import { persist, reportRejected } from '../../protocol/kernel/effects'
 import type { Mutable, StepContext } from '../../protocol/kernel/part'
 import { rowsHooks } from '../../protocol/kernel/row-hooks'
 import { keepOwn } from '../../protocol/replicated/class-data'
@@ -168,7 +168,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     const isOrdered = ask.isQueued && ask.mode !== 'look' && !isFollowUp(ask.operation)
     if (hasStopped && isOrdered && hasEarlierCall(state, from, ask.operation)) return false
     batch.draft.isBlocked = false
-    const result = answer(batch, rights, ask, reply)
+    const result = answer(batch, from, rights, ask, reply)
     if (result === undefined) return false
     reply.answers.push({ operation: ask.operation, ...result })
     replies.set(from, reply)
@@ -276,7 +276,13 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
 }
 
 /** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
-function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply: Reply): Result | undefined {
+function answer(
+  batch: Batch,
+  from: string,
+  rights: CallerRights,
+  ask: ReceivedRequest,
+  reply: Reply,
+): Result | undefined {
   const { context, settings, results, pause } = batch
   const { operation, action, mode } = ask
   const { owner, read, isTrusted } = rights
@@ -295,6 +301,8 @@ function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply:
   // Peers that cannot run anything must not fill the memory.
   const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
   if (batch.draft.isBlocked && ask.isQueued) return undefined
+  if (result.kind === 'failed' && mode !== 'withdraw')
+    reportRejected(context, { peer: from, data: [], action, reason: String(result.value), id: operation })
   if (!isStranger || hasCaller(results, operation)) keepResult(results, operation, { result, action, owner, read })
   return result
 }
