@@ -107,6 +107,8 @@ export interface MemoryBudget {
   readonly bytesMax: number
   /** Returns the bytes in use. */
   readonly used: () => number
+  /** Returns the bytes of one room, as `used` has counted them last. */
+  readonly bytesOf: (context: StoreContext) => number
   /** Returns true if no client may open another room. */
   readonly isFull: () => boolean
   /** Returns true if the reserve is used up too. */
@@ -158,6 +160,7 @@ interface Counted {
 }
 
 export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: MemoryHost): MemoryBudget {
+  const counted = new WeakMap<StoreContext, Counted>()
   const changed = new Set<Counted>()
   let total = 0
   let added = 0
@@ -191,6 +194,7 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
   return {
     bytesMax,
     used,
+    bytesOf: context => counted.get(context)?.bytes ?? 0,
     isFull: () => used() > bytesMax,
     isExhausted: () => used() > reserveShare * bytesMax,
     checkGrowth(bytes) {
@@ -204,6 +208,7 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
     },
     follow(context, shed) {
       const room: Counted = { context, shed, bytes: 0 }
+      counted.set(context, room)
       const count = (): void => {
         changed.add(room)
         if (added > bytesMax / 64 || clock.monotonicMs() - countedMs >= countMs) used()
