@@ -64,6 +64,8 @@ export interface ClusterHost {
   readonly retire: (room: string) => Promise<void>
   readonly reauthorizeHere: (filter: ClientFilter) => void
   readonly tookOver: () => void
+  /** Reports why a room stops when it opens. */
+  readonly reportStop: (error: Error, room: string) => void
   readonly onError: (error: unknown, room?: string) => void
 }
 
@@ -275,7 +277,7 @@ export function cluster(host: ClusterHost): Cluster {
     if (isTakeover && !isForced) host.tookOver()
     if (revisionIn(won.records) >= revision || ignoresLoss) return won
     const remedy = 'Its strong and quorum fields stop until you restore it, or call members.acceptLoss() on its store.'
-    onError(
+    host.reportStop(
       new StorageError('damaged', `${engine.label} has lost data of the closed room ${show(room)}. ${remedy}`),
       room,
     )

@@ -34,6 +34,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
     const listenApart = vi.fn(async () => 'ws://127.0.0.1:9')
     const process = cluster({
       ...{ options, plan, clock, ...hooks },
+      reportStop: error => errors.push(error),
       engine: {
         ...relay,
         publish: (stream, ...rest) =>
