@@ -28,10 +28,12 @@ const server = await rooms(schema, {
   path: '/rooms',
   storage: room => levelStorage(db.sublevel(room)),
   list: async () => new Set((await db.keys().all()).map(key => key.split('!')[1] as string)),
+  userConnectionsMax: 100,
   rateLimits: { user: { messages: 100, bytes: 1_000_000 } },
   allowedOrigins: ['https://app.example'],
   authorize: request =>
     checkToken(env.SECRET, request, ({ id, room }) => room === request.room && { user: { id }, write: true }),
+  onRejected: ({ room, user, fields, reason }) => console.warn('Rejected', { room, user, fields, reason }),
 })
 http.on('request', (request, response) => {
   const isDown = request.url === '/ready' && !server.status().isReady

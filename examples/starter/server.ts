@@ -36,6 +36,7 @@ const server = await rooms(schema, {
   path: '/events',
   rules,
   actions,
+  userConnectionsMax: 100, // each open event counts, in each tab
   exists: room => events.value.has(room),
   storage: room => levelStorage(db.sublevel(`event-${room}`)),
   async authorize({ name, credentials }) {

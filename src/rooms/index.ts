@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { DetailedRoomsStatus, RoomSize, StoppedRoom } from '../runtime/observer'
 export type {
   ClientFilter,
   Feed,
@@ -13,6 +14,7 @@ export type {
   RoomChange,
   RoomEvent,
   RoomPermissions,
+  RoomRejection,
   RoomRequest,
   RoomServerOptions,
   RoomsBudget,
@@ -21,6 +23,13 @@ export type {
 } from './options'
 export type { RateLimit, RateLimits } from './rate-limits'
 export { forgetRoom, type ReadRoomOptions, readRoom, type SavedRoom, withoutRoom } from './saved-rooms'
-export type { ManagedRoomServer, OperatedRoomServer, PurgeOptions, PurgeReport, RoomServer } from './server'
+export type {
+  ManagedRoomServer,
+  OperatedRoomServer,
+  PurgeOptions,
+  PurgeReport,
+  RoomServer,
+  RoomsStatusOptions,
+} from './server'
 export { rooms } from './socket-server'
 export type { RoomVersion, RoomVersions, TextDifference, VersionDifference } from './versions'

@@ -1,25 +1,22 @@
-/** The options of a room server, and their validation. */
+/** The options of a room server. `check-options.ts` validates them. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { DatagramServer } from '../adapters/transport/signals'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
 import { checkValue } from '../codec/check-value'
-import { isPlainObject } from '../codec/value'
-import { type Duration, duration } from '../core/base/duration'
-import { invariant, kindOf, show } from '../core/base/error'
-import { publicAddress } from '../core/base/log-text'
+import type { Duration } from '../core/base/duration'
+import { invariant, show } from '../core/base/error'
 import type { IncomingChange } from '../protocol/base/change-filter'
 import type { Rules } from '../runtime/access/rule-check'
 import type { Actions } from '../runtime/action-types'
 import type { Storage } from '../runtime/adapter'
 import type { Permissions, Refusal } from '../runtime/connections/handshake'
 import type { RelayEngine } from '../runtime/engine-adapter'
-import { checkEngines, checkOptions, type StoreOptions } from '../runtime/options'
+import type { StoreOptions } from '../runtime/options'
 import type { Weak } from '../schema/fields/weak'
 import type { ChangedValues, Store } from '../store/store'
 import type { AnyCrdt, Value } from '../types/contract'
-import { checkArgument } from './errors'
-import { type RateLimits, ratesMin } from './rate-limits'
+import type { RateLimits } from './rate-limits'
 
 /** The values of all fields that a room saves, by name. Weak fields are not saved. */
 export type RoomValue<S> = {
@@ -116,6 +113,21 @@ export interface RoomChange<S> extends RoomEvent<S> {
   readonly fields: readonly (keyof S & string)[]
 }
 
+/** A write of a client that the server has rejected. */
+export interface RoomRejection<User = unknown> {
+  readonly room: string
+  /** The `user` that `authorize` has returned for the client, if any. */
+  readonly user: User | undefined
+  /** The client's replica name. */
+  readonly name: string
+  /** The fields of the write. It is empty for an action, and if the write has only fields that this schema lacks. */
+  readonly fields: readonly string[]
+  /** The action that the client has called, if the write is a call. */
+  readonly action: string | undefined
+  /** The reason, such as the message of a rule. It may quote the user's data. */
+  readonly reason: string
+}
+
 /** A selection of clients: `{ room: 'board-7' }`, `{ user: { id: 'ann' } }`, both, or `{}` for all. */
 export interface ClientFilter {
   readonly room?: string
@@ -158,7 +170,7 @@ export interface RoomsBudget {
 }
 
 /** The options that are passed unchanged to the store of each room. */
-const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
+export const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
 
 /**
  * The basic options of `rooms`. Only `port` or `server` is required. `RoomServerOptions` has all.
@@ -258,7 +270,10 @@ export interface RoomsOptions<S = unknown, User = unknown>
   readonly onClose?: (event: RoomEvent<S>) => unknown
   /** Called when a client is refused. */
   readonly onRefused?: (refusal: { readonly room: string; readonly reason: string }) => void
-  /** Receives errors from hooks and storages, with the room name if there is one. Default: logs to the console. */
+  /**
+   * Receives errors from hooks and storages, and reports of stopped rooms, with the room name if there is one. Default:
+   * logs to the console.
+   */
   readonly onError?: (error: unknown, room?: string) => void
 }
 
@@ -315,6 +330,35 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   readonly actions?: Actions
   /** Limits on the memory of the whole server. */
   readonly budget?: RoomsBudget
+  /**
+   * The maximum number of connections of one `user` to this process, across all rooms. Default: no limit.
+   *
+   * A further client is refused. It keeps its changes, and retries.
+   *
+   * @remarks
+   * - Users with the same `id` are one. Clients without a `user` are not limited.
+   * - A store has one connection. So allow for each open room, in each tab and on each device.
+   * - A store that reconnects at the limit replaces its own earlier connection. Any other dead connection counts until
+   *   the heartbeat ends it, after about a minute.
+   * - With an engine, each process counts the clients that it has authorized.
+   *
+   * @see docs/deployment.md#limit-clients
+   */
+  readonly userConnectionsMax?: number
+  /**
+   * Called when the server rejects a client's write, or a client's call of an action fails. Its errors go to `onError`.
+   *
+   * @remarks
+   * It covers permissions, rules, `canApply`, validators and size limits, for all guarantees. With an engine, the
+   * process that owns the room calls it.
+   *
+   * - A client that knows its permissions or the rules throws instead of sending a forbidden change.
+   * - Rate limits and a full heap only delay writes, so they reject none.
+   * - A message that is malformed, or too large to decode, ends its connection. `onRefused` receives that.
+   *
+   * @see docs/deployment.md#find-rejected-writes
+   */
+  readonly onRejected?: (rejection: RoomRejection<User>) => unknown
   /** Limits on the messages and bytes per second of each user and each room. */
   readonly rateLimits?: RateLimits
   /**
@@ -340,124 +384,11 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   readonly closeDeadline?: Duration
 }
 
-const hooks = [
-  'exists',
-  'authorize',
-  'canApply',
-  'storage',
-  'load',
-  'save',
-  'remove',
-  'list',
-  'onOpen',
-  'onChange',
-  'onClose',
-  'onRefused',
-  'onError',
-] as const
-const known: readonly (keyof RoomServerOptions)[] = [
-  'port',
-  'host',
-  'server',
-  'path',
-  'allowedOrigins',
-  'isOriginAllowed',
-  'bufferedBytesMax',
-  'connectionsMax',
-  'requestMs',
-  'rules',
-  'saveAfter',
-  'engine',
-  'address',
-  'idle',
-  'version',
-  'budget',
-  'rateLimits',
-  'datagrams',
-  'feeds',
-  'actions',
-  'closeDeadline',
-  ...hooks,
-  ...storeOptions,
-]
-
 /** Returns the options that are passed on to the store of each room. */
 export function storeOptionsOf(options: RoomServerOptions): StoreOptions {
   return Object.fromEntries(
     [...storeOptions, 'rules' as const].flatMap(name => (options[name] ? [[name, options[name]]] : [])),
   )
-}
-
-/** Checks an option that is an object. Each of its properties is a number of at least the one in `least`. */
-function checkNumbers(name: string, given: object | undefined, least: Readonly<Record<string, number>>): void {
-  checkKeys(name, given, Object.keys(least))
-  for (const [key, value] of Object.entries(given ?? {})) {
-    const isValid = value === undefined || (typeof value === 'number' && value >= (least[key] as number))
-    checkArgument(isValid, () => `${name}.${key} must be a number of at least ${least[key]}, got ${show(value)}.`)
-  }
-}
-
-function checkKeys(name: string, given: object | undefined, keys: readonly string[]): void {
-  const isValid = given === undefined || (isPlainObject(given) && Object.keys(given).every(key => keys.includes(key)))
-  checkArgument(isValid, () => `${name} must be an object with ${keys.join(' or ')}, got ${show(given)}.`)
-}
-
-/**
- * Messages never show a value that may be a connection string.
- *
- * @throws InvariantError `argument`, also for a misspelt option: that could leave a server without `authorize`.
- */
-export function checkRoomsOptions(options: RoomServerOptions): void {
-  checkArgument(
-    typeof options === 'object' && options !== null,
-    () => `expected options such as { port: 8080 }, got ${kindOf(options)}.`,
-  )
-  for (const name of Object.keys(options) as (keyof RoomServerOptions)[])
-    checkArgument(known.includes(name), () => `there is no option ${show(name)}. The options are ${known.join(', ')}.`)
-  for (const name of hooks)
-    checkArgument(
-      options[name] === undefined || typeof options[name] === 'function',
-      () => `${name} must be a function, got ${kindOf(options[name])}.`,
-    )
-  const { path = '', storage, load, save, engine, address, idle = 0, saveAfter = 0 } = options
-  checkArgument(
-    typeof path === 'string' && /^(\/[^?#]*)?$/.test(path),
-    () => `path must look like "/rooms", got ${show(path)}.`,
-  )
-  checkArgument(!load === !save, () => 'load and save belong together. Pass both.')
-  checkArgument(
-    [storage, save, engine].filter(Boolean).length <= 1,
-    () => 'storage, save and engine are alternatives. Pass only one.',
-  )
-  checkArgument(
-    engine === undefined || engine?.capability === 'relay',
-    () => 'engine must come from redisRelay, natsRelay or postgresRelay.',
-  )
-  checkArgument(
-    address === undefined || (/^wss?:\/\/[^/]+\/?$/.test(address) && URL.canParse(address)),
-    () => `address must look like "ws://10.0.0.5:8080", without a path, got ${show(publicAddress(String(address)))}.`,
-  )
-  const { remove, version = '', budget, rateLimits, feeds = {}, closeDeadline = 0 } = options
-  checkArgument(
-    !remove || save !== undefined,
-    () => 'remove belongs to load and save. A storage or an engine needs none.',
-  )
-  checkArgument(typeof version === 'string', () => `version must be a string, got ${kindOf(version)}.`)
-  checkArgument(
-    isPlainObject(feeds),
-    () => `feeds must be an object such as { sql: { fields, position, apply } }, got ${kindOf(feeds)}.`,
-  )
-  checkArgument(
-    options.datagrams === undefined || typeof options.datagrams?.accept === 'function',
-    () => 'datagrams must come from datagramServer in meldkit/transport/webrtc.',
-  )
-  checkNumbers('budget', budget, { memoryBytesMax: 2 ** 20, bufferBytesMax: 2 ** 20 })
-  checkKeys('rateLimits', rateLimits, ['user', 'room'])
-  for (const scope of ['user', 'room'] as const) checkNumbers(`rateLimits.${scope}`, rateLimits?.[scope], ratesMin)
-  for (const time of [idle, saveAfter, closeDeadline]) duration(time)
-  const ofStores = storeOptionsOf(options)
-  checkOptions({ ...ofStores, ...('actions' in options && { actions: options.actions }) })
-  checkEngines(ofStores)
 }
 
 /** Returns a filter as plain data. @throws InvariantError `argument` */

@@ -49,6 +49,9 @@ export interface Limiter {
   readonly room: (room: string) => Bucket | undefined
 }
 
+/** Identifies a user in all limits: by its `id` if it has one, and otherwise by its whole value. */
+export const userKey = (user: unknown): string => JSON.stringify((user as { id?: unknown } | null)?.id ?? user)
+
 const burstMs = 1000
 /** A long message takes many frames, which cost little. Each counts as this share of a message. */
 const pieceShare = 1 / 16
@@ -58,8 +61,7 @@ export function limiter(limits: RateLimits, clock: Clock): Limiter {
   const rooms = limits.room && buckets(limits.room, clock)
   let guests = 0
   return {
-    user: user =>
-      users?.(user === undefined ? ++guests : JSON.stringify((user as { id?: unknown } | null)?.id ?? user)),
+    user: user => users?.(user === undefined ? ++guests : userKey(user)),
     room: room => rooms?.(room),
   }
 }

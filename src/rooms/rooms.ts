@@ -5,17 +5,13 @@
  */
 
 import nodeCluster from 'node:cluster'
-import { countDots, subtractContexts } from '../clocks/causal-context'
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/log-text'
-import { classes } from '../protocol/base/data-class'
-import { confirmedOf, savedOf } from '../protocol/kernel/outbox-context'
 import type { Storage } from '../runtime/adapter'
 import { linkLimits } from '../runtime/connections/link-options'
 import { PendingPeers } from '../runtime/connections/pending-peers'
-import type { StoreContext } from '../runtime/context'
 import type { RelayEngine } from '../runtime/engine-adapter'
-import type { RefusalCause, RoomsStatus } from '../runtime/observer'
+import type { DetailedRoomsStatus } from '../runtime/observer'
 import type { Plan } from '../runtime/plan'
 import { logWarning, quietly, reportError, systemClock } from '../runtime/platform'
 import type { Schema } from '../schema/schema'
@@ -39,52 +35,18 @@ import { checkRoomName, deletedRoom, dueRoom, isRoomName, versionsSuffix } from 
 import { type ClientFilter, checkedFilter, type RoomServerOptions, storeOptionsOf } from './options'
 import { limiter } from './rate-limits'
 import { type Registry, registry } from './registry'
+import { rejectedWrites } from './rejected-writes'
 import type { Room } from './room'
 import { roomCopies } from './room-copies'
 import { endsWithin, lanes as newLanes, within } from './scheduling'
-import type { OperatedRoomServer } from './server'
+import type { OperatedRoomServer, RoomsStatusOptions } from './server'
 import { nameSet, nameSetSchema, serverStores } from './server-stores'
+import { noCounts, ownRooms, statusOf } from './status'
+import { stoppedRooms } from './stopped-rooms'
 import { backendOf } from './storages'
+import { userConnections } from './user-connections'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
-import { admit, type Counts, type Lobby } from './visit'
-
-const noCounts = (): Counts => ({
-  refusals: { unauthorized: 0, unknown: 0, deleted: 0, memory: 0, invalid: 0, failed: 0 },
-  takeovers: 0,
-  throttled: 0,
-})
-
-/** O(open rooms). @param due the number of closed rooms whose feeds are behind. */
-function statusOf(lobby: Lobby, engineProblem: string | undefined, due: number): RoomsStatus {
-  const { registry, visits, budget, counts, isClosing } = lobby
-  const problem = isClosing ? 'The server closes.' : engineProblem
-  const rooms = ownRooms(registry).map(([, { room }]) => room)
-  return {
-    isReady: problem === undefined,
-    problem,
-    rooms: rooms.length,
-    clients: [...visits].filter(visit => visit.isAccepted?.()).length,
-    unsavedWrites: rooms.reduce((sum, { opened }) => sum + (opened ? unsavedIn(opened.context) : 0), 0),
-    feedsBehind: due + rooms.filter(({ feeds }) => feeds?.isBehind()).length,
-    memoryBytes: Math.round(budget.used()),
-    memoryBytesMax: budget.bytesMax,
-    ...counts,
-    refusals: { ...counts.refusals },
-  }
-}
-
-/** Returns the writes that a room has accepted and that a crash would take back. */
-function unsavedIn(context: StoreContext): number {
-  const state = context.state()
-  return classes.reduce(
-    (sum, of) => sum + countDots(subtractContexts(confirmedOf(state, of).seen, savedOf(state, of))),
-    0,
-  )
-}
-
-/** Returns the application's rooms whose stores are in this process. */
-const ownRooms = (registry: Registry<Room>): ReturnType<Registry<Room>['all']> =>
-  registry.all().filter(([name, { room }]) => room.opened && isRoomName(name))
+import { admit, type Cause, type Lobby } from './visit'
 
 export interface StartedEngine {
   /** The engine, whose calls the observer sees. */
@@ -159,7 +121,7 @@ export async function serve<S>(
   const plan = await prepare(schema, replica, actions)
   features.rules.get().checkReadRules(options.rules, plan)
   const lanes = newLanes()
-  const counts = noCounts()
+  const counts = noCounts(options)
   const own = backendOf(options, clock, onError)
   const environment = { schema, plan, options, clock, lanes, onError }
   const feeds: FeedsHost = {
@@ -177,8 +139,8 @@ export async function serve<S>(
   const closeMs = (): number =>
     closesMs === undefined ? duration(options.closeDeadline ?? '20s') : closesMs - clock.monotonicMs()
 
-  function refused(room: string, reason: string, cause: RefusalCause): void {
-    counts.refusals[cause]++
+  function refused(room: string, reason: string, cause: Cause): void {
+    counts.refusals[cause] = (counts.refusals[cause] ?? 0) + 1
     try {
       options.onRefused?.({ room: escapeControls(room), reason: escapeControls(reason) })
     } catch (error) {
@@ -232,13 +194,19 @@ export async function serve<S>(
     isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? versionRooms : lists
 
   // 2. Open rooms on demand, and connect clients to them.
+  const stops = stoppedRooms(environment)
+  const rejections = rejectedWrites(environment)
   let processes: Cluster | undefined
   const open: Registry<Room> = registry({
     clock,
     idleMs: duration(options.idle ?? '30s'),
     async open(name, evict, opener) {
       const found = processes === undefined ? own.storage(name) : await processes.open(name, evict, opener.isForced)
-      return 'connect' in found && processes ? found : openRoom(kindOf(name), name, found as Storage, opener, evict)
+      if ('connect' in found && processes) return found
+      const room = await openRoom(kindOf(name), name, found as Storage, opener, evict)
+      if (room.opened && isRoomName(name))
+        for (const each of [stops, rejections]) each.follow(name, room.opened.context)
+      return room
     },
   })
   const lobby: Lobby = {
@@ -250,6 +218,7 @@ export async function serve<S>(
     isClosing: false,
     strangers: new PendingPeers(limits.handshakesMax),
     limiter: limiter(options.rateLimits ?? {}, clock),
+    userConnections: options.userConnectionsMax === undefined ? undefined : userConnections(options.userConnectionsMax),
     exists: async room => exists === undefined || Boolean(await exists(room)),
     admit: request => admit(options, request, plan),
     received: bufferBudget({
@@ -276,6 +245,7 @@ export async function serve<S>(
       entrance,
       reauthorizeHere,
       tookOver,
+      reportStop: stops.announce,
       engine: engine.relay,
       retire: open.retire,
     })
@@ -290,7 +260,8 @@ export async function serve<S>(
   const does = { feeds: feeds.all.length > 0, 'follow-ups': actions !== undefined }
   const due = dueRooms({ ...environment, entries, does, processes, registry: open })
   const openRooms = (): string[] => ownRooms(open).map(([name]) => name)
-  const status = (): RoomsStatus => statusOf(lobby, processes?.problem(), due.waiting())
+  const status = (given?: RoomsStatusOptions): DetailedRoomsStatus =>
+    statusOf({ lobby, stops, rejections, engineProblem: processes?.problem(), due: due.waiting() }, given)
   const unobserve = observer?.served?.(status)
 
   let closing: Promise<void> | undefined

@@ -2,9 +2,10 @@
 
 import type { Schema } from '../schema/schema'
 import type { CheckedSchema } from '../store/store'
+import { checkRoomsOptions } from './check-options'
 import { cluster } from './cluster/cluster'
 import { openEntrance } from './entrance'
-import { checkRoomsOptions, type RoomServerOptions } from './options'
+import type { RoomServerOptions } from './options'
 import { serve } from './rooms'
 import type { OperatedRoomServer } from './server'
 

@@ -23,7 +23,7 @@ import {
 } from '../runtime/connections/handshake'
 import type { LinksLimits } from '../runtime/connections/link-options'
 import type { PendingPeer, PendingPeers } from '../runtime/connections/pending-peers'
-import type { RefusalCause } from '../runtime/observer'
+import type { DetailedRoomsStatus, RefusalCause } from '../runtime/observer'
 import { otherRoom, roomNameIn } from '../runtime/persistence/identity'
 import type { Plan } from '../runtime/plan'
 import type { Clock } from '../runtime/platform'
@@ -33,6 +33,7 @@ import type { ClientFilter, RoomPermissions, RoomRequest, RoomServerOptions } fr
 import { type Limiter, Throttle } from './rate-limits'
 import type { Held, Registry } from './registry'
 import type { Admitted, Room } from './room'
+import { tooManyConnections, type UserConnections } from './user-connections'
 
 /** A client's permissions and their expiry. */
 export interface Ticket {
@@ -112,19 +113,24 @@ export interface Lobby {
   readonly registry: Registry<Room>
   readonly exists: (room: string) => Promise<boolean>
   readonly admit: (request: RoomRequest) => Promise<Ticket | Refusal>
-  readonly refused: (room: string, reason: string, cause: RefusalCause) => void
+  readonly refused: (room: string, reason: string, cause: Cause) => void
   readonly budget: MemoryBudget
   /** Called with the size of each frame of an authorized client. */
   readonly received: (bytes: number) => void
   readonly limiter: Limiter
+  /** Undefined without `userConnectionsMax`. */
+  readonly userConnections?: UserConnections | undefined
   readonly counts: Counts
   isClosing: boolean
   readonly onError: (error: unknown, room?: string) => void
 }
 
+/** The cause of a refusal. `connections` stands for `userConnectionsMax`. */
+export type Cause = keyof DetailedRoomsStatus['refusals']
+
 /** The counters of a server since its start. */
 export interface Counts {
-  readonly refusals: Record<RefusalCause, number>
+  readonly refusals: Record<RefusalCause, number> & { connections?: number }
   takeovers: number
   throttled: number
 }
@@ -160,6 +166,8 @@ class RoomVisit implements Visit {
   /** Ends the timer of the handshake, or later that of the expiry. */
   #cancelTimer: (() => void) | undefined
   #throttle: Throttle | undefined
+  /** Ends its count towards `userConnectionsMax`. */
+  #uncount: (() => void) | undefined
   #isOver = false
   readonly #lobby: Lobby
   readonly #connection: Connection
@@ -215,6 +223,7 @@ class RoomVisit implements Visit {
     if (this.#isOver) return
     this.#isOver = true
     this.#lobby.visits.delete(this)
+    this.#uncount?.()
     this.#stranger?.gone()
     this.#cancelTimer?.()
     this.#throttle?.stop()
@@ -270,6 +279,7 @@ class RoomVisit implements Visit {
       return this.#refuse(otherRoom(hello.room, this.#room), 'invalid', 'final')
     const { permissions, untilMs, isServer = false } = this.#ticket
     if (!isServer && this.#lobby.budget.isExhausted()) return this.#refuse(outOfMemory, 'memory')
+    if (!this.#tryCount(permissions.user, hello)) return this.#refuse(tooManyConnections, 'connections')
     this.#stranger?.gone()
     this.#stranger = undefined
     this.#cancelTimer?.()
@@ -283,6 +293,14 @@ class RoomVisit implements Visit {
       return this.frame(frame)
     }
     this.#end('the process that owns the room does not respond')
+  }
+
+  /** Counts the connection in the process that has authorized it. Returns false if its user has too many. */
+  #tryCount(user: unknown, { name, life }: Hello): boolean {
+    const { userConnections, visits } = this.#lobby
+    if (userConnections === undefined || !visits.has(this)) return true
+    this.#uncount = userConnections.add(user, { room: this.#room, name, life, end: reason => this.#end(reason) })
+    return this.#uncount !== undefined
   }
 
   /** Keeps the room only if it takes the connection. @param identity the room and generation of the client's data. */
@@ -352,7 +370,7 @@ class RoomVisit implements Visit {
     else this.#cancelTimer = clock.after(Math.min(leftMs, dayMs), () => this.#expireAt(untilMs), false)
   }
 
-  #refuse(reason: string, cause: RefusalCause, code: CloseCode = 'refused'): void {
+  #refuse(reason: string, cause: Cause, code: CloseCode = 'refused'): void {
     if (!this.#isOver) this.#lobby.refused(this.#room, reason, cause)
     this.#end(reason, code)
   }

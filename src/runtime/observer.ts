@@ -78,6 +78,42 @@ export interface RoomsStatus {
   readonly throttled: number
 }
 
+/** An open room whose strong or quorum fields, or whose actions, have stopped until an operator acts. */
+export interface StoppedRoom {
+  readonly room: string
+  /** The fields that have stopped. The actions and follow-ups that use them have stopped too. */
+  readonly fields: readonly string[]
+  /** The cause, and what to do. */
+  readonly reason: string
+}
+
+/** The size of an open room. */
+export interface RoomSize {
+  readonly room: string
+  /** Its estimated memory, in bytes. */
+  readonly memoryBytes: number
+}
+
+/**
+ * The result of `server.status()`: the health and the load of one process, and the rooms that need attention.
+ *
+ * @see docs/deployment.md#monitor-the-server
+ */
+export interface DetailedRoomsStatus extends RoomsStatus {
+  /** The refused clients since the start, by cause. `connections` is set if the server has `userConnectionsMax`. */
+  readonly refusals: RoomsStatus['refusals'] & { readonly connections?: number }
+  /**
+   * The rejected writes of clients since the start, by field or action.
+   *
+   * A write counts once, for its first field. Names that the server does not declare count as `(other)`.
+   */
+  readonly rejections: { readonly [name: string]: number }
+  /** The stopped rooms that are open in this process. They leave `isReady` true, because the other rooms work. */
+  readonly stoppedRooms: readonly StoppedRoom[]
+  /** The largest rooms that are open in this process, largest first. It is empty without the option `largestRooms`. */
+  readonly largestRooms: readonly RoomSize[]
+}
+
 /** A hook that wraps an asynchronous call. It must call `run` once and return its result. */
 export type Around<What> = <T>(what: What, run: () => Promise<T>) => Promise<T>
 

@@ -24,6 +24,13 @@ afterEach(() => vi.restoreAllMocks())
 const sell = (client: Client) => client.stock.update(sellOne, deadline)
 const stopped = { reason: expect.stringContaining('has lost data') }
 
+/** Expects one report of the room `a`, and its entry in the status. */
+async function expectStop({ server, errors }: Awaited<ReturnType<typeof serve>>): Promise<void> {
+  await until(() => errors.length > 0)
+  expect(errors.splice(0).map(String)).toEqual([expect.stringContaining('the room "a" has stopped')])
+  expect(server.status().stoppedRooms).toMatchObject([{ room: 'a', ...stopped }])
+}
+
 /** Waits until a client has a new connection after `work`. */
 async function reconnected(client: Client, work: () => Promise<unknown>): Promise<void> {
   let wasAway = false
@@ -45,7 +52,7 @@ async function moving(options: Options) {
       await served.server.close()
       served = await serve(await next())
     })
-  return { ann, restart }
+  return { ann, restart, expectStop: () => expectStop(served) }
 }
 
 function storages(): Options {
@@ -61,7 +68,8 @@ const backends: [string, () => Options][] = [
 ]
 
 test.each(backends)('a room in %s stops after restore, until the loss is accepted', slow, async (_, options) => {
-  const { server, join } = await serve(options())
+  const served = await serve(options())
+  const { server, join } = served
   const [ann, storage] = [await join('a'), memoryStorage()]
   await sell(ann)
   const backup = await server.backup('a')
@@ -73,9 +81,11 @@ test.each(backends)('a room in %s stops after restore, until the loss is accepte
 
   await reconnected(ann, () => server.restore('a', backup))
   expect(await sell(ann)).toMatchObject(stopped)
+  await expectStop(served)
   const room = await server.open('a')
   await room.members.acceptLoss()
   await room.close()
+  expect(server.status().stoppedRooms).toEqual([])
   expect(await sell(await join('a', { storage }))).toMatchObject({ value: 8 })
 })
 
@@ -91,7 +101,7 @@ test.each(backends)('a room in %s that is deleted and created again does not sto
 
 test('a room stops when load returns older bytes', slow, async () => {
   const { rows, hooks } = table()
-  const { ann, restart } = await moving(hooks)
+  const { ann, restart, expectStop } = await moving(hooks)
   await sell(ann)
   const older = rows.get('a') as Uint8Array
   await sell(ann)
@@ -100,13 +110,14 @@ test('a room stops when load returns older bytes', slow, async () => {
     return hooks
   })
   expect(await sell(ann)).toMatchObject(stopped)
+  await expectStop()
 })
 
 test('a room stops on an older dump of its engine', slow, async () => {
   const relay = memoryEngine().relay()
   const sent: Parameters<RelayEngine['publish']>[] = []
   const publish: RelayEngine['publish'] = (...args) => relay.publish(...args).finally(() => sent.push(args))
-  const { ann, restart } = await moving({ engine: { ...relay, publish } })
+  const { ann, restart, expectStop } = await moving({ engine: { ...relay, publish } })
   await sell(ann)
   const dump = [...sent]
   await sell(ann)
@@ -117,6 +128,7 @@ test('a room stops on an older dump of its engine', slow, async () => {
     return { engine, clock: hurried(500) }
   })
   expect(await sell(ann)).toMatchObject(stopped)
+  await expectStop()
 })
 
 test('a server that keeps its rooms in memory starts them again without a stop', slow, async () => {

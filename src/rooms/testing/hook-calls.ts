@@ -17,7 +17,7 @@ export interface HookCalls {
 /** Test runners give up after five seconds, without naming a cause. */
 const timeoutMs = 4000
 
-const hooks = ['exists', 'authorize', 'credentials', 'load', 'save', 'onOpen', 'onChange', 'onClose']
+const hooks = ['exists', 'authorize', 'credentials', 'load', 'save', 'onOpen', 'onChange', 'onClose', 'onRejected']
 
 type Hook = (...args: unknown[]) => unknown
 

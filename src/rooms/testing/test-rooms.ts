@@ -15,9 +15,11 @@ import { features } from '../../store/features'
 import { open } from '../../store/open'
 import type { ChangedValues, CheckedSchema, Store } from '../../store/store'
 import { everyType } from '../../store/versions'
-import { checkRoomsOptions, type RoomServerOptions } from '../options'
+import { checkRoomsOptions } from '../check-options'
+import type { RoomServerOptions } from '../options'
 import { serve } from '../rooms'
 import type { OperatedRoomServer } from '../server'
+import { isStopReport } from '../stopped-rooms'
 import { hookCalls } from './hook-calls'
 import { testNetwork } from './network'
 import type { Bandwidth } from './throttle'
@@ -447,7 +449,8 @@ function withDefaults(given: RoomServerOptions, clock: Clock, onError: (error: u
     ...(!given.storage && !given.save && inMemory),
     ...(authorize && { authorize: request => authorize(timed(request)) }),
     clock,
-    onError: given.onError ?? onError,
+    // A test may stop a room on purpose.
+    onError: given.onError ?? (error => (isStopReport(error) ? undefined : onError(error))),
     connections: { ...connections, ...given.connections },
   }
 }

@@ -20,7 +20,7 @@ import type { AdmissionObserver, CallKind } from '../../core/base/admission'
 import { memoByIdentity } from '../../core/base/memo'
 import { checkPeer } from '../../core/base/peer-version'
 import { isError } from '../../core/base/realms'
-import type { ObservedData, RoomsStatus, StoreObserver } from '../observer'
+import type { DetailedRoomsStatus, ObservedData, RoomsStatus, StoreObserver } from '../observer'
 import type { StoreStatus } from '../status'
 import { counterOf, gaugeOf, histogramOf, totalOf } from './instruments'
 
@@ -157,6 +157,8 @@ function peerMetrics(meter: Meter) {
 function roomMetrics(meter: Meter) {
   const ready = gaugeOf(meter, 'meldkit.rooms.ready')
   const refusals = totalOf(meter, 'meldkit.rooms.refusals')
+  const rejections = totalOf(meter, 'meldkit.rooms.rejections')
+  const stopped = gaugeOf(meter, 'meldkit.rooms.stopped')
   const sums = {
     rooms: gaugeOf(meter, 'meldkit.rooms.open'),
     clients: gaugeOf(meter, 'meldkit.rooms.clients'),
@@ -167,16 +169,19 @@ function roomMetrics(meter: Meter) {
   }
   const takeovers = totalOf(meter, 'meldkit.rooms.takeovers')
   const throttled = totalOf(meter, 'meldkit.rooms.throttled')
-  const observables = [ready, refusals, takeovers, throttled, ...Object.values(sums)]
-  let closed: Totals = { takeovers: 0, throttled: 0, refusals: {} }
-  const register = collector<RoomsStatus>(meter, observables, (result, servers) => {
+  const observables = [ready, stopped, refusals, rejections, takeovers, throttled, ...Object.values(sums)]
+  let closed: Totals = { takeovers: 0, throttled: 0, refusals: {}, rejections: {} }
+  const register = collector<ServerStatus>(meter, observables, (result, servers) => {
     result.observe(ready, Number(servers.length > 0 && servers.every(server => server.isReady)))
     for (const key of Object.keys(sums) as (keyof typeof sums)[]) result.observe(sums[key], sumOf(servers, key))
+    result.observe(stopped, servers.flatMap(server => server.stoppedRooms ?? []).length)
     const totals = servers.reduce(addTotals, closed)
     result.observe(takeovers, totals.takeovers)
     result.observe(throttled, totals.throttled)
     for (const [cause, count] of Object.entries(totals.refusals))
       result.observe(refusals, count, { 'meldkit.refusal.cause': cause })
+    for (const [name, count] of Object.entries(totals.rejections))
+      result.observe(rejections, count, { 'meldkit.data.name': name })
   })
   return (status: () => RoomsStatus) => {
     const unregister = register(status)
@@ -187,15 +192,28 @@ function roomMetrics(meter: Meter) {
   }
 }
 
+/** An application may call `served` itself, with only a `RoomsStatus`. */
+type ServerStatus = RoomsStatus & Partial<Pick<DetailedRoomsStatus, 'rejections' | 'stoppedRooms'>>
+
+type Counts = Readonly<Record<string, number>>
+
 interface Totals extends Pick<RoomsStatus, 'takeovers' | 'throttled'> {
-  readonly refusals: Readonly<Record<string, number>>
+  readonly refusals: Counts
+  readonly rejections: Counts
 }
 
-function addTotals(totals: Totals, server: RoomsStatus): Totals {
-  const refusals = { ...totals.refusals }
-  for (const [cause, count] of Object.entries(server.refusals)) refusals[cause] = (refusals[cause] ?? 0) + count
-  return { takeovers: totals.takeovers + server.takeovers, throttled: totals.throttled + server.throttled, refusals }
+function addCounts(before: Counts, added: Counts = {}): Counts {
+  const sums = new Map(Object.entries(before))
+  for (const [name, count] of Object.entries(added)) sums.set(name, (sums.get(name) ?? 0) + count)
+  return Object.fromEntries(sums)
 }
+
+const addTotals = (totals: Totals, server: ServerStatus): Totals => ({
+  takeovers: totals.takeovers + server.takeovers,
+  throttled: totals.throttled + server.throttled,
+  refusals: addCounts(totals.refusals, server.refusals),
+  rejections: addCounts(totals.rejections, server.rejections),
+})
 
 const attributesOf = ({ data, guarantee }: ObservedData): Attributes => ({
   'meldkit.data.name': data,

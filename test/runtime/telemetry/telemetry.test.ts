@@ -23,7 +23,7 @@ import { action, actionsOf, callsOf, open, type StoreObserver } from 'meldkit/st
 import { telemetry } from 'meldkit/telemetry'
 import { testRooms } from 'meldkit/testing'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { instruments } from '../../../src/runtime/telemetry/instruments'
 import { withStores } from '../../store/virtual-stores'
@@ -333,6 +333,35 @@ test('room metrics are summed over the servers, which are ready only if all are'
   stop()
   expect(await series('meldkit.rooms.ready')).toEqual({ '': 1 })
   expect(await series('meldkit.rooms.refusals')).toEqual({ memory: 4 })
+})
+
+test('stopped rooms, rejected writes and refused connections of a user are reported', async () => {
+  const { observer, series } = collector()
+  const app = await testRooms(
+    { cart: schema.cart, stock: schema.stock },
+    {
+      observer,
+      userConnectionsMax: 1,
+      authorize: () => ({ user: 'ann', write: true, strong: true }),
+      canApply: ({ of }) => of === 'strong',
+    },
+  )
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const ann = await app.client('jazz')
+  await (await app.client('jazz')).close()
+  ann.cart.change(cart => cart.add('tea'))
+  await ann.stock.update(() => 9)
+  const backup = await app.server.backup('jazz')
+  await ann.stock.update(() => 8)
+  expect(await series('meldkit.rooms.stopped')).toEqual({ '': 0 })
+  await app.server.restore('jazz', backup)
+  await app.advance('10s')
+  expect(await series('meldkit.rooms.stopped')).toEqual({ '': 1 })
+  await app.close()
+  expect(await series('meldkit.rooms.stopped')).toEqual({ '': 0 })
+  expect(await series('meldkit.rooms.rejections')).toEqual({ cart: 1, stock: 0, '(other)': 0 })
+  expect(await series('meldkit.rooms.refusals')).toMatchObject({ connections: 1 })
 })
 
 test('an observer whose stores have closed does not hide those of another', async () => {
