@@ -1,4 +1,4 @@
-// What an operator sees of the writes that a server rejects.
+// The hook and the counts for the writes that a server rejects.
 
 import { causal, eventual, lwwMap, lwwRegister, presence, quorum, register, strong, text, weak } from 'meldkit'
 import type { RoomRejection } from 'meldkit/rooms'
@@ -90,7 +90,7 @@ test.each(['title', 'note'] as const)('50 offline writes of %s after a lost perm
   expect(server.counts()).toEqual({ [field]: 50 })
 })
 
-test.each(fields)('a write of %s that meets a lost permission on its way is reported', async field => {
+test.each(fields)('a write of %s that arrives after a lost permission is reported', async field => {
   await using server = await start({})
   const [ann, room] = [await server.client('ann'), await server.app.server.open('jazz')]
   // The client must not learn of the loss before it has sent the write.

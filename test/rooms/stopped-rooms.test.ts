@@ -1,4 +1,4 @@
-// What an operator sees of a room that has stopped. `restored.test.ts` covers each kind of storage.
+// The reports and the status of stopped rooms. `restored.test.ts` covers each kind of storage.
 
 import { eventual, pnCounter } from 'meldkit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'

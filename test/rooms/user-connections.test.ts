@@ -99,11 +99,11 @@ test('with an engine, only the process that has authorized a client counts it', 
 test('an entry ends with the last connection of its user, and only a later instance replaces one', () => {
   const counts = userConnections(1)
   const ended: number[] = []
-  function add(life: number, room = 'a') {
+  function add(instance: number, room = 'a') {
     const uncount = counts.add('ann', {
-      ...{ room, name: 'phone', life },
+      ...{ room, name: 'phone', life: instance },
       end() {
-        ended.push(life)
+        ended.push(instance)
         uncount?.()
       },
     })

@@ -13,7 +13,9 @@ import { deadline, revisionTable, socketTo, table, urlOf } from '../../rooms/sup
 import { alterations, markIn, witnessOf } from '../actions/marks'
 import { actions, callsTo, schema, type User } from '../actions/shop'
 
-beforeEach(() => void vi.spyOn(console, 'warn').mockImplementation(() => {}))
+beforeEach(() => {
+  for (const level of ['warn', 'error'] as const) vi.spyOn(console, level).mockImplementation(() => {})
+})
 afterEach(() => vi.restoreAllMocks())
 
 type Options = RoomServerOptions<typeof schema, User>
