@@ -438,9 +438,12 @@ export class Cluster {
       rules: rulesOf(schema as never, Object.fromEntries([...ruled.map(ruleOf), ...rowRules]) as never),
       ...(hasRows && isAboveEdge && { canApply }),
       onError(error: unknown) {
+        const hasLostData = history.losses.some(({ isCrash }) => !isCrash)
         // Members never decide differently, unless one has lost its holds.
-        const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
+        const mayDispute = topology === 'relay' || hasLostData
         if (mayDispute && /decided differently/.test(String(error))) history.count(disputed)
+        else if (hasLostData && /the room .* has stopped .* has lost data/.test(String(error)))
+          history.count('stopped room reported')
         else if (String(error).includes(feedFault)) history.count(feedFault)
         else if (String(error).includes(noSpace) || (disk.isFull && Object(error).name === 'StorageError'))
           history.count('full disk reported')
