@@ -75,11 +75,12 @@ function compileBetterSqlite() {
   assert.equal(runNpm(['run', '--silent', 'build-release'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] }), 0)
 }
 
-function start(name, [file, ...args]) {
+function start(name, [file, ...args], variables = {}) {
   const cwd = join(folder, name)
   mkdirSync(join(cwd, 'data'), { recursive: true })
   // The limit only ends a program that hangs.
-  const child = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'], timeout: 180_000 })
+  const stdio = ['pipe', 'pipe', 'inherit']
+  const child = spawn(file, args, { cwd, env: { ...env, ...variables }, stdio, timeout: 180_000 })
   children.add(child)
   const ended = once(child, 'exit').finally(() => children.delete(child))
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
@@ -92,6 +93,7 @@ function start(name, [file, ...args]) {
     ended,
     kill: () => child.kill('SIGKILL') && ended,
     nextLine,
+    send: line => child.stdin.write(`${line}\n`),
     nextUrl: async () => `ws://127.0.0.1:${(await nextLine()).port}`,
   }
 }
@@ -201,6 +203,25 @@ async function checkRuntime(name, runner, driver) {
   await checkKills([{ after: 10 }, { commits: 80 }], ({ commits }) => run('server', ...(commits ? [commits] : [])))
 }
 
+/** The server takes writes with `fitting` MiB of other data, pauses them with `excess` MiB, and then resumes. */
+async function checkMemory(server, { limit, fitting, excess, advice }) {
+  const store = await connect(await server.nextUrl(), 'memory', { onError() {} })
+  const keep = mebibytes => {
+    server.send(mebibytes)
+    return server.nextLine()
+  }
+  const add = item => store.cart.change(cart => cart.add(item))
+  await keep(fitting)
+  assert.equal((await add('fits').reached('accepted', patience)).kind, 'ok')
+  assert.deepEqual(await keep(excess), { errors: [], budget: (3 / 8) * limit })
+  const paused = add('waits')
+  assert.equal((await paused.reached('accepted', { deadline: '2s' })).kind, 'unknown')
+  assert.match((await keep(0)).errors.join(), advice)
+  assert.equal((await paused.reached('accepted', patience)).kind, 'ok')
+  await store.close()
+  await server.kill()
+}
+
 /** Kills the server while two follow-ups wait. The next server must run both without a visitor. */
 async function checkAlarms(startServer) {
   const first = startServer()
@@ -253,8 +274,22 @@ async function checkWorkerd() {
 
 const denoFlags = ['--no-prompt', '--cached-only', '--node-modules-dir=manual', '-RWE', '--allow-net=127.0.0.1']
 const checks = {
-  bun: () => checkRuntime('bun', [binary('@oven', 'bin/bun'), '--no-install'], 'bun:sqlite'),
-  deno: () => checkRuntime('deno', [binary('@deno', 'deno'), 'run', ...denoFlags], 'node:sqlite'),
+  async bun() {
+    const bun = [binary('@oven', 'bin/bun'), '--no-install']
+    await checkRuntime('bun', bun, 'bun:sqlite')
+    // Bun ignores this flag.
+    const server = start('bun', [...bun, '--max-old-space-size=64', program, 'memory', 'bun:sqlite', '1024'])
+    await checkMemory(server, { limit: 1024, fitting: 300, excess: 800, advice: /machine or container/ })
+  },
+  async deno() {
+    const deno = [binary('@deno', 'deno'), 'run', ...denoFlags]
+    await checkRuntime('deno', deno, 'node:sqlite')
+    const [flag, memory] = ['--max-old-space-size=256', [program, 'memory', 'node:sqlite']]
+    const sizes = { limit: 256, fitting: 120, excess: 195, advice: /--v8-flags=--max-old-space-size/ }
+    const sys = '--allow-sys=systemMemoryInfo'
+    await checkMemory(start('deno', [...deno, sys, `--v8-flags=${flag}`, ...memory]), sizes)
+    await checkMemory(start('deno', [...deno, ...memory], { DENO_V8_FLAGS: flag }), sizes)
+  },
   workerd: checkWorkerd,
   node() {
     compileBetterSqlite()

@@ -1,6 +1,7 @@
 // The program that scripts/check/runtimes.mjs runs on each runtime: `program.mjs COMMAND DRIVER ARGUMENT…`.
 
 import assert from 'node:assert/strict'
+import { createInterface } from 'node:readline'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { rooms } from 'meldkit/rooms'
 import { sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
@@ -57,6 +58,22 @@ const commands = {
     const engine = memoryEngine().relay()
     for (const server of [await serve({ engine }), await serve({ engine })])
       console.log(JSON.stringify({ port: server.address().port }))
+  },
+
+  /**
+   * Prints its port, and then its errors and memory budget for each number that it reads. It keeps so many MiB of
+   * numbers. With `containerMebibytes`, the runtime reports a container of that size.
+   */
+  async memory(containerMebibytes) {
+    if (containerMebibytes) process.constrainedMemory = () => containerMebibytes * 2 ** 20
+    const [errors, kept] = [[], []]
+    const server = await serve({ onError: error => errors.push(error.message) })
+    console.log(JSON.stringify({ port: server.address().port }))
+    for await (const line of createInterface({ input: process.stdin })) {
+      kept.length = 0
+      while (kept.length < 8 * Number(line)) kept.push(Array.from({ length: 2 ** 14 }, (_, at) => at + 0.5))
+      console.log(JSON.stringify({ errors, budget: server.status().memoryBytesMax / 2 ** 20 }))
+    }
   },
 
   /** Uses the runtime's own WebSocket, and saves to SQLite. */

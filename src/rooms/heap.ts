@@ -1,7 +1,12 @@
 /**
- * Measures the heap of this process. V8 ends a process whose *old space* is full, which holds all lasting data.
+ * Measures the memory of this process against the limit that would end it.
+ *
+ * On Node and Deno, V8 ends a process whose *old space* is full, which holds all lasting data. Bun has no such limit:
+ * the system ends it when the machine or container is full. So there, the process's resident memory counts as the heap,
+ * and the memory of the machine or container as the old space.
  */
 
+import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -10,39 +15,103 @@ import { once } from '../core/base/memo'
 
 const mebibyte = 1024 * 1024
 
+interface Runtimes {
+  readonly Bun?: { readonly gc: (isSynchronous: boolean) => unknown }
+  readonly Deno?: { readonly permissions: { readonly querySync: (wanted: object) => { readonly state: string } } }
+}
+
+const runtimes = (): Runtimes => globalThis as Runtimes
+
 /** The settings that decide the size of the old space. */
 export interface HeapSettings {
   /** V8's limit, which includes the new space. */
   readonly limitBytes: number
-  /** The options of Node. A later one wins. */
+  /** The options of V8, as far as the runtime shows them. A later one wins. */
   readonly flags: string
+  /** The memory of the machine or container, or Infinity if it is unknown. */
   readonly machineBytes: number
   /** Set in a worker thread. */
   readonly youngMebibytes?: number | undefined
 }
 
-/** Deno needs permissions to read the environment and the memory size, which matter only for Node's options. */
-const isDeno = (): boolean => 'Deno' in globalThis
+const machineBytes = (): number => Math.min(totalmem(), process.constrainedMemory?.() || Infinity)
 
-const ownSettings = (): HeapSettings => ({
+const nodeSettings = (): HeapSettings => ({
   limitBytes: getHeapStatistics().heap_size_limit,
-  flags: [isDeno() ? '' : process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
-  machineBytes: isDeno() ? 0 : Math.min(totalmem(), process.constrainedMemory?.() || Infinity),
+  flags: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
+  machineBytes: machineBytes(),
   youngMebibytes: resourceLimits?.maxYoungGenerationSizeMb,
 })
 
-/** Returns the limit of the old space, which V8 does not report. */
-export function oldSpaceBytes(
-  { limitBytes, flags, machineBytes, youngMebibytes }: HeapSettings = ownSettings(),
-): number {
-  const flag = (name: string): number =>
-    Number([...flags.replaceAll('_', '-').matchAll(new RegExp(`-${name}[= ]"?([\\d.]+)`, 'g'))].at(-1)?.[1] ?? 0)
-  const given = (flag('max-old-space-size-percentage') / 100) * machineBytes || flag('max-old-space-size') * mebibyte
+/** Reads only what is permitted already, so that Deno never prompts. */
+function ifPermitted<Value>(permission: object, read: () => Value): Value | undefined {
+  try {
+    return runtimes().Deno?.permissions.querySync(permission).state === 'granted' ? read() : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Deno leaves `--v8-flags` out of `execArgv`. It shows its command line only on Linux, and with all permissions. */
+const denoSettings = (): HeapSettings => ({
+  limitBytes: getHeapStatistics().heap_size_limit,
+  flags: [
+    ifPermitted({ name: 'env', variable: 'DENO_V8_FLAGS' }, () => process.env.DENO_V8_FLAGS),
+    ifPermitted({ name: 'sys' }, () => ifPermitted({ name: 'read' }, () => readFileSync('/proc/self/cmdline', 'utf8'))),
+  ].join(' '),
+  machineBytes: ifPermitted({ name: 'sys', kind: 'systemMemoryInfo' }, machineBytes) ?? Infinity,
+})
+
+const flagIn = (flags: string, name: string): number =>
+  Number([...flags.replaceAll('_', '-').matchAll(new RegExp(`-${name}[= ]"?([\\d.]+)`, 'g'))].at(-1)?.[1] ?? 0)
+
+/** The new space has three semi-spaces, each a power of two. */
+const youngBytes = (semiMebibytes: number): number => 3 * 2 ** Math.ceil(Math.log2(semiMebibytes)) * mebibyte
+
+export function nodeOldSpaceBytes({ limitBytes, flags, machineBytes, youngMebibytes }: HeapSettings): number {
+  const given =
+    (flagIn(flags, 'max-old-space-size-percentage') / 100) * machineBytes ||
+    flagIn(flags, 'max-old-space-size') * mebibyte
   if (given > 0 && given < limitBytes) return Math.floor(given)
-  // The new space has three semi-spaces, each a power of two. By default it has at most a tenth and 192 MiB.
-  const semi = flag('max-semi-space-size') || (youngMebibytes ?? 0) / 3
-  const young = 3 * 2 ** Math.ceil(Math.log2(semi)) * mebibyte
+  // By default, the new space has at most a tenth and 192 MiB.
+  const young = youngBytes(flagIn(flags, 'max-semi-space-size') || (youngMebibytes ?? 0) / 3)
   return Math.floor(limitBytes - (young > 0 && young < limitBytes ? young : Math.min(limitBytes / 10, 192 * mebibyte)))
+}
+
+/**
+ * Any flag may be hidden, or overridden by a hidden one. So this subtracts the new space, which follows the machine: a
+ * semi-space has 1/128 of its memory, from 2 to 32 MiB. An unknown machine counts as a large one.
+ */
+export function denoOldSpaceBytes({ limitBytes, flags, machineBytes }: HeapSettings): number {
+  const given = flagIn(flags, 'max-old-space-size') * mebibyte
+  const rest = limitBytes - given
+  if (given > 0 && rest > 0 && rest === youngBytes(rest / 3 / mebibyte)) return given
+  const semi = flagIn(flags, 'max-semi-space-size') || Math.min(Math.max(machineBytes / 128 / mebibyte, 2), 32)
+  return Math.floor(Math.max(limitBytes - youngBytes(semi), limitBytes / 8))
+}
+
+/** Returns the limit of the old space, which V8 does not report. */
+export function oldSpaceBytes(): number {
+  const { Bun, Deno } = runtimes()
+  return Bun ? machineBytes() : Deno ? denoOldSpaceBytes(denoSettings()) : nodeOldSpaceBytes(nodeSettings())
+}
+
+/** Returns the sentence that tells an operator how to get more memory. */
+export function heapAdvice(): string {
+  const { Bun, Deno } = runtimes()
+  if (Bun) return 'Give the machine or container more memory, or add one.'
+  return `Raise ${Deno ? '--v8-flags=' : ''}--max-old-space-size, or add a process.`
+}
+
+/**
+ * Returns the bytes in use, including garbage: those in the heap, and those of buffers outside of it.
+ *
+ * On Bun, `getHeapStatistics` visits every object, and `heapUsed` is only as recent as the last collection.
+ */
+export function heapUsage(): { readonly inside: number; readonly outside: number } {
+  if (runtimes().Bun) return { inside: process.memoryUsage.rss(), outside: 0 }
+  const { used_heap_size: inside, external_memory: outside = 0 } = getHeapStatistics()
+  return { inside, outside }
 }
 
 /** A heap and its garbage collector. */
@@ -71,11 +140,18 @@ const collector = /* @__PURE__ */ once((): { readonly gc?: Collector } => {
   }
 })
 
+function collectOwn(generation: 'young' | 'all'): void {
+  const { Bun } = runtimes()
+  if (generation === 'all') Bun ? Bun.gc(true) : collector().gc?.()
+  // Bun's own `gc` would collect everything here too.
+  else if (!Bun) collector().gc?.({ type: 'minor' })
+}
+
 export const ownHeap = (): Heap => ({
   bytesMax: oldSpaceBytes(),
-  used: () => getHeapStatistics().used_heap_size,
+  used: () => heapUsage().inside,
   nowMs: () => performance.now(),
-  collect: generation => (generation === 'young' ? collector().gc?.({ type: 'minor' }) : collector().gc?.()),
+  collect: collectOwn,
 })
 
 export interface HeapGauge {

@@ -16,7 +16,7 @@ import type { Plan } from '../runtime/plan'
 import type { Clock } from '../runtime/platform'
 import type { AnyCrdt } from '../types/contract'
 import { decodeOnTrial, encodedIn, isWrite } from './client-writes'
-import type { HeapGauge } from './heap'
+import { type HeapGauge, heapAdvice } from './heap'
 
 export interface IntakeHost {
   readonly gauge: HeapGauge
@@ -46,9 +46,7 @@ const decodedTimes = 128
 const copiedTimes = 4096
 const checkMs = 1000
 
-const nearlyFull =
-  'rooms: the heap is nearly full, so the changes of clients stay pending until memory is free. ' +
-  'Raise --max-old-space-size, or add a process.'
+const nearlyFull = 'rooms: the heap is nearly full, so the changes of clients stay pending until memory is free.'
 
 const hasValidator = (type: AnyCrdt): boolean =>
   'schema' in type || type.lens !== undefined || type.children.some(([, child]) => hasValidator(child))
@@ -86,7 +84,7 @@ export function serverIntake({ gauge, plan, clock, closeUnused, connections, onE
     if (cancelCheck === undefined) {
       if (gauge.fits(0, pauseShare)) return true
       wait()
-      onError(new Error(nearlyFull))
+      onError(new Error(`${nearlyFull} ${heapAdvice()}`))
     }
     behind.add(intake)
     return false

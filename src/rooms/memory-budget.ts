@@ -6,7 +6,6 @@
  * disconnects its clients, whose changes stay pending.
  */
 
-import { getHeapStatistics } from 'node:v8'
 import { heapSize } from '../core/base/heap-size'
 import type { WithWeak } from '../guarantees/weak/state'
 import { classes } from '../protocol/base/data-class'
@@ -17,7 +16,7 @@ import type { SyncState } from '../protocol/sync/core/sync-state'
 import type { StoreContext } from '../runtime/context'
 import type { Clock } from '../runtime/platform'
 import type { AnyCrdt } from '../types/contract'
-import { oldSpaceBytes } from './heap'
+import { heapUsage, oldSpaceBytes } from './heap'
 import type { RoomServerOptions } from './options'
 import type { Admitted, Holding } from './room'
 
@@ -178,7 +177,7 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
     const kept = keptBytes()
     if (total + kept <= tightShare * bytesMax) return total + kept
     // Both are upper bounds: the estimate is mostly too high, and the heap includes garbage. Bytes are outside of it.
-    const { used_heap_size: inside, external_memory: outside = 0 } = getHeapStatistics()
+    const { inside, outside } = heapUsage()
     const bytes = Math.min(total + kept, inside + Math.max(outside, kept))
     if (bytes > reserveShare * bytesMax) for (const room of grown) room.shed()
     if (bytes > tightShare * bytesMax && countedMs - closedMs >= countMs) {

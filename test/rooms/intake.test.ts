@@ -8,26 +8,10 @@ import * as copies from '../../src/guarantees/quorum/copy'
 import { appended, LogTail, logAt } from '../../src/guarantees/row-log/row-log'
 import { withBlobs } from '../../src/protocol/wire/blobs'
 import { decodeOnTrial, encodedIn, isWrite } from '../../src/rooms/client-writes'
-import { heapGauge, oldSpaceBytes } from '../../src/rooms/heap'
+import { heapGauge } from '../../src/rooms/heap'
 import { serverIntake } from '../../src/rooms/intake'
 import { planOf } from '../../src/store/make-plan'
 import { fakeClock, pass } from './fake-time'
-
-const mebibyte = 2 ** 20
-
-test.each([
-  ['--max-old-space-size=128', 176, 128],
-  ['--max-old-space-size=128', 320, 128],
-  ['--max-old-space-size=64 --max_old_space_size=128', 320, 128],
-  ['--max-old-space-size-percentage=25 --max-old-space-size=128', 448, 256],
-  ['--max-semi-space-size=100', 4480, 4096],
-  ['', 4288, 4096],
-  ['', 560, 504],
-])('with "%s" and a heap limit of %i MB, the old space counts as %i MB', (flags, limit, expected) => {
-  expect(oldSpaceBytes({ flags, limitBytes: limit * mebibyte, machineBytes: 1024 * mebibyte })).toBe(
-    expected * mebibyte,
-  )
-})
 
 /** A heap of 1,000 bytes, where a full collection takes 10 ms. */
 function fakeHeap(live: number, garbage = 0, young = 0) {

@@ -60,7 +60,7 @@ interface Taken extends Room {
 }
 
 function checkHeap({ heap, name }: Taken, bytes: number): void {
-  if (heap?.fits(bytes) === false) refuseMemory(name, "fit into the server's free memory (--max-old-space-size)")
+  if (heap?.fits(bytes) === false) refuseMemory(name, "fit into the server's free memory")
 }
 
 function refuseMemory(field: string | undefined, expected: string): never {
