@@ -20,6 +20,10 @@ export interface NatsOptions {
   readonly messageBytesMax?: number
   /** The space that each server has for streams. Default 1 GB. */
   readonly storeBytesMax?: number
+  /** The streams that clients may have. Default: no limit. */
+  readonly streamsMax?: number
+  /** The subjects that clients may not publish to. */
+  readonly denied?: readonly string[]
 }
 
 interface Member {
@@ -68,13 +72,18 @@ export function startNats({ size = 3, ...limits }: NatsOptions = {}): Promise<Na
 }
 
 function configuration(member: Member, members: readonly Member[], folder: string, limits: NatsOptions): string {
-  const { messageBytesMax = 1024 * 1024, storeBytesMax = 1e9 } = limits
+  const { messageBytesMax = 1024 * 1024, storeBytesMax = 1e9, streamsMax, denied } = limits
   const { name, client, monitor, route } = member
   const routes = members.filter(other => other !== member).map(other => `"nats://127.0.0.1:${other.route}"`)
   // Servers do not advertise each other, or clients could bypass the proxy of a test.
   const cluster = `cluster {
     name: "${basename(folder)}", listen: "127.0.0.1:${route}", routes: [${routes.join()}], no_advertise: true
   }`
+  const account = `accounts { app {
+    jetstream { max_streams: ${streamsMax ?? -1} }
+    users: [{ user: app, password: app, permissions { publish { deny: ${JSON.stringify(denied ?? [])} } } }]
+  } }
+  no_auth_user: app`
   return `
     server_name: "${name}"
     listen: "127.0.0.1:${client}"
@@ -82,6 +91,7 @@ function configuration(member: Member, members: readonly Member[], folder: strin
     max_payload: ${messageBytesMax}
     jetstream { store_dir: "${join(folder, name)}", max_file_store: ${storeBytesMax}, max_memory_store: 256M }
     ${members.length === 1 ? '' : cluster}
+    ${streamsMax || denied ? account : ''}
   `
 }
 

@@ -13,19 +13,22 @@ import { show } from '../core/base/error'
 import { noDeadline } from '../guarantees/actions/rounds'
 import type { TurnEnd } from '../guarantees/actions/state'
 import { type RecordChange, StorageError } from '../runtime/adapter'
+import type { RelaySnapshot } from '../runtime/engine-adapter'
 import { queuesOf } from './engine-queue'
 import { storageFailure } from './errors'
-import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
+import { identityIn, isTombstone, type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
 import {
   cannotOpen,
   closedError,
   encodeEntry,
   encodeSnapshot,
   entriesOf,
+  isEmptied,
   type LogEntry,
   type LogReader,
   type LogSource,
   loadMs,
+  nobody,
   type Owner,
   openLog,
 } from './room-log'
@@ -39,6 +42,8 @@ export interface Claim extends LogSource {
   readonly replaces: string
   /** Resolves to true once an owner has handed the room over or is dead, and to false if it keeps the room. */
   readonly mayReplace: (owner: Owner) => Promise<boolean>
+  /** The room and generation that the caller's data belongs to, if it has any. */
+  readonly identity?: string | undefined
   /** The highest revision that the room is known to have had. */
   readonly revision: number
   /** Called for each claim that wins, with the owner that it has replaced. */
@@ -71,19 +76,54 @@ interface Won {
 /**
  * Resolves to the session of a room if the claim wins, and otherwise to its owner.
  *
+ * A claim would start a removed stream again. So a caller whose room was deleted only gets a copy of the tombstone, for
+ * which it will be refused.
+ *
  * @throws StorageError when the engine fails, and `DecodeError` when it holds something else.
  */
 export async function claimRoom(claim: Claim): Promise<RoomSession | Owner> {
-  const won = await win(claim, claim.replaces, claim.mayReplace)
+  const log = await openLog(claim)
+  if (await isRemovedFor(claim, log))
+    return {
+      records: log.state.records,
+      damaged: [],
+      write: () => Promise.reject(closedError(claim.stream)),
+      close: async () => {},
+    }
+  const won = await win(claim, log, claim.replaces, claim.mayReplace)
   return 'log' in won ? logSession(claim, won) : won
 }
 
-async function win(
-  claim: Claim,
-  first: string,
-  mayReplace: (owner: Owner, log: LogReader) => Promise<boolean>,
-): Promise<Won | Owner> {
-  const log = await openLog(claim)
+async function isRemovedFor({ engine, stream, identity }: Claim, { state }: LogReader): Promise<boolean> {
+  if (identity === undefined || !isTombstone(state.records) || identityIn(state.records) === identity) return false
+  const end = await engine.inspector?.end(stream, { deadlineMs: loadMs })
+  return end?.kind === 'ok' && end.value === undefined
+}
+
+type MayReplace = (owner: Owner, log: LogReader) => Promise<boolean>
+
+/** Starts over after a gap: the stream may have been trimmed or removed since its snapshot was loaded. */
+async function win(claim: Claim, opened: LogReader, first: string, mayReplace: MayReplace): Promise<Won | Owner> {
+  for (let attempt = 1, log = opened; ; attempt++, log = await openLog(claim)) {
+    try {
+      return await winIn(claim, log, first, mayReplace)
+    } catch (error) {
+      if (!log.hasGap || attempt === attemptsMax) throw error
+    }
+  }
+}
+
+/** Throws if the claim was removed with its stream. The owner of an emptied room may still have been removing that. */
+async function confirm(source: LogSource, log: LogReader): Promise<void> {
+  const { remover } = source.engine
+  if (remover === undefined || !isEmptied(log.state.records)) return
+  const isKept = await remover.confirm(source.stream, log.position as string, { deadlineMs: loadMs })
+  if (isKept.kind !== 'ok') throw cannotOpen(source, isKept.reason)
+  log.hasGap ||= !isKept.value
+  if (log.problem || log.hasGap) throw log.problem ?? cannotOpen(source, 'it was deleted meanwhile.')
+}
+
+async function winIn(claim: Claim, log: LogReader, first: string, mayReplace: MayReplace): Promise<Won | Owner> {
   try {
     for (let attempt = 0, replaces = first; attempt < attemptsMax; attempt++) {
       const self = claim.next()
@@ -96,7 +136,10 @@ async function win(
       if (sent.kind !== 'ok') throw cannotOpen(claim, sent.reason)
       await log.until(() => result !== undefined, loadMs)
       if (result === undefined || log.problem) throw log.problem ?? cannotOpen(claim, 'the claim was not read back.')
-      if (result.winner.key === self.key) return { log, self, before: result.before }
+      if (result.winner.key === self.key) {
+        await confirm(claim, log)
+        return { log, self, before: result.before }
+      }
       if (!(await mayReplace(result.winner, log))) {
         log.stop()
         return result.winner
@@ -132,6 +175,28 @@ async function publishInTurn(source: LogSource, entry: LogEntry): ReturnType<typ
   }
 }
 
+/** Ends a claim and its reader. The stream of an emptied room is removed. Resolves to the reason if that fails. */
+async function leave(source: LogSource, log: LogReader, { key }: Owner): Promise<string | undefined> {
+  const { remover } = source.engine
+  if (remover === undefined || log.problem !== undefined || !isEmptied(log.state.records)) {
+    log.stop()
+    await publishInTurn(source, { kind: 'release', key })
+    return undefined
+  }
+  let last: RelaySnapshot | undefined
+  log.onEntry = (_, before) => {
+    if (before?.key === key && log.state.owner?.key === nobody.key)
+      last = { bytes: encodeSnapshot(log.state, nobody), upTo: log.position as string }
+  }
+  const sent = await publishInTurn(source, { kind: 'claim', ...nobody, replaces: key })
+  const isRead = sent.kind === 'ok' && (await log.until(() => log.state.owner?.key !== key, loadMs))
+  log.stop()
+  if (!isRead) return sent.kind === 'ok' ? 'Its last entry was not read back.' : sent.reason
+  // Without a snapshot, another process has taken the room over.
+  const removed = last && (await remover.remove(source.stream, last, { deadlineMs: loadMs }))
+  return removed?.kind === 'ok' ? undefined : removed?.reason
+}
+
 const takenOver = (stream: string): StorageError =>
   new StorageError('locked', `Another process has taken over ${show(stream)}.`)
 
@@ -144,6 +209,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
   let failure: Error | undefined
   let last = Promise.resolve()
   let closing: Promise<void> | undefined
+  let isPurged = false
   const queues = queuesOf(engine, clock)
   const writeTurn = queues.writes.newTurn()
   const batchTurn = queues.batches.newTurn()
@@ -185,8 +251,6 @@ function logSession(claim: Claim, first: Won): RoomSession {
     if (!writeTurn.isHeld()) writeTurn.end('unused')
   }
 
-  const release = ({ key }: Owner): Promise<unknown> => publishInTurn(claim, { kind: 'release', key })
-
   /** Makes one attempt to write an entry and read it back. Resolves to the reason if it fails. */
   async function tryAppend(entry: WriteEntry): Promise<string | undefined> {
     const isRead = (): boolean => log.state.number >= entry.number
@@ -225,15 +289,16 @@ function logSession(claim: Claim, first: Won): RoomSession {
 
   /**
    * Claims the room again, and rewrites its records after a gap. A gap also appears if another process took over and
-   * trimmed the stream. That process then has at least this revision, and keeps the room.
+   * trimmed the stream. That process then has at least this revision, and keeps the room. If it has deleted the room,
+   * this claim has started a new stream, and so removes that again.
    */
   async function writeBack(records: Records): Promise<void> {
     const isOlder = ({ state }: LogReader): boolean => revisionIn(state.records) < revisionIn(records)
-    const won = await win(claim, self.key, async (_, found) => isOlder(found))
+    const mayReplace: MayReplace = async ({ key }, found) => key === nobody.key || isOlder(found)
+    const won = await win(claim, await openLog(claim), self.key, mayReplace)
     if (!('log' in won)) return lose(takenOver(stream))
     if (failure !== undefined || !(isOlder(won.log) || won.before?.key === self.key)) {
-      won.log.stop()
-      await release(won.self)
+      await leave(claim, won.log, won.self)
       return lose(takenOver(stream))
     }
     onError(
@@ -281,14 +346,20 @@ function logSession(claim: Claim, first: Won): RoomSession {
   async function close(): Promise<void> {
     // This is the last chance to notice that the engine has lost the room.
     const verified = session.write([]).catch(ignore)
-    await within(clock, messageMs, verified)
+    const isIdle = await endsWithin(clock, messageMs, verified)
     if (copy !== undefined && !log.hasGap) await within(clock, loadMs, verified)
     const isOwner = failure === undefined
     failure ??= closedError(stream)
-    log.stop()
+    if (!isOwner || !isIdle) log.stop()
     leaveQueues()
-    if (isOwner) await release(self)
+    const reason = isOwner ? await leave(claim, log, self) : undefined
     claim.closed(copy ?? log.state.records)
+    if (reason === undefined) return
+    const error = storageFailure(
+      `${engine.label} may still have the stream ${show(stream)}. Call delete again. ${reason}`,
+    )
+    if (isPurged) throw error
+    onError(error)
   }
 
   const session: RoomSession = {
@@ -317,6 +388,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
     },
     // Takes two snapshots, because an engine keeps all messages since the second to last one.
     async purge() {
+      isPurged = true
       for (const _ of [1, 2]) {
         await session.write([])
         const saved = await snapshot()

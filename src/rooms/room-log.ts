@@ -5,6 +5,9 @@
  * A *claim* is an entry with which a process asks to own the room. It wins if the room has no owner, or if it names the
  * current one. Only the current owner's writes count, each once. This fences off a process that was wrongly declared
  * dead.
+ *
+ * Some engines can remove the stream of an emptied room. Its owner first passes it to `nobody`, and saves a snapshot.
+ * The next claim starts a new stream, which continues that snapshot.
  */
 
 import { checksum } from '../codec/checksum'
@@ -16,7 +19,7 @@ import { type RecordChange, StorageError } from '../runtime/adapter'
 import type { EnginePosition, RelayEngine } from '../runtime/engine-adapter'
 import type { Clock } from '../runtime/platform'
 import { storageFailure } from './errors'
-import { applyChanges, changeList, type Records, recordMap, text, unlimited } from './records'
+import { applyChanges, changeList, isEmpty, type Records, recordMap, text, unlimited } from './records'
 import { ignore } from './scheduling'
 
 /** A claim on a room. `key` is unique, and starts with the id of its process. */
@@ -24,6 +27,12 @@ export interface Owner {
   readonly key: string
   readonly address: string
 }
+
+/** Stands for no owner in a snapshot, which must name one. Every release replaces it without waiting. */
+export const nobody: Owner = { key: '', address: '' }
+
+/** Returns true if a room was saved once, and has no content now. */
+export const isEmptied = (records: Records): boolean => records.size > 0 && isEmpty(records)
 
 /** One message. Writes are numbered from 1 in each claim; a long one is several. */
 export type LogEntry =
@@ -264,6 +273,8 @@ export async function readLog(source: LogSource): Promise<Records> {
     try {
       const end = await inspector.end(source.stream, { deadlineMs: loadMs })
       if (end.kind !== 'ok') throw cannotOpen(source, end.reason)
+      // The stream may have been removed after this snapshot was loaded.
+      if (end.value === undefined && attempt === 1 && !isEmpty(log.state.records)) continue
       const isAtEnd = (): boolean => end.value === undefined || log.position === end.value
       if (isAtEnd() || (await log.until(isAtEnd, loadMs))) return log.state.records
       if (!log.hasGap || attempt === attemptsMax) throw log.problem ?? cannotOpen(source, 'it was not read in time.')

@@ -199,6 +199,8 @@ export interface RelayEngine {
   ) => Promise<Exclude<EngineOutcome<RelaySnapshot | undefined>, EngineUnknown>>
   /** Read-only calls for room servers. Without them, rooms cannot be listed, or read from another process. */
   readonly inspector?: RelayInspector
+  /** Frees the streams of deleted rooms, for an engine that can have only so many. It needs the `inspector`. */
+  readonly remover?: RelayRemover
   readonly close: () => Promise<void>
 }
 
@@ -217,6 +219,33 @@ export interface RelayInspector {
   readonly streams: (prefix: string, deadline: EngineDeadline) => Promise<Ok<readonly string[]> | Failed>
   /** Resolves to the position of a stream's last message, or undefined if it has none. */
   readonly end: (stream: string, deadline: EngineDeadline) => Promise<Ok<EnginePosition | undefined> | Failed>
+}
+
+/**
+ * The calls with which a room server frees a stream. Only its last snapshot remains.
+ *
+ * The next `publish` starts the stream again, and its messages follow that snapshot. A follower from before the snapshot
+ * gets a gap.
+ */
+export interface RelayRemover {
+  /** Creates these streams, and all that `remove` needs. An engine that has run out of streams can then still free one. */
+  readonly reserve: (streams: readonly string[], deadline: EngineDeadline) => Promise<EngineOutcome<void>>
+  /**
+   * Saves a snapshot, and removes the stream unless it has a later message.
+   *
+   * It may miss a message that is published meanwhile. So a writer calls `confirm` before it relies on its first message
+   * after the snapshot.
+   */
+  readonly remove: (stream: string, last: RelaySnapshot, deadline: EngineDeadline) => Promise<EngineOutcome<void>>
+  /**
+   * Waits for the removals that are under way. Resolves to true if none of them can take the message at this position
+   * any more, and to false if one has taken it.
+   */
+  readonly confirm: (
+    stream: string,
+    position: EnginePosition,
+    deadline: EngineDeadline,
+  ) => Promise<Ok<boolean> | Failed>
 }
 
 /** The callbacks of a stream follower. */

@@ -90,6 +90,7 @@ export {
   type RelayInspector,
   type RelayListener,
   type RelayOptions,
+  type RelayRemover,
   type RelaySnapshot,
   type StrongEngine,
 } from '../runtime/engine-adapter'

@@ -333,6 +333,17 @@ export const fetchMessage = (
 export const purge = (client: NatsClient, stream: string, range: { seq: number; filter?: string }): Promise<unknown> =>
   client.manager.streams.purge(stream, range)
 
+/** Resolves to false if the servers report within `ms` that nobody subscribes to a subject. */
+export const hasSubscriber = ({ connection }: NatsClient, subject: string, ms: number): Promise<boolean> =>
+  connection.request(subject, undefined, { timeout: ms }).then(
+    () => true,
+    error => {
+      if (error.isNoResponders?.()) return false
+      if (error.name === 'TimeoutError') return true
+      throw error
+    },
+  )
+
 /** Encodes any name as one token of a subject. */
 export const subjectToken = (name: string): string => Buffer.from(name).toString('base64url')
 

@@ -2,12 +2,15 @@
 
 import { encodeUtf8 } from '../../codec/utf8'
 import { getOrAdd } from '../../core/base/objects'
-import { failed, ok } from '../../core/base/outcome'
+import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type {
   EngineDeadline,
   EngineEntry,
+  EngineOutcome,
+  EnginePosition,
   RelayEngine,
   RelayInspector,
+  RelayRemover,
   RelaySnapshot,
 } from '../../runtime/engine-adapter'
 import {
@@ -20,6 +23,7 @@ import {
   subjectToken,
   unlessMissing,
 } from './nats-link'
+import { awaitRemoval, removeStream } from './nats-removal'
 import {
   createdMsOf,
   followStream,
@@ -31,7 +35,7 @@ import {
   streamAddress,
 } from './nats-stream'
 import { strongOver } from './nats-strong'
-import { mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
+import { allOk, mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
 
 // Stores the snapshots of streams in NATS. A snapshot may exceed the message size, so it is split into parts, which a
 // head record lists.
@@ -39,6 +43,8 @@ import { mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
 // The head is written last, by compare-and-set, so the second of two concurrent savers sees the first. It also lists
 // the previous snapshot, whose parts and later messages are kept. That one is the fallback if all servers crash
 // together and lose their latest writes.
+//
+// Heads and parts are in two streams that all relay streams share. So a snapshot outlasts the removal of its stream.
 
 interface Saved {
   readonly upTo: string
@@ -47,6 +53,8 @@ interface Saved {
   readonly id: string
   /** The sequence number of the first part, or 0 if there is none. */
   readonly first: number
+  /** Set if the stream was to be removed after this snapshot. */
+  readonly isLast?: true | undefined
 }
 
 interface Head extends Saved {
@@ -56,11 +64,21 @@ interface Head extends Saved {
 /** How long one part may take before it is requested again. */
 const partMs = 4000
 
-function snapshotsOver(
-  link: NatsLink,
-  label: string,
-  addressOf: (stream: string) => StreamAddress,
-): Pick<RelayEngine, 'saveSnapshot' | 'loadSnapshot'> {
+interface Snapshots {
+  readonly reserve: (deadline: EngineDeadline) => Promise<Ok<unknown> | Failed>
+  /** With `isLast`, no earlier snapshot is kept, and the call fails if there is a later one. */
+  readonly save: (
+    stream: string,
+    snapshot: RelaySnapshot,
+    deadline: EngineDeadline,
+    isLast?: true,
+  ) => Promise<EngineOutcome<void>>
+  readonly load: RelayEngine['loadSnapshot']
+  /** Resolves to the positions of the kept snapshots that were saved with `isLast`. */
+  readonly removals: (stream: string, deadline: EngineDeadline) => Promise<Ok<readonly EnginePosition[]> | Failed>
+}
+
+function snapshotsOver(link: NatsLink, label: string): Snapshots {
   const { name } = link
   const heads = strongOver(link, label, 'snapshot')
   const partsStream = `${name}-parts`
@@ -109,7 +127,7 @@ function snapshotsOver(
     if (createdMsOf(await streamInfo(client, stream)) === born) await purge(client, stream, { seq: seq + 1 })
   }
 
-  async function saveSnapshot(stream: string, { bytes, upTo }: RelaySnapshot, deadline: EngineDeadline) {
+  async function save(stream: string, { bytes, upTo }: RelaySnapshot, deadline: EngineDeadline, isLast?: true) {
     const left = timeLeft(deadline)
     // The stream of parts may have been deleted, or its size limit changed.
     forget()
@@ -119,20 +137,21 @@ function snapshotsOver(
       const known = await readHead(stream, left())
       if (known.kind !== 'ok') return known
       const { revision, head } = known.value
-      if (head !== undefined && !isAfter(upTo, head.upTo)) return ok(undefined)
+      if (head !== undefined && !isAfter(upTo, head.upTo))
+        return isLast ? failed(`NATS has a later snapshot of ${stream}.`) : ok(undefined)
       const id = `${upTo}-${Math.random().toString(36).slice(2)}`
       const stored = await writeParts(stream, id, bytes, left)
       if (stored.kind !== 'ok') return stored
       const { first, parts } = stored.value
-      const before = head && { upTo: head.upTo, parts: head.parts, id: head.id, first: head.first }
-      const next: Head = { upTo, id, parts, first, before }
+      const before = head && !isLast ? { ...head, before: undefined } : undefined
+      const next: Head = { upTo, id, parts, first, isLast, before }
       const write = { key: stream, revision, value: encodeUtf8(JSON.stringify(next)) }
       const written = await heads.compareAndSet([write], left())
       if (written.kind !== 'ok') return written
       if (written.value.kind === 'changed') continue
       // If this cleanup fails, the next snapshot catches up on it.
       await link.read(async client => {
-        if (head) await drop(client, addressOf(stream), head.upTo)
+        if (head) await drop(client, streamAddress(link, stream), head.upTo)
         // A stream that lost its tail reuses sequence numbers, so the new parts may precede the old ones.
         const keptFrom = Math.min(first, before?.first ?? first)
         // NATS treats a purge up to sequence 1 as a purge of everything.
@@ -146,14 +165,19 @@ function snapshotsOver(
    * A missing snapshot is harmless while the stream is complete. Messages are dropped only from the second snapshot on.
    */
   async function withoutSnapshot(stream: string, deadline: EngineDeadline) {
-    const found = await link.read(client => infoOf(client, addressOf(stream)), deadline)
+    const found = await link.read(client => infoOf(client, streamAddress(link, stream)), deadline)
     if (found.kind !== 'ok') return found
     return found.value && found.value.state.first_seq > 1 ? failed(lostText(stream)) : ok(undefined)
   }
 
   return {
-    saveSnapshot,
-    async loadSnapshot(stream, deadline) {
+    reserve: ensure,
+    save,
+    removals: async (stream, deadline) =>
+      mapOk(await readHead(stream, deadline), ({ head }) =>
+        [head, head?.before].flatMap(saved => (saved?.isLast ? saved.upTo : [])),
+      ),
+    async load(stream, deadline) {
       const left = timeLeft(deadline)
       for (let missing = ''; left().deadlineMs > 0; ) {
         const found = await readHead(stream, left())
@@ -180,6 +204,7 @@ const lostText = (stream: string) =>
 export function relayOver(link: NatsLink, label: string): RelayEngine {
   const addresses = new Map<string, StreamAddress>()
   const addressOf = (name: string): StreamAddress => getOrAdd(addresses, name, () => streamAddress(link, name))
+  const snapshots = snapshotsOver(link, label)
 
   return {
     capability: 'relay',
@@ -195,13 +220,43 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
       if (stream.kind !== 'ok') return stream
       const append = async ({ jetstream }: NatsClient, timeout: number) => jetstream.publish(subject, sent, { timeout })
       const outcome = oversizedMessage(sent, lazy.bytesMax()) ?? (await lazy.write(append, left()))
-      if (outcome.kind !== 'failed') link.notify(news)
+      // A failure may mean that the stream was removed.
+      if (outcome.kind === 'failed') lazy.forget()
+      else link.notify(news)
       return mapOk(outcome, ({ seq }) => positionText(createdMsOf(stream.value), seq))
     },
-    follow: async (stream, after, listener) => followStream(link, addressOf(stream), after, listener),
-    ...snapshotsOver(link, label, addressOf),
+    follow: async (stream, after, listener) =>
+      followStream(link, addressOf(stream), after, listener, deadline => snapshots.removals(stream, deadline)),
+    saveSnapshot: (stream, snapshot, deadline) => snapshots.save(stream, snapshot, deadline),
+    loadSnapshot(stream, deadline) {
+      // The caller starts over, and another process may have removed the stream since its last use.
+      addresses.get(stream)?.lazy.forget()
+      return snapshots.load(stream, deadline)
+    },
     inspector: inspectorOf(link),
+    remover: removerOf(link, snapshots, stream => addresses.delete(stream)),
     close: link.close,
+  }
+}
+
+function removerOf(link: NatsLink, snapshots: Snapshots, forget: (stream: string) => void): RelayRemover {
+  return {
+    async reserve(streams, deadline) {
+      const made = streams.map(stream => streamAddress(link, stream).lazy.ensure(deadline))
+      return mapOk(await allOk<unknown>([snapshots.reserve(deadline), ...made]), () => undefined)
+    },
+    remove(stream, last, deadline) {
+      const save = (left: EngineDeadline) => snapshots.save(stream, last, left, true)
+      return removeStream(link, streamAddress(link, stream), last.upTo, save, deadline).finally(() => forget(stream))
+    },
+    async confirm(stream, position, deadline) {
+      const left = timeLeft(deadline)
+      const ends = await snapshots.removals(stream, left())
+      if (ends.kind !== 'ok') return ends
+      // A removal saves its snapshot before it checks the stream, and it deletes only the stream of that snapshot.
+      const isAtRisk = ends.value.some(end => positionIn(end).born === positionIn(position).born)
+      return isAtRisk ? awaitRemoval(link, streamAddress(link, stream), position, left()) : ok(true)
+    },
   }
 }
 

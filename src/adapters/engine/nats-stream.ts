@@ -2,12 +2,12 @@
  * The names and positions of a relay stream in NATS, and its follower.
  *
  * Each relay stream has its own JetStream stream, so its sequence numbers have no gaps. A position includes the
- * stream's creation time, because NATS can lose a stream, and its replacement counts from 1 again.
+ * stream's creation time, because a stream can be lost or removed, and its replacement counts from 1 again.
  */
 
 import { createHash } from 'node:crypto'
-import { type Failed, failed, type Ok } from '../../core/base/outcome'
-import type { EnginePosition, RelayListener } from '../../runtime/engine-adapter'
+import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
+import type { EngineDeadline, EnginePosition, RelayListener } from '../../runtime/engine-adapter'
 import {
   fetchMessage,
   type LazyStream,
@@ -116,12 +116,16 @@ const pollMs = 1000
 /** Every so many polls, the follower checks that the stream was not lost or recreated. */
 const verifyEvery = 10
 
+/** Resolves to the positions at which a stream was removed lately. */
+export type Removals = (deadline: EngineDeadline) => Promise<Ok<readonly EnginePosition[]> | Failed>
+
 /** Delivers the messages after a position until there is a gap. Returns an unsubscribe function. */
 export function followStream(
   link: NatsLink,
   address: StreamAddress,
   after: EnginePosition | undefined,
   listener: RelayListener,
+  removals: Removals = async () => ok([]),
 ): () => void {
   let at: StreamPosition | undefined
   let batch = 1
@@ -138,34 +142,57 @@ export function followStream(
     listener.gap()
   }
 
+  function lost(): void {
+    if (!isActive()) return
+    address.lazy.forget()
+    gap()
+  }
+
   function report(poll: Ok<unknown> | Failed): void {
     isFailing = poll.kind !== 'ok'
     if (isActive()) reportConnection(poll)
   }
 
-  /** Fetches the next batch. The first call looks up the position to start from. */
-  async function fetchNext(): Promise<Ok<readonly StoredMessage[]> | Failed> {
-    const left = timeLeft(backgroundDeadline)
-    if (at === undefined) {
+  /** Resolves to the position to start from, or to undefined if the next messages were removed with their stream. */
+  async function findStart(left: () => EngineDeadline): Promise<Ok<StreamPosition | undefined> | Failed> {
+    for (;;) {
+      const found = await link.read(client => infoOf(client, address), left())
+      if (found.kind !== 'ok') return found
+      const born = found.value && createdMsOf(found.value)
+      const ends = born === positionIn(after ?? '').born ? ok([]) : await removals(left())
+      if (ends.kind !== 'ok') return ends
+      if (ends.value.some(end => positionIn(end).born !== born && isAfter(end, after ?? ''))) return ok(undefined)
+      if (found.value === undefined) address.lazy.forget()
       const made = await address.lazy.ensure(left())
-      const now = made.kind === 'ok' ? await link.read(client => streamInfo(client, address.stream), left()) : made
-      if (now.kind !== 'ok') return now
-      at = resumePosition(after, now.value)
+      if (made.kind !== 'ok') return made
+      if (found.value !== undefined) return ok(resumePosition(after, found.value))
     }
-    const { seq } = at
-    return link.read(client => fetchAfter(client, seq), left())
+  }
+
+  /** Fetches the next batch. Resolves to undefined if there is a gap. */
+  async function fetchNext(): Promise<Ok<readonly StoredMessage[] | undefined> | Failed> {
+    const left = timeLeft(backgroundDeadline)
+    const start = at === undefined ? await findStart(left) : ok(at)
+    if (start.kind !== 'ok') return start
+    at = start.value
+    const from = at
+    return from === undefined ? ok(undefined) : link.read(client => fetchAfter(client, from), left())
   }
 
   /**
-   * Fetches the messages after `seq`.
+   * Fetches the messages after a position. Resolves to undefined if they are from a newer stream.
    *
    * NATS 2.9.10 crashes if it is asked for a message of a stream that it is still creating. A stream with a message is
    * complete, so this waits for one: at the start, and after a reconnect, when the stream may be a new one.
    */
-  async function fetchAfter(client: NatsClient, seq: number): Promise<readonly StoredMessage[]> {
+  async function fetchAfter(client: NatsClient, { born, seq }: StreamPosition) {
     const isComplete =
       (seq > 0 && verifiedAt === link.breaks()) || (await streamInfo(client, address.stream)).state.last_seq > 0
-    return isComplete ? messagesFrom(client, address, seq + 1, batch) : []
+    const messages = isComplete ? await messagesFrom(client, address, seq + 1, batch) : []
+    // A message does not say which stream of that name it is from.
+    return messages.length === 0 || createdMsOf(await streamInfo(client, address.stream)) === born
+      ? messages
+      : undefined
   }
 
   /** Passes the next messages to the listener. Returns false if there are none. */
@@ -177,12 +204,16 @@ export function followStream(
       batch = 1
       return false
     }
-    // After a reconnect the stream may be a new one, so these may not be the next messages.
+    const messages = next.value
+    if (messages === undefined) {
+      lost()
+      return false
+    }
+    // After a reconnect the stream may have lost its tail, so these may not be the next messages.
     if (verifiedAt !== link.breaks()) {
       await verify()
       return !isOver() && verifiedAt === link.breaks()
     }
-    const messages = next.value
     let largest = 1
     for (const { seq, time, data } of messages) {
       if (!isActive()) return false
@@ -203,12 +234,10 @@ export function followStream(
     const now = at
     const breaks = link.breaks()
     if (now === undefined || isOver() || !link.isConnected()) return
-    const lost = await link.read(client => isLost(client, address, now), backgroundDeadline)
-    if (lost.kind !== 'ok') return
+    const found = await link.read(client => isLost(client, address, now), backgroundDeadline)
+    if (found.kind !== 'ok') return
     verifiedAt = breaks
-    if (!lost.value || !isActive()) return
-    address.lazy.forget()
-    gap()
+    if (found.value) lost()
   }
 
   const { wake, end, isOver } = poller(

@@ -21,9 +21,10 @@ import type { Clock } from '../../runtime/platform'
 import type { Entrance } from '../entrance'
 import { storageFailure } from '../errors'
 import { claimRoom } from '../log-storage'
-import { streamPrefix } from '../names'
+import { deletedRoom, streamPrefix } from '../names'
 import type { ClientFilter, RoomServerOptions } from '../options'
-import { revisionIn } from '../records'
+import { isEmpty, revisionIn } from '../records'
+import type { Opener } from '../registry'
 import type { Room } from '../room'
 import { type LogSource, loadMs, readLog } from '../room-log'
 import type { RoomSession } from '../saved-storage'
@@ -41,7 +42,7 @@ export interface Cluster extends Backend {
   /** Repeats the write behind `joined`. */
   readonly joinAgain: () => Promise<void>
   /** Resolves to the storage of a room that this process now owns, or to the room in another process. */
-  readonly open: (name: string, evict: () => void, isForced?: boolean) => Promise<Storage | Room>
+  readonly open: (name: string, evict: () => void, opener: Opener) => Promise<Storage | Room>
   /** Returns the status that refuses a forwarded request, or undefined to accept it. */
   readonly screen: (room: string, request: Forwarded) => number | undefined
   readonly isAlive: (process: string) => Promise<boolean>
@@ -80,6 +81,7 @@ const announceMs = 200
 /** A handover may take a minute. */
 const handoverTicks = 120
 const lastNoticeMs = 2000
+const reserveMs = 5000
 
 export function cluster(host: ClusterHost): Cluster {
   const { engine, clock, entrance, onError } = host
@@ -108,6 +110,8 @@ export function cluster(host: ClusterHost): Cluster {
   let address: string | null = null
   let claims = 0
   let isClosing = false
+  /** Reserves the streams that a deletion needs, before rooms take them all. Each hello of this process tries it. */
+  let reserved: Promise<unknown> | undefined
 
   const postAlive = (): void => board.post({ kind: 'alive', profile, address })
 
@@ -117,6 +121,7 @@ export function cluster(host: ClusterHost): Cluster {
 
   function receive(notice: Notice, from: string): void {
     if (notice.kind === 'hello') {
+      if (from === self) reserved = engine.remover?.reserve([prefix + deletedRoom], { deadlineMs: reserveMs })
       postAlive()
       for (const [room, { key, session }] of own) if (session) board.post({ kind: 'owns', room, key })
     }
@@ -216,7 +221,7 @@ export function cluster(host: ClusterHost): Cluster {
   async function claim(
     room: string,
     evict: () => void,
-    isForced: boolean,
+    { isForced = false, identity }: Opener,
     ignoresLoss = isForced,
   ): Promise<RoomSession | string> {
     await announced
@@ -233,6 +238,7 @@ export function cluster(host: ClusterHost): Cluster {
     const revision = known.revisionOf(room)
     const won = await claimRoom({
       ...sourceOf(room),
+      identity,
       revision,
       replaces: hint ?? '',
       next() {
@@ -287,11 +293,11 @@ export function cluster(host: ClusterHost): Cluster {
 
   return {
     self,
-    joined: board.joined,
+    joined: board.joined.finally(() => reserved),
     joinAgain: board.joinAgain,
     problem: board.problem,
-    async open(room, evict, isForced = false) {
-      const won = await claim(room, evict, isForced)
+    async open(room, evict, opener) {
+      const won = await claim(room, evict, opener)
       if (typeof won !== 'string') return storageOf(won, engine.label)
       const owner = peers.get(processOf(won) as string)
       return remoteRoom(forwarder, room, owner, isUnreachable =>
@@ -299,10 +305,12 @@ export function cluster(host: ClusterHost): Cluster {
       )
     },
     read: async room => ({ records: await readLog(sourceOf(room)) }),
-    replace: async (room, ...rest) => replaceIn((await claim(room, ignore, true)) as RoomSession, ...rest),
+    replace: async (room, ...rest) =>
+      replaceIn((await claim(room, ignore, { isForced: true })) as RoomSession, ...rest),
     rewrite: async (room, replacement) =>
-      rewriteIn((await claim(room, ignore, true, false)) as RoomSession, engine.label, replacement),
+      rewriteIn((await claim(room, ignore, { isForced: true }, false)) as RoomSession, engine.label, replacement),
     names: engine.inspector && (() => streamsIn(engine, prefix)),
+    isVacant: engine.remover && (room => isVacant(sourceOf(room))),
     screen(room, { from, to, signed, signature }) {
       if (to !== self) return otherProcess
       const isSigned = peers.verify(from, signed, signature)
@@ -337,6 +345,11 @@ function storageOf(session: RoomSession, label: string): Storage {
       return session
     },
   }
+}
+
+async function isVacant(source: LogSource): Promise<boolean> {
+  const end = await source.engine.inspector?.end(source.stream, { deadlineMs: loadMs })
+  return end?.kind === 'ok' && end.value === undefined && readLog(source).then(isEmpty, () => false)
 }
 
 async function streamsIn({ inspector, label }: RelayEngine, prefix: string): Promise<readonly string[]> {

@@ -44,7 +44,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
     })
     await finish(process.joined)
     await pass(300)
-    const find = (isForced?: boolean) => finish(process.open('a', evict, isForced))
+    const find = (isForced = false) => finish(process.open('a', evict, { isForced }))
     async function own(isForced?: boolean) {
       const storage = (await find(isForced)) as Storage
       session = (await storage.open()) as RoomSession
