@@ -237,7 +237,7 @@ export async function serve<S>(
     clock,
     idleMs: duration(options.idle ?? '30s'),
     async open(name, evict, opener) {
-      const found = processes === undefined ? own.storage(name) : await processes.open(name, evict, opener.isForced)
+      const found = processes === undefined ? own.storage(name) : await processes.open(name, evict, opener)
       return 'connect' in found && processes ? found : openRoom(kindOf(name), name, found as Storage, opener, evict)
     },
   })
@@ -342,7 +342,7 @@ export async function serve<S>(
     },
     versions(room) {
       checkRoomName(room)
-      return roomVersions({ ...environment, open: stores.open }, room)
+      return roomVersions({ ...environment, open: stores.open, isVacant: backend.isVacant }, room)
     },
     async reauthorize(given = {}) {
       const filter = checkedFilter(given)

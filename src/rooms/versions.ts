@@ -143,6 +143,8 @@ export interface VersionsHost {
   readonly options: Pick<StoreOptions, 'limits'>
   readonly clock: Clock
   readonly open: <S>(room: string) => Promise<Store<S>>
+  /** Set if opening a room that does not exist would cost a stream. */
+  readonly isVacant?: ((room: string) => Promise<boolean>) | undefined
 }
 
 export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<S> {
@@ -200,12 +202,14 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
         throw storageFailure(`Versions: ${show(name)} of the room ${room} is not saved. See onError for the cause.`)
       return { id, name, savedAt, size: bytes.length }
     },
-    list: () =>
-      inVersions(({ versions }) =>
-        [...versions.value]
-          .sort(([, a], [, b]) => a.number - b.number)
-          .map(([id, { name, savedAt, bytes }]) => ({ id, name, savedAt, size: bytes.length })),
-      ),
+    list: async () =>
+      (await host.isVacant?.(room + versionsSuffix))
+        ? []
+        : inVersions(({ versions }) =>
+            [...versions.value]
+              .sort(([, a], [, b]) => a.number - b.number)
+              .map(([id, { name, savedAt, bytes }]) => ({ id, name, savedAt, size: bytes.length })),
+          ),
     compare: async (from, to) =>
       compareValues(await at(from), await (to === undefined ? inRoom(store => store.value) : at(to))),
     async restore(id, names) {
