@@ -42,6 +42,8 @@ export interface Claim extends LogSource {
   readonly replaces: string
   /** Resolves to true once an owner has handed the room over or is dead, and to false if it keeps the room. */
   readonly mayReplace: (owner: Owner) => Promise<boolean>
+  /** Resolves to false if the stream of an emptied room has to stay. */
+  readonly mayRemove?: () => Promise<boolean>
   /** The room and generation that the caller's data belongs to, if it has any. */
   readonly identity?: string | undefined
   /** The highest revision that the room is known to have had. */
@@ -176,16 +178,17 @@ async function publishInTurn(source: LogSource, entry: LogEntry): ReturnType<typ
 }
 
 /** Ends a claim and its reader. The stream of an emptied room is removed. Resolves to the reason if that fails. */
-async function leave(source: LogSource, log: LogReader, { key }: Owner): Promise<string | undefined> {
+async function leave(source: Claim, log: LogReader, { key }: Owner): Promise<string | undefined> {
   const { remover } = source.engine
-  if (remover === undefined || log.problem !== undefined || !isEmptied(log.state.records)) {
+  const isWanted = remover !== undefined && isEmptied(log.state.records) && (await source.mayRemove?.()) !== false
+  if (!isWanted || log.problem !== undefined) {
     log.stop()
     await publishInTurn(source, { kind: 'release', key })
     return undefined
   }
   let last: RelaySnapshot | undefined
   log.onEntry = (_, before) => {
-    if (before?.key === key && log.state.owner?.key === nobody.key)
+    if (before?.key === key && log.state.owner?.key === nobody.key && isEmptied(log.state.records))
       last = { bytes: encodeSnapshot(log.state, nobody), upTo: log.position as string }
   }
   const sent = await publishInTurn(source, { kind: 'claim', ...nobody, replaces: key })

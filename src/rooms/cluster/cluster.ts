@@ -213,6 +213,13 @@ export function cluster(host: ClusterHost): Cluster {
     )
   }
 
+  /** Streams stay while a process runs that would not notice their removal. */
+  async function mayRemove(): Promise<boolean> {
+    const older = peers.all().filter(each => each.profile !== undefined && !each.profile.knowsRemoval)
+    const areAlive = await Promise.all(older.map(each => peers.answers(each, silentTicks).catch(() => true)))
+    return !areAlive.includes(true)
+  }
+
   /**
    * Resolves to the session of a room, or to the key of the claim that keeps it.
    *
@@ -251,6 +258,7 @@ export function cluster(host: ClusterHost): Cluster {
         isTakeover = true
         return (await keeperOf(room, key, at, isForced)) === undefined
       },
+      mayRemove,
       won({ key }, before) {
         // Notify the previous owner. It would otherwise keep serving its clients until its next write.
         if (before !== undefined) board.post({ kind: 'moved', room, key: before.key })

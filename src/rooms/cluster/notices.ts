@@ -32,6 +32,8 @@ export interface Profile {
   readonly code: string
   /** The key for deriving the secret that it shares with each other process. The engine never holds that secret. */
   readonly publicKey: string
+  /** Missing up to release 0.3. Such a process cannot open a room again whose stream was removed after its last use. */
+  readonly knowsRemoval?: true
 }
 
 export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: number, publicKey: string): Profile {
@@ -42,7 +44,7 @@ export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: num
   const fed = Object.entries(feeds).map(([name, { fields }]) => `${name} ${fields}`)
 
   const guard = texts.length > 0 ? 2 : authorize || onOpen || onChange || fed.length > 0 ? 1 : 0
-  return { startedMs, guard, code: schemaHash(plan, texts, fed.sort(), version), publicKey }
+  return { startedMs, guard, code: schemaHash(plan, texts, fed.sort(), version), publicKey, knowsRemoval: true }
 }
 
 /**

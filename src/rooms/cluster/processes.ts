@@ -106,6 +106,7 @@ export interface Process {
 
 export interface Processes {
   readonly get: (id: string) => Process
+  readonly all: () => readonly Process[]
   /** Records a notice of another process. */
   readonly receive: (notice: Notice, from: string) => void
   /** Records that a process has responded. */
@@ -157,6 +158,7 @@ export function processes(notices: () => Notices, clock: Clock, keys: ECDH): Pro
 
   return {
     get,
+    all: () => [...all.values()],
     sign,
     markAlive: process => setDead(process, false),
     receive(notice, from) {

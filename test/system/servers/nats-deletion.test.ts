@@ -61,9 +61,10 @@ async function claim(engine: RelayEngine, process: string, lost: (why: Error) =>
     next: () => ({ key: `${process}.${++claims}`, address: '' }),
     mayReplace: async () => true,
   })) as RoomSession
-  const put = (key: string) => session.write([{ key, value: Uint8Array.of(1) }])
+  const put = (key: string, size = 1) => session.write([{ key, value: new Uint8Array(size) }])
   const keys = () => [...session.records.keys()].filter(key => key !== 'revision')
   async function remove(): Promise<void> {
+    await put('last')
     await session.write(keys().map(key => ({ key, value: undefined })))
     await session.purge?.()
     await session.close()
@@ -229,9 +230,8 @@ describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
   test.each(['claim', 'read'])('does not return through a %s that has loaded an earlier snapshot', async use => {
     const account = await natsAccount()
     const owner = await claim(account.engine(), 'owner')
-    await owner.put('secret')
     // The size of this write makes a snapshot due.
-    await owner.put('x'.repeat(300_000))
+    await owner.put('secret', 300_000)
     const engine = account.engine()
     await expect.poll(async () => valueIfOk(await engine.loadSnapshot('rooms/a', limit)), slowly).toBeDefined()
     let removed: Promise<void> | undefined
@@ -241,7 +241,7 @@ describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
     expect((use === 'claim' ? (await claim(slow, 'slow')).keys() : await savedKeys(slow)).length).toBe(0)
   })
 
-  test('stays deleted for a server of 0.3, and the rooms of that release are freed too', async () => {
+  test('stays deleted for a server of 0.3, and is freed once none runs', async () => {
     const [account, release] = [await natsAccount(), await releasedServer('7355b2a')]
     const engine = release.natsRelay(account.options)
     const before = await release.rooms(release.schema, { port: 0, host: '127.0.0.1', engine, onError })
@@ -251,10 +251,14 @@ describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
     await before.delete('b')
     const { server, url } = await serve({ engine: account.engine() })
     expect(await saved(account.engine(), 'a')).toEqual(['a'])
-    for (const room of ['a', 'b']) await server.delete(room)
-    expect(await account.rooms()).toEqual([])
-    await expectRefusal(url, 'b', b)
+    // That release would not notice the removal of a stream that it has used.
+    await server.delete('a')
+    await expectRefusal(urlOf(before), 'a', a)
+    expect(await account.rooms()).toEqual(['a', 'a~versions', 'b', 'b~versions'])
     await before.close()
+    for (const room of ['a', 'b']) await server.delete(room)
+    await expectRefusal(url, 'b', b)
+    expect(await account.rooms()).toEqual([])
 
     const again = { port: 0, host: '127.0.0.1', engine: release.natsRelay(account.options), onError }
     const back = await release.rooms(release.schema, again)
