@@ -24,6 +24,7 @@ import {
   encodeSnapshot,
   entriesOf,
   isEmptied,
+  isRemoved,
   type LogEntry,
   type LogReader,
   type LogSource,
@@ -85,21 +86,17 @@ interface Won {
  */
 export async function claimRoom(claim: Claim): Promise<RoomSession | Owner> {
   const log = await openLog(claim)
-  if (await isRemovedFor(claim, log))
+  const { records } = log.state
+  const isRefused = isTombstone(records) && (claim.identity ?? identityIn(records)) !== identityIn(records)
+  if (isRefused && (await isRemoved(claim)))
     return {
-      records: log.state.records,
+      records,
       damaged: [],
       write: () => Promise.reject(closedError(claim.stream)),
       close: async () => {},
     }
   const won = await win(claim, log, claim.replaces, claim.mayReplace)
   return 'log' in won ? logSession(claim, won) : won
-}
-
-async function isRemovedFor({ engine, stream, identity }: Claim, { state }: LogReader): Promise<boolean> {
-  if (identity === undefined || !isTombstone(state.records) || identityIn(state.records) === identity) return false
-  const end = await engine.inspector?.end(stream, { deadlineMs: loadMs })
-  return end?.kind === 'ok' && end.value === undefined
 }
 
 type MayReplace = (owner: Owner, log: LogReader) => Promise<boolean>
@@ -183,7 +180,8 @@ async function leave(source: Claim, log: LogReader, { key }: Owner): Promise<str
   const isWanted = remover !== undefined && isEmptied(log.state.records) && (await source.mayRemove?.()) !== false
   if (!isWanted || log.problem !== undefined) {
     log.stop()
-    await publishInTurn(source, { kind: 'release', key })
+    // Another process may have deleted the room, and a release would start its stream again.
+    if (!(await isRemoved(source, retryMs))) await publishInTurn(source, { kind: 'release', key })
     return undefined
   }
   let last: RelaySnapshot | undefined

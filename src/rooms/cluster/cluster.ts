@@ -26,7 +26,7 @@ import type { ClientFilter, RoomServerOptions } from '../options'
 import { isEmpty, revisionIn } from '../records'
 import type { Opener } from '../registry'
 import type { Room } from '../room'
-import { type LogSource, loadMs, readLog } from '../room-log'
+import { isRemoved, type LogSource, loadMs, readLog } from '../room-log'
 import type { RoomSession } from '../saved-storage'
 import { ignore, signal, sleep, within } from '../scheduling'
 import { type Backend, replaceIn, rewriteIn } from '../storages'
@@ -356,8 +356,7 @@ function storageOf(session: RoomSession, label: string): Storage {
 }
 
 async function isVacant(source: LogSource): Promise<boolean> {
-  const end = await source.engine.inspector?.end(source.stream, { deadlineMs: loadMs })
-  return end?.kind === 'ok' && end.value === undefined && readLog(source).then(isEmpty, () => false)
+  return (await isRemoved(source)) && readLog(source).then(isEmpty, () => false)
 }
 
 async function streamsIn({ inspector, label }: RelayEngine, prefix: string): Promise<readonly string[]> {

@@ -245,7 +245,7 @@ describe('a process that forwards to an owner', () => {
 
 test('of two processes that claim a free room at once, one gets it and the other forwards', async () => {
   const { first, second } = await twoProcesses()
-  const found = await finish(Promise.all([first, second].map(({ open }) => open('b', () => {}))))
+  const found = await finish(Promise.all([first, second].map(({ open }) => open('b', () => {}, {}))))
   expect(found.map(each => 'connect' in each).sort()).toEqual([false, true])
   for (const hook of [first.retire, second.retire, first.tookOver, second.tookOver]) expect(hook).not.toHaveBeenCalled()
 })

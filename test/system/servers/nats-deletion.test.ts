@@ -227,6 +227,20 @@ describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
     expect(await account.rooms()).toEqual(next ? ['a'] : [])
   })
 
+  test('gets no stream from its old owner, which reconnects and closes it', async () => {
+    const account = await natsAccount()
+    const engine = account.engine()
+    const follow = vi.fn(engine.follow)
+    const old = await claim({ ...engine, follow }, 'old')
+    // An idle owner stops following.
+    for (const { value: unfollow } of follow.mock.settledResults) unfollow()
+    await (await claim(account.engine(), 'admin')).remove()
+    // The engine forgets the stream here, as it does after a reconnect.
+    await engine.loadSnapshot('rooms/a', limit)
+    await old.close()
+    expect(await account.rooms()).toEqual([])
+  })
+
   test.each(['claim', 'read'])('does not return through a %s that has loaded an earlier snapshot', async use => {
     const account = await natsAccount()
     const owner = await claim(account.engine(), 'owner')
