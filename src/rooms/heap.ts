@@ -96,7 +96,7 @@ export function oldSpaceBytes(): number {
   return Bun ? machineBytes() : Deno ? denoOldSpaceBytes(denoSettings()) : nodeOldSpaceBytes(nodeSettings())
 }
 
-/** Returns the sentence that tells an operator how to get more memory. */
+/** Returns an operator's instructions for getting more memory. */
 export function heapAdvice(): string {
   const { Bun, Deno } = runtimes()
   if (Bun) return 'Give the machine or container more memory, or add one.'

@@ -180,9 +180,8 @@ async function leave(source: Claim, log: LogReader, { key }: Owner): Promise<str
   const isWanted = remover !== undefined && isEmptied(log.state.records) && (await source.mayRemove?.()) !== false
   if (!isWanted || log.problem !== undefined) {
     log.stop()
-    // Another process may have deleted the room, and a release would start its stream again.
-    if (!(await isRemoved(source, retryMs))) await publishInTurn(source, { kind: 'release', key })
-    return undefined
+    await publishInTurn(source, { kind: 'release', key })
+    return isWanted ? 'Its last write was not read back.' : undefined
   }
   let last: RelaySnapshot | undefined
   log.onEntry = (_, before) => {
@@ -346,8 +345,9 @@ function logSession(claim: Claim, first: Won): RoomSession {
 
   async function close(): Promise<void> {
     // This is the last chance to notice that the engine has lost the room.
-    const verified = session.write([]).catch(ignore)
-    const isIdle = await endsWithin(clock, messageMs, verified)
+    const written = session.write([])
+    const verified = written.catch(ignore)
+    const isIdle = (await endsWithin(clock, messageMs, verified)) && last === written
     if (copy !== undefined && !log.hasGap) await within(clock, loadMs, verified)
     const isOwner = failure === undefined
     failure ??= closedError(stream)

@@ -260,9 +260,9 @@ export async function openLog(source: LogSource): Promise<LogReader> {
 /** A message starts with its own checksum, so its start and its length identify it. */
 const sumOf = (message: Uint8Array): number => checksum(message, 0, Math.min(message.length, 64), message.length)
 
-/** Resolves to true if the engine removes streams, and reports in time that this one has no message. */
-export async function isRemoved({ engine, stream }: LogSource, deadlineMs = loadMs): Promise<boolean> {
-  const end = engine.remover && (await engine.inspector?.end(stream, { deadlineMs }))
+/** Resolves to true if the engine removes streams, and this one has no message. */
+export async function isRemoved({ engine, stream }: LogSource): Promise<boolean> {
+  const end = engine.remover && (await engine.inspector?.end(stream, { deadlineMs: loadMs }))
   return end?.kind === 'ok' && end.value === undefined
 }
 

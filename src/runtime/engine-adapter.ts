@@ -224,21 +224,21 @@ export interface RelayInspector {
 /**
  * The calls with which a room server frees a stream. Only its last snapshot remains.
  *
- * The next `publish` starts the stream again, and its messages follow that snapshot. A follower from before the snapshot
- * gets a gap.
+ * The next `publish` starts the stream again, and its messages follow that snapshot. A follower from before the
+ * snapshot gets a gap.
  */
 export interface RelayRemover {
-  /** Creates these streams, and all that `remove` needs. An engine that has run out of streams can then still free one. */
+  /** Creates these streams, and all that `remove` needs. An engine without free streams can then still remove one. */
   readonly reserve: (streams: readonly string[], deadline: EngineDeadline) => Promise<EngineOutcome<void>>
   /**
    * Saves a snapshot, and removes the stream unless it has a later message.
    *
-   * It may miss a message that is published meanwhile. So a writer calls `confirm` before it relies on its first message
-   * after the snapshot.
+   * It may miss a message that is published meanwhile. So a writer calls `confirm` before it relies on its first
+   * message after the snapshot.
    */
   readonly remove: (stream: string, last: RelaySnapshot, deadline: EngineDeadline) => Promise<EngineOutcome<void>>
   /**
-   * Waits for the removals that are under way. Resolves to true if none of them can take the message at this position
+   * Waits for the removals that have started. Resolves to true if none of them can take the message at this position
    * any more, and to false if one has taken it.
    */
   readonly confirm: (

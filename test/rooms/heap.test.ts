@@ -1,20 +1,22 @@
 // The limit and the use of memory on each runtime. `scripts/check/runtimes.mjs` has both on the real Bun and Deno.
 
-import { getHeapStatistics } from 'node:v8'
-import { afterEach, expect, test, vi } from 'vitest'
+import { syncBuiltinESMExports } from 'node:module'
+import v8 from 'node:v8'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { denoOldSpaceBytes, heapAdvice, heapGauge, nodeOldSpaceBytes, oldSpaceBytes } from '../../src/rooms/heap'
 import { memoryBudget, memoryOf } from '../../src/rooms/memory-budget'
 import { fakeClock } from './fake-time'
 
-vi.mock('node:v8', async original => {
-  const v8 = await original<typeof import('node:v8')>()
-  return { ...v8, getHeapStatistics: vi.fn(v8.getHeapStatistics) }
+beforeEach(() => {
+  vi.spyOn(v8, 'getHeapStatistics')
+  syncBuiltinESMExports()
 })
 
 afterEach(() => {
   vi.unstubAllGlobals()
   vi.unstubAllEnvs()
   vi.restoreAllMocks()
+  syncBuiltinESMExports()
 })
 
 const mebibyte = 2 ** 20
@@ -64,7 +66,7 @@ test.each([
     permissions: { querySync: ({ name }: { name: string }) => ({ state: name === 'env' ? state : 'prompt' }) },
   })
   vi.stubEnv('DENO_V8_FLAGS', '--max-old-space-size=100')
-  vi.mocked(getHeapStatistics).mockReturnValueOnce({ heap_size_limit: 112 * mebibyte } as never)
+  vi.mocked(v8.getHeapStatistics).mockReturnValueOnce({ heap_size_limit: 112 * mebibyte } as never)
   expect(oldSpaceBytes()).toBe(old * mebibyte)
   expect(heapAdvice()).toContain('--v8-flags=--max-old-space-size')
 })
@@ -76,7 +78,6 @@ test('on Bun, resident memory counts against the container, and nothing visits t
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=64')
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(800 * mebibyte)
   vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => (memory.live + memory.garbage) * mebibyte)
-  vi.mocked(getHeapStatistics).mockClear()
 
   const gauge = heapGauge()
   const fitsWith = (more: object) => [Object.assign(memory, more) && gauge.fits(0, 0.75), memory.collections]
@@ -88,6 +89,6 @@ test('on Bun, resident memory counts against the container, and nothing visits t
   expect(memoryOf({}).bytesMax).toBe(300 * mebibyte)
   const budget = memoryBudget({ bytesMax: 100, clock: fakeClock(), keptBytes: () => 90, closeUnused() {} })
   expect(budget.used()).toBe(90)
-  expect(getHeapStatistics).not.toHaveBeenCalled()
+  expect(v8.getHeapStatistics).not.toHaveBeenCalled()
   expect(heapAdvice()).not.toContain('old-space')
 })

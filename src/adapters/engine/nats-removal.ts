@@ -1,10 +1,10 @@
 /**
  * Deletes the JetStream stream of a relay stream, without losing a message that a later writer relies on.
  *
- * NATS deletes a stream by name, with no condition. So a delayed request could hit later messages, or the next stream of
- * that name. A lock prevents that: the remover subscribes to a subject, checks the end of the stream, deletes it, and
- * then unsubscribes. A writer publishes first, and then waits until that subject has no subscriber. So either the
- * remover sees the message, or the writer sees that the stream is gone.
+ * NATS deletes a stream by name, with no condition. So a delayed request could hit later messages, or the next stream
+ * of that name. A lock prevents that: the remover subscribes to a subject, checks the end of the stream, deletes it,
+ * and then unsubscribes. A writer publishes first, and then waits until that subject has no subscriber. So either the
+ * remover sees the message, or the writer sees that the stream was removed.
  *
  * The lock ends with its connection, and so with the last chance for its request to arrive.
  */
@@ -59,7 +59,7 @@ export async function removeStream(
   }
 }
 
-/** Waits until no removal is under way. Resolves to true if the stream of this position still exists then. */
+/** Waits until the lock is free. Resolves to true if the stream of this position still exists then. */
 export async function awaitRemoval(
   link: NatsLink,
   address: StreamAddress,

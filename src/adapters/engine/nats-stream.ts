@@ -189,7 +189,7 @@ export function followStream(
     const isComplete =
       (seq > 0 && verifiedAt === link.breaks()) || (await streamInfo(client, address.stream)).state.last_seq > 0
     const messages = isComplete ? await messagesFrom(client, address, seq + 1, batch) : []
-    // A message does not say which stream of that name it is from.
+    // A message does not show which stream of that name it is from.
     return messages.length === 0 || createdMsOf(await streamInfo(client, address.stream)) === born
       ? messages
       : undefined

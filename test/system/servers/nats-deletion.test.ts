@@ -78,7 +78,7 @@ async function savedKeys(engine: RelayEngine): Promise<string[]> {
 }
 
 describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
-  test.each([1, 3])('frees its streams and no others, and can be created again, on %i servers', async size => {
+  test.each([1, 3])('frees only its own streams, and can be created again, on %i servers', async size => {
     const account = await natsAccount({ size })
     const [one, two] = [await serve({ engine: account.engine() }), await serve({ engine: account.engine() })]
     const other = await serve({ engine: account.engine('meldkit-stream') })
@@ -230,15 +230,14 @@ describe.skipIf(!haveServers('nats'))('a deleted room in NATS', () => {
   test('gets no stream from its old owner, which reconnects and closes it', async () => {
     const account = await natsAccount()
     const engine = account.engine()
-    const follow = vi.fn(engine.follow)
-    const old = await claim({ ...engine, follow }, 'old')
-    // An idle owner stops following.
-    for (const { value: unfollow } of follow.mock.settledResults) unfollow()
+    const old = await claim(engine, 'old')
+    // An idle owner stops following after 5 s.
+    await pause(5500)
     await (await claim(account.engine(), 'admin')).remove()
     // The engine forgets the stream here, as it does after a reconnect.
     await engine.loadSnapshot('rooms/a', limit)
     await old.close()
-    expect(await account.rooms()).toEqual([])
+    await expect.poll(() => account.rooms(), slowly).toEqual([])
   })
 
   test.each(['claim', 'read'])('does not return through a %s that has loaded an earlier snapshot', async use => {
