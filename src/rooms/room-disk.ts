@@ -88,6 +88,12 @@ export class RoomDisk implements Storage {
     })
   }
 
+  /** Closes the session, and runs `work` before the storage can be opened again. */
+  async closeFor(work: () => Promise<void>): Promise<void> {
+    const closed = this.close()
+    await this.#enqueue(() => closed.then(work))
+  }
+
   close(): Promise<void> {
     this.#held?.resolve()
     this.#held = undefined
@@ -103,18 +109,19 @@ export class RoomDisk implements Storage {
 
   async #reopen(): Promise<void> {
     const owner = this.#owner
-    const session = await openSession(this.#storage)
+    const session = await this.#whenIdle(() => openSession(this.#storage))
     try {
       if ((identityIn(session.records) ?? owner.identity) !== owner.identity) {
         owner.evict()
         throw storageFailure(`rooms: another process has deleted the room ${owner.identity}.`)
       }
+      // A feed may write as soon as it has restarted.
+      this.session = session
       await owner.reopened(session)
     } catch (error) {
       await session.close()
       throw error
     }
-    this.session = session
   }
 
   /** Runs a step after the queued ones, or synchronously if there are none. */
