@@ -21,11 +21,12 @@ import type { Clock } from '../../runtime/platform'
 import type { Entrance } from '../entrance'
 import { storageFailure } from '../errors'
 import { claimRoom } from '../log-storage'
-import { streamPrefix } from '../names'
+import { deletedRoom, streamPrefix } from '../names'
 import type { ClientFilter, RoomServerOptions } from '../options'
-import { revisionIn } from '../records'
+import { isEmpty, revisionIn } from '../records'
+import type { Opener } from '../registry'
 import type { Room } from '../room'
-import { type LogSource, loadMs, readLog } from '../room-log'
+import { isRemoved, type LogSource, loadMs, readLog } from '../room-log'
 import type { RoomSession } from '../saved-storage'
 import { ignore, signal, sleep, within } from '../scheduling'
 import { type Backend, replaceIn, rewriteIn } from '../storages'
@@ -41,7 +42,7 @@ export interface Cluster extends Backend {
   /** Repeats the write behind `joined`. */
   readonly joinAgain: () => Promise<void>
   /** Resolves to the storage of a room that this process now owns, or to the room in another process. */
-  readonly open: (name: string, evict: () => void, isForced?: boolean) => Promise<Storage | Room>
+  readonly open: (name: string, evict: () => void, opener: Opener) => Promise<Storage | Room>
   /** Returns the status that refuses a forwarded request, or undefined to accept it. */
   readonly screen: (room: string, request: Forwarded) => number | undefined
   readonly isAlive: (process: string) => Promise<boolean>
@@ -82,6 +83,7 @@ const announceMs = 200
 /** A handover may take a minute. */
 const handoverTicks = 120
 const lastNoticeMs = 2000
+const reserveMs = 5000
 
 export function cluster(host: ClusterHost): Cluster {
   const { engine, clock, entrance, onError } = host
@@ -110,6 +112,8 @@ export function cluster(host: ClusterHost): Cluster {
   let address: string | null = null
   let claims = 0
   let isClosing = false
+  /** Reserves the streams that a deletion needs, before rooms take them all. Each hello of this process tries it. */
+  let reserved: Promise<unknown> | undefined
 
   const postAlive = (): void => board.post({ kind: 'alive', profile, address })
 
@@ -119,6 +123,7 @@ export function cluster(host: ClusterHost): Cluster {
 
   function receive(notice: Notice, from: string): void {
     if (notice.kind === 'hello') {
+      if (from === self) reserved = engine.remover?.reserve([prefix + deletedRoom], { deadlineMs: reserveMs })
       postAlive()
       for (const [room, { key, session }] of own) if (session) board.post({ kind: 'owns', room, key })
     }
@@ -210,6 +215,13 @@ export function cluster(host: ClusterHost): Cluster {
     )
   }
 
+  /** Streams stay while a process runs that would not notice their removal. */
+  async function mayRemove(): Promise<boolean> {
+    const older = peers.all().filter(each => each.profile !== undefined && !each.profile.knowsRemoval)
+    const areAlive = await Promise.all(older.map(each => peers.answers(each, silentTicks).catch(() => true)))
+    return !areAlive.includes(true)
+  }
+
   /**
    * Resolves to the session of a room, or to the key of the claim that keeps it.
    *
@@ -218,7 +230,7 @@ export function cluster(host: ClusterHost): Cluster {
   async function claim(
     room: string,
     evict: () => void,
-    isForced: boolean,
+    { isForced = false, identity }: Opener,
     ignoresLoss = isForced,
   ): Promise<RoomSession | string> {
     await announced
@@ -235,6 +247,7 @@ export function cluster(host: ClusterHost): Cluster {
     const revision = known.revisionOf(room)
     const won = await claimRoom({
       ...sourceOf(room),
+      identity,
       revision,
       replaces: hint ?? '',
       next() {
@@ -247,6 +260,7 @@ export function cluster(host: ClusterHost): Cluster {
         isTakeover = true
         return (await keeperOf(room, key, at, isForced)) === undefined
       },
+      mayRemove,
       won({ key }, before) {
         // Notify the previous owner. It would otherwise keep serving its clients until its next write.
         if (before !== undefined) board.post({ kind: 'moved', room, key: before.key })
@@ -289,11 +303,11 @@ export function cluster(host: ClusterHost): Cluster {
 
   return {
     self,
-    joined: board.joined,
+    joined: board.joined.finally(() => reserved),
     joinAgain: board.joinAgain,
     problem: board.problem,
-    async open(room, evict, isForced = false) {
-      const won = await claim(room, evict, isForced)
+    async open(room, evict, opener) {
+      const won = await claim(room, evict, opener)
       if (typeof won !== 'string') return storageOf(won, engine.label)
       const owner = peers.get(processOf(won) as string)
       return remoteRoom(forwarder, room, owner, isUnreachable =>
@@ -301,10 +315,12 @@ export function cluster(host: ClusterHost): Cluster {
       )
     },
     read: async room => ({ records: await readLog(sourceOf(room)) }),
-    replace: async (room, ...rest) => replaceIn((await claim(room, ignore, true)) as RoomSession, ...rest),
+    replace: async (room, ...rest) =>
+      replaceIn((await claim(room, ignore, { isForced: true })) as RoomSession, ...rest),
     rewrite: async (room, replacement) =>
-      rewriteIn((await claim(room, ignore, true, false)) as RoomSession, engine.label, replacement),
+      rewriteIn((await claim(room, ignore, { isForced: true }, false)) as RoomSession, engine.label, replacement),
     names: engine.inspector && (() => streamsIn(engine, prefix)),
+    isVacant: engine.remover && (room => isVacant(sourceOf(room))),
     screen(room, { from, to, signed, signature }) {
       if (to !== self) return otherProcess
       const isSigned = peers.verify(from, signed, signature)
@@ -339,6 +355,10 @@ function storageOf(session: RoomSession, label: string): Storage {
       return session
     },
   }
+}
+
+async function isVacant(source: LogSource): Promise<boolean> {
+  return (await isRemoved(source)) && readLog(source).then(isEmpty, () => false)
 }
 
 async function streamsIn({ inspector, label }: RelayEngine, prefix: string): Promise<readonly string[]> {

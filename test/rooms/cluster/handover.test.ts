@@ -45,7 +45,7 @@ async function twoProcesses(later: RoomServerOptions = {}) {
     })
     await finish(process.joined)
     await pass(300)
-    const find = (isForced?: boolean) => finish(process.open('a', evict, isForced))
+    const find = (isForced = false) => finish(process.open('a', evict, { isForced }))
     async function own(isForced?: boolean) {
       const storage = (await find(isForced)) as Storage
       session = (await storage.open()) as RoomSession
@@ -246,7 +246,7 @@ describe('a process that forwards to an owner', () => {
 
 test('of two processes that claim a free room at once, one gets it and the other forwards', async () => {
   const { first, second } = await twoProcesses()
-  const found = await finish(Promise.all([first, second].map(({ open }) => open('b', () => {}))))
+  const found = await finish(Promise.all([first, second].map(({ open }) => open('b', () => {}, {}))))
   expect(found.map(each => 'connect' in each).sort()).toEqual([false, true])
   for (const hook of [first.retire, second.retire, first.tookOver, second.tookOver]) expect(hook).not.toHaveBeenCalled()
 })
