@@ -193,11 +193,16 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'views, selections, derived data',
     mayImport: ['core/base', 'core/collections', 'types/contract', 'types/champ-view', 'replica'],
   },
+  'adapters/postgres': {
+    holds: 'the connections of a pg pool, for the engines and for the backend of quorumKv',
+    mayImport: ['core/base'],
+    impure: true,
+  },
   quorum: { holds: 'quorum arithmetic and protocols', mayImport: toClock },
   'quorum/kv': { holds: 'a key-value store on quorums, and its planner', mayImport: [...toCodec, 'quorum'] },
   'quorum/kv/shell': {
     holds: 'its default timers and ids, and its backends for servers',
-    mayImport: [...toCodec, 'quorum', 'quorum/kv'],
+    mayImport: [...toCodec, 'adapters/postgres', 'quorum', 'quorum/kv'],
     impure: true,
   },
   ...stack('protocol/sync', syncFolders, [
@@ -277,7 +282,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'adapters/engine': {
     holds: 'adapters to existing systems',
-    mayImport: [...toDeclarations, 'runtime/engine-adapter'],
+    mayImport: [...toDeclarations, 'runtime/engine-adapter', 'adapters/postgres'],
     packages: {
       etcd3: 'adapters/engine/etcd-cluster',
       '@nats-io/jetstream': 'adapters/engine/nats-link',

@@ -8,8 +8,10 @@
 import { decodeUtf8 } from '../../codec/utf8'
 import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../runtime/engine-adapter'
-import { bytesOfName, channel, hexOfName, plainBytes, standbyError } from './postgres-schema'
-import type { Executor, Statement } from './postgres-session'
+import { type Row, roleColumns } from '../postgres/driver'
+import { type Unconfirmed, unconfirmedWrites } from '../postgres/unconfirmed'
+import { bytesOfName, channel, hexOfName, plainBytes } from './postgres-schema'
+import type { Executor, Session, Statement } from './postgres-session'
 import type { Wake } from './postgres-wake'
 import { connectionReporter, oversizedMessage, poller } from './requests'
 
@@ -37,8 +39,9 @@ const appendQuietly: Statement = {
  * of the message read last.
  */
 const next: Statement = {
-  name: 'meldkit_next',
-  text: `SELECT coalesce((SELECT dropped FROM meldkit_snapshot WHERE stream = $1), 0)::text AS dropped,
+  name: 'meldkit_next_2',
+  text: `SELECT ${roleColumns},
+      coalesce((SELECT dropped FROM meldkit_snapshot WHERE stream = $1), 0)::text AS dropped,
       coalesce((SELECT last FROM meldkit_stream WHERE name = $1), 0)::text AS last,
       (SELECT encode(sha256(message), 'hex') FROM meldkit_message WHERE stream = $1 AND position = $2) AS known,
       position::text, message, encode(sha256(message), 'hex') AS digest
@@ -61,21 +64,30 @@ up_to = excluded.up_to, snapshot = excluded.snapshot
     trimmed AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
     SELECT 1 AS whole FROM whole`,
 }
-const load: Statement = {
-  name: 'meldkit_load',
-  text: 'SELECT up_to::text, snapshot FROM meldkit_snapshot WHERE stream = $1',
+/** Its commit waits for the standbys, because a row lock is written to the WAL. It blocks no append. */
+const confirm: Statement = {
+  name: 'meldkit_confirm',
+  isWrite: true,
+  text: 'WITH held AS (SELECT 1 FROM meldkit_stream WHERE name = $1 FOR KEY SHARE) SELECT 1 FROM held',
 }
 
-const names: Statement = {
-  name: 'meldkit_names',
-  text: 'SELECT name FROM meldkit_stream WHERE substring(name FOR length($1::bytea)) = $1::bytea',
+/** Starts a read that always returns a row, so that a standby is detected even if nothing matches. */
+const fromOne = 'FROM (VALUES (1)) AS one LEFT JOIN'
+const load: Statement = {
+  name: 'meldkit_load_2',
+  text: `SELECT ${roleColumns}, up_to::text, snapshot ${fromOne} meldkit_snapshot ON stream = $1`,
 }
-const end: Statement = { name: 'meldkit_last', text: 'SELECT last::text FROM meldkit_stream WHERE name = $1' }
+const names: Statement = {
+  name: 'meldkit_names_2',
+  text: `SELECT ${roleColumns}, name ${fromOne} meldkit_stream ON substring(name FOR length($1::bytea)) = $1::bytea`,
+}
+const end: Statement = {
+  name: 'meldkit_last_2',
+  text: `SELECT ${roleColumns}, last::text ${fromOne} meldkit_stream ON name = $1`,
+}
 const settings: Statement = {
-  name: 'meldkit_settings',
-  text:
-    `SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS commit, ` +
-    'pg_is_in_recovery() AS follows',
+  name: 'meldkit_settings_2',
+  text: `SELECT ${roleColumns}, current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS commit`,
 }
 
 /** @param ignored the settings of the server that do not matter to this client. */
@@ -83,8 +95,7 @@ function inspectorOf({ read, check }: Executor, ignored: readonly string[]): Rel
   return {
     check: deadline =>
       check(async ({ query }) => {
-        const [{ fsync, commit, follows } = {}] = await query(settings, [])
-        if (follows === true) throw standbyError()
+        const [{ fsync, commit } = {}] = await query(settings, [])
         return Object.entries({ fsync, synchronous_commit: commit })
           .filter(([name, value]) => value === 'off' && !ignored.includes(name))
           .map(([name]) => `${name} is off, so a crash can lose acknowledged writes. Turn it on.`)
@@ -92,33 +103,40 @@ function inspectorOf({ read, check }: Executor, ignored: readonly string[]): Rel
     streams: (prefix, deadline) =>
       read(async ({ query }) => {
         const rows = await query(names, [bytesOfName(prefix)])
-        return rows.map(({ name }) => decodeUtf8(plainBytes(name)))
+        return rows.flatMap(({ name }) => (name === null ? [] : [decodeUtf8(plainBytes(name))]))
       }, deadline),
     end: (stream, deadline) =>
-      read(async ({ query }) => (await query(end, [bytesOfName(stream)]))[0]?.last as string | undefined, deadline),
+      read(async ({ query }) => {
+        const [row] = await query(end, [bytesOfName(stream)])
+        return (row?.last ?? undefined) as string | undefined
+      }, deadline),
   }
 }
 
 export function relayOver(label: string, executor: Executor, wake: Wake, ignored: readonly string[]): RelayEngine {
   const { read, write } = executor
+  const unconfirmed = unconfirmedWrites()
   return {
     capability: 'relay',
     label,
     messageBytesMax,
     async publish(stream, message, deadline) {
-      return (
-        oversizedMessage(message, messageBytesMax) ??
-        write(async ({ query }) => {
-          const { isQuiet } = deadline
-          const name = hexOfName(stream)
-          const values = [bytesOfName(stream), message]
-          const [row] = await (isQuiet ? query(appendQuietly, values) : query(append, [...values, name]))
-          wake.wrote(name, isQuiet)
-          return String(row?.position)
-        }, deadline)
-      )
+      const oversized = oversizedMessage(message, messageBytesMax)
+      if (oversized) return oversized
+      const onCommit = unconfirmed.beforeWrite()
+      const outcome = await write(async ({ query }) => {
+        const { isQuiet } = deadline
+        const name = hexOfName(stream)
+        const values = [bytesOfName(stream), message]
+        const [row] = await (isQuiet ? query(appendQuietly, values) : query(append, [...values, name]))
+        wake.wrote(name, isQuiet)
+        return String(row?.position)
+      }, deadline)
+      if (outcome.kind === 'ok') onCommit()
+      if (outcome.kind === 'unknown') unconfirmed.add(stream)
+      return outcome
     },
-    follow: async (stream, after, listener) => follow(executor, wake, stream, after ?? '0', listener),
+    follow: async (stream, after, listener) => follow(executor, wake, unconfirmed, stream, after ?? '0', listener),
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const saved = await write(({ query }) => query(save, [bytesOfName(stream), upTo, bytes]), deadline)
       if (saved.kind !== 'ok') return saved
@@ -127,7 +145,7 @@ export function relayOver(label: string, executor: Executor, wake: Wake, ignored
     loadSnapshot: (stream, deadline) =>
       read(async ({ query }) => {
         const [row] = await query(load, [bytesOfName(stream)])
-        return row && { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
+        return row?.snapshot == null ? undefined : { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
       }, deadline),
     inspector: inspectorOf(executor, ignored),
     async close() {
@@ -140,6 +158,7 @@ export function relayOver(label: string, executor: Executor, wake: Wake, ignored
 function follow(
   { read, isClosed }: Executor,
   { on }: Wake,
+  unconfirmed: Unconfirmed,
   stream: string,
   after: string,
   listener: RelayListener,
@@ -150,9 +169,18 @@ function follow(
   const report = connectionReporter(listener)
   const isActive = () => !isOver() && !isClosed()
 
+  /** A room acknowledges a write when it reads it back, so the standbys must have it by then. */
+  async function readNext({ query }: Session): Promise<readonly Row[]> {
+    const rows = await query(next, [bytesOfName(stream), last])
+    if (rows[0]?.position === null || !unconfirmed.has(stream)) return rows
+    const onCommit = unconfirmed.beforeWrite()
+    if ((await query(confirm, [bytesOfName(stream)])).length > 0) onCommit()
+    return rows
+  }
+
   /** Delivers one batch. Resolves to true if there may be more. */
   async function deliver(): Promise<boolean> {
-    const outcome = await read(({ query }) => query(next, [bytesOfName(stream), last]), { deadlineMs: pollTimeoutMs })
+    const outcome = await read(readNext, { deadlineMs: pollTimeoutMs })
     if (!isActive()) return false
     report(outcome)
     if (outcome.kind !== 'ok') return false

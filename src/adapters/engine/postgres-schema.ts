@@ -1,6 +1,7 @@
 /** The engine's tables, which the first client creates, and the encoding of their columns. */
 
 import { encodeUtf8 } from '../../codec/utf8'
+import { roleColumns } from '../postgres/driver'
 import type { Session, Statement } from './postgres-session'
 
 /** Names are stored as `bytea`, since `text` cannot hold every character. */
@@ -43,23 +44,16 @@ const tables = [
 ]
 
 const hasTables: Statement = {
-  name: 'meldkit_is_there',
-  text: "SELECT to_regclass('meldkit_snapshot') IS NOT NULL AS there, pg_is_in_recovery() AS follows",
+  name: 'meldkit_is_there_2',
+  text: `SELECT to_regclass('meldkit_snapshot') IS NOT NULL AS there, ${roleColumns}`,
 }
 /** Concurrent CREATE TABLE statements would conflict. The number of the lock is arbitrary. */
 const lock: Statement = { name: 'meldkit_lock', text: 'SELECT pg_advisory_xact_lock(5567443215)' }
-
-/** Returns the error for a standby that was passed as the primary. Its SQLSTATE means that nothing was written. */
-export function standbyError(): Error {
-  const text = 'This server is a standby, so its data may be stale. Connect to the primary.'
-  return Object.assign(new Error(text), { code: '25006', severity: 'ERROR' })
-}
 
 /** Creates the tables if they are missing. */
 export async function migrate(session: Session): Promise<void> {
   const [row] = await session.query(hasTables, [])
   if (row?.there === true) return
-  if (row?.follows === true) throw standbyError()
   await session.transact(async query => {
     await query(lock, [])
     for (const [at, text] of tables.entries()) await query({ name: `meldkit_table_${at}`, text }, [])

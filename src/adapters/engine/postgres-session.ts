@@ -6,6 +6,7 @@
 import { messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../runtime/engine-adapter'
+import { isOpenEnded, type Row, stateOf } from '../postgres/driver'
 import { asRead, closedReason, lateReason, pendingRequests, uncertain } from './requests'
 
 /** A prepared statement. Changed text needs a new name, because connections cache statements by name. */
@@ -15,9 +16,6 @@ export interface Statement {
   /** A write ends with a `FROM` clause, so that the session can append its commit settings as a `WHERE` clause. */
   readonly isWrite?: true
 }
-
-/** A row, by the names of its columns. */
-export type Row = Readonly<Record<string, unknown>>
 
 /** Runs one statement. */
 export type Query = (statement: Statement, values: readonly unknown[]) => Promise<readonly Row[]>
@@ -32,23 +30,37 @@ export interface Session {
   readonly transact: <T>(work: (query: Query) => Promise<T>, isolation?: Isolation) => Promise<T>
   /** Runs LISTEN. Calls the listener with each payload, and `lost` when the connection ends. */
   readonly listen: (channel: string, listener: (text: string) => void, lost: () => void) => Promise<void>
-  /** Returns the connection to the pool, or closes it if its state is unknown. */
+  /** Returns the connection to the pool. If its state is unknown, it ends its statement and closes it. */
   readonly end: (isBroken: boolean) => void
+}
+
+export interface SessionOptions {
+  /** Resolves if the caller stops waiting. The session may then never arrive. */
+  readonly abandoned?: Promise<unknown>
+  /** How long a transaction may be idle before PostgreSQL rolls it back. */
+  readonly idleMs?: number
 }
 
 /** A pool or a PGlite database. */
 export interface Database {
-  readonly connect: () => Promise<Session>
+  readonly connect: (options?: SessionOptions) => Promise<Session>
   /** Removes the engine's listeners. The database stays open. */
   readonly close: () => void
 }
+
+/** The first limit of an idle transaction. It bounds the time for which a vanished process keeps its locks. */
+export const firstIdleMs = 5000
+/** The limit of one wait for a lock. The statements of a vanished process then leave the queue, and others retry. */
+export const lockMs = 5000
+
+/** Thrown when a transaction has lost its connection before its COMMIT, and may have exceeded its idle limit. */
+export class ExpiredTransaction extends Error {}
 
 /** A prepared statement is missing or exists already: a pooler has switched the server connection. */
 const pooled = ['26000', '42P05']
 /** PostgreSQL has rolled the work back, and a retry can succeed. */
 const retried = ['40001', '40P01', ...pooled]
-/** These SQLSTATEs leave the outcome open: lost connections, unknown completion and internal errors. */
-const openStates = /^(08|57P|40003|58|XX)/
+const lockTimeout = '55P03'
 /** A wrong user, password, database or schema, a missing privilege, or a standby. */
 const refusedStates = /^(28|3D|3F|42501|25006)/
 /** A table is missing, as after the database was restored without it. */
@@ -94,42 +106,62 @@ export function executorOn(database: Database, prepare: (session: Session) => Pr
     /** True while a statement may have taken effect. */
     let isSent = false
     let isAbandoned = false
+    let leave = (): void => {}
+    const abandoned = new Promise<void>(resolve => {
+      leave = resolve
+    })
 
-    async function run(): Promise<EngineOutcome<T>> {
+    async function attempts(on: Session): Promise<EngineOutcome<T>> {
+      while (!isAbandoned) {
+        const startMs = performance.now()
+        try {
+          await ready(on)
+          if (isAbandoned) break
+          isSent = true
+          return ok(await work(on))
+        } catch (error) {
+          // A shorter `lock_timeout` is the application's own choice.
+          const hasWaited = stateOf(error) === lockTimeout && performance.now() - startMs >= 0.9 * lockMs
+          if (!hasWaited && !retried.includes(stateOf(error))) throw error
+          isSent = false
+        }
+      }
+      return failed(lateReason)
+    }
+
+    async function run(idleMs: number): Promise<EngineOutcome<T>> {
       let isBroken = false
       try {
-        session = await database.connect()
+        session = await database.connect({ abandoned, idleMs })
         if (isAbandoned) session.end(false)
-        while (!isAbandoned) {
-          try {
-            await ready(session)
-            if (isAbandoned) break
-            isSent = true
-            return ok(await work(session))
-          } catch (error) {
-            if (!retried.includes(stateOf(error))) throw error
-            isSent = false
-          }
-        }
-        return failed(lateReason)
+        return await attempts(session)
       } catch (error) {
         caught?.(error)
-        const state = stateOf(error)
         const reason = reasonOf(error)
         if (!session) return failed(`No connection to PostgreSQL: ${reason}`)
-        if (state === noTable) prepared = undefined
-        isBroken = state === '' || openStates.test(state)
-        return isSent && isBroken ? uncertain(reason) : failed(reason)
+        if (stateOf(error) === noTable) prepared = undefined
+        isBroken = isOpenEnded(error)
+        if (isAbandoned || !(error instanceof ExpiredTransaction))
+          return isSent && isBroken ? uncertain(reason) : failed(reason)
       } finally {
         if (!isAbandoned) session?.end(isBroken)
       }
+      // This process is alive but slow: an update function took long, or a large value crossed a slow network.
+      session = undefined
+      isSent = false
+      return run(4 * idleMs)
     }
 
-    return within(deadlineMs, run, reason => {
-      isAbandoned = true
-      session?.end(true)
-      return isSent ? uncertain(reason) : failed(reason)
-    })
+    return within(
+      deadlineMs,
+      () => run(firstIdleMs),
+      reason => {
+        isAbandoned = true
+        leave()
+        session?.end(true)
+        return isSent ? uncertain(reason) : failed(reason)
+      },
+    )
   }
 
   return {
@@ -150,12 +182,6 @@ export function executorOn(database: Database, prepare: (session: Session) => Pr
 /** Returns true for the errors of a pooler that does not support prepared statements. */
 export function isFromPooler(error: unknown): boolean {
   return pooled.includes(stateOf(error))
-}
-
-/** The SQLSTATE of an error; empty for those that PostgreSQL has not sent. */
-function stateOf(error: unknown): string {
-  const { code, severity } = (error ?? {}) as { readonly code?: unknown; readonly severity?: unknown }
-  return typeof code === 'string' && severity !== undefined ? code : ''
 }
 
 /** The `AggregateError` of a failed connection has an empty message. */

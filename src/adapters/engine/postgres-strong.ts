@@ -17,8 +17,9 @@ import type {
   EngineWrite,
   StrongEngine,
 } from '../../runtime/engine-adapter'
-import { bytesOfName, channel, hexOf, hexOfName, plainBytes, standbyError } from './postgres-schema'
-import { type Executor, type Query, type Row, type Session, type Statement, timeoutReason } from './postgres-session'
+import { type Row, roleColumns } from '../postgres/driver'
+import { bytesOfName, channel, hexOf, hexOfName, plainBytes } from './postgres-schema'
+import { type Executor, type Query, type Session, type Statement, timeoutReason } from './postgres-session'
 import type { Wake } from './postgres-wake'
 import {
   absent,
@@ -168,9 +169,9 @@ function lock(count: number): Statement {
 /** Always returns a row, so that a standby is detected even if no key exists. */
 function find(count: number): Statement {
   return {
-    name: `meldkit_find_${count}`,
+    name: `meldkit_find_${count}_keys`,
     text:
-      'SELECT pg_is_in_recovery() AS follows, key, revision::text, value ' +
+      `SELECT ${roleColumns}, key, revision::text, value ` +
       `FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
   }
 }
@@ -269,15 +270,8 @@ const entryAfter = ({ key, value, revision }: EngineWrite): EngineEntry => ({
   revision: nextRevision(revision),
 })
 
-/** Reads keys. Throws on a standby, unless a `copy` is wanted. */
-export async function findAll(
-  query: Query,
-  keys: readonly string[],
-  what: 'original' | 'copy' = 'original',
-): Promise<readonly EngineEntry[]> {
-  const rows = await query(find(keys.length), keys.map(bytesOfName))
-  if (what === 'original' && rows[0]?.follows === true) throw standbyError()
-  return entriesOf(rows, keys)
+async function findAll(query: Query, keys: readonly string[]): Promise<readonly EngineEntry[]> {
+  return entriesOf(await query(find(keys.length), keys.map(bytesOfName)), keys)
 }
 
 function entriesOf(rows: readonly Row[], keys: readonly string[]): readonly EngineEntry[] {
@@ -308,7 +302,10 @@ async function swap({ query, transact }: Session, writes: readonly EngineWrite[]
 // Reads from standbys that have replayed the primary's WAL up to a given position.
 
 /** Every acknowledged commit precedes the WAL insert position. */
-const written: Statement = { name: 'meldkit_written', text: 'SELECT pg_current_wal_insert_lsn()::text AS at' }
+const written: Statement = {
+  name: 'meldkit_written_2',
+  text: `SELECT ${roleColumns}, CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn()::text END AS at`,
+}
 /** Runs before the read, so the data is at least as new as this position. */
 const replayed: Statement = {
   name: 'meldkit_replayed',
@@ -334,7 +331,7 @@ function copiesOver(primary: Executor, standbys: readonly Executor[]): EngineCop
           async ({ query }) => {
             const [now] = await query(replayed, [since.join(' ')])
             if (now?.has !== true) return undefined
-            return { entries: await findAll(query, keys, 'copy'), position: String(now.at) }
+            return { entries: await findAll(query, keys), position: String(now.at) }
           },
           { deadlineMs: allowedMs() },
         )

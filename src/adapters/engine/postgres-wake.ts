@@ -4,6 +4,7 @@
  * Changes are always read from the tables, so only latency depends on notifications.
  */
 import { getOrAdd } from '../../core/base/objects'
+import { roleColumns } from '../postgres/driver'
 import { channel } from './postgres-schema'
 import type { Database, Session } from './postgres-session'
 import { addTo, callAll, removeFrom } from './requests'
@@ -125,16 +126,13 @@ function notifications(database: Database): Notifications {
     }
   }
 
-  /** Detects a connection that died without an error. */
+  /** Detects a connection that died without an error, and a server that is no longer the primary. */
   async function ping(of: Session): Promise<void> {
     if (pinged === of) return lost()
     pinged = of
     pingedMs = performance.now()
-    try {
-      await of.query({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
-    } catch {
-      // The connection also reports its end through `lost`.
-    }
+    const rows = await of.query({ name: 'meldkit_ping_2', text: `SELECT ${roleColumns}` }, []).catch(() => undefined)
+    if (session === of && (rows === undefined || rows[0]?.read_only === 'on')) lost()
     if (pinged === of) pinged = undefined
   }
 

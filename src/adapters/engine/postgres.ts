@@ -5,11 +5,12 @@
  */
 import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/log-text'
-import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../runtime/engine-adapter'
+import { ignore, type Pool } from '../postgres/driver'
+import { poolDatabase } from './postgres-pool'
 import { relayOver } from './postgres-relay'
 import { migrate } from './postgres-schema'
-import { type Database, executorOn, isFromPooler, type Query, type Session } from './postgres-session'
+import { type Database, executorOn, type Query } from './postgres-session'
 import { strongOver, updateAll, updatesOn } from './postgres-strong'
 import { notificationsOf, type Wake, wake } from './postgres-wake'
 
@@ -102,7 +103,7 @@ export function postgresStrong(
   const from = databaseOf(database, options)
   const primary = executorOn(from, migrate)
   // Standbys get the tables through replication.
-  const standbys = copies.map(pool => executorOn(poolOf(pool, {}), async () => {}))
+  const standbys = copies.map(pool => executorOn(poolOf(pool, {}, 'copy'), async () => {}))
   const updates = updatesOn(
     database,
     options.synchronousCommit,
@@ -176,97 +177,12 @@ function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, opti
   return wake(listen && !isSingle ? notificationsOf(database, from) : undefined, lookMs)
 }
 
-/** The routine that warns when PostgreSQL stops waiting for standbys. The write may then be on the primary only. */
-const standbyWaitRoutine = 'SyncRepWaitForLSN'
-
-/**
- * True for a client if standbys did not confirm a write of its current session. A client with an entry has its
- * listeners, which are added once for all sessions and engines.
- */
-const isUnconfirmed = new WeakMap<PostgresClient, boolean>()
-
-// Without an error listener, an idle connection that breaks would crash the process.
-const ignore = () => {}
-const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, notify) => {
-  pool.on('error', notify)
-  return () => void pool.removeListener('error', notify)
-})
-
-/** Pools behind a pooler that does not support prepared statements. They get unnamed ones. */
-const unprepared = new WeakSet<PostgresPool>()
-
-function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Database {
+function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions, what?: 'copy'): Database {
   checkPool(pool)
   invariant([undefined, 'local', 'remote_write', 'on', 'remote_apply'].includes(synchronousCommit), 'argument', () => {
     return `PostgreSQL: synchronousCommit must be local, remote_write, on or remote_apply, got ${synchronousCommit}.`
   })
-  const unsubscribe = onPoolError(pool, ignore)
-  return {
-    async connect() {
-      const client = await pool.connect()
-      if ('native' in client && (synchronousCommit ?? 'local') !== 'local') {
-        client.release()
-        throw new Error('pg.native cannot report that standbys missed a write. Use pg.Pool with synchronousCommit.')
-      }
-      return sessionOf(pool, client, synchronousCommit)
-    },
-    close: unsubscribe,
-  }
-}
-
-function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresOptions['synchronousCommit']): Session {
-  let isEnded = false
-  if (!isUnconfirmed.has(client)) {
-    client.on('error', ignore)
-    client.on('notice', ({ routine }) => routine === standbyWaitRoutine && isUnconfirmed.set(client, true))
-  }
-  isUnconfirmed.set(client, false)
-  // Both settings end with the transaction, since a pooler may give the connection to another application after it.
-  // The log level lets the warning about standbys through.
-  const commitSetting = commit ? ` || set_config('synchronous_commit', '${commit}', true)` : ''
-  const settings = `SELECT set_config('client_min_messages', 'warning', true)${commitSetting}`
-  const query: Query = async ({ name, text, isWrite }, values) => {
-    try {
-      const { rows } = await client.query({
-        ...(!unprepared.has(pool) && { name: isWrite ? `${name}_${commit ?? 'default'}` : name }),
-        // PostgreSQL runs this subquery once and first, even if the statement returns no row.
-        text: isWrite ? `${text} WHERE (${settings}) <> ''` : text,
-        values: [...values],
-      })
-      if (isUnconfirmed.get(client))
-        throw new Error('The write is on the primary server, but the standbys have not confirmed it.')
-      return rows as never
-    } catch (error) {
-      if (isFromPooler(error)) unprepared.add(pool)
-      throw error
-    }
-  }
-  const plain = (text: string) => client.query({ text })
-  return {
-    query,
-    async transact(work, isolation = 'SERIALIZABLE') {
-      try {
-        await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${settings}`)
-        const result = await work(query)
-        await plain('COMMIT')
-        if (isUnconfirmed.get(client))
-          throw new Error('The writes are on the primary server, but the standbys have not confirmed them.')
-        return result
-      } catch (error) {
-        await plain('ROLLBACK').catch(ignore)
-        throw error
-      }
-    },
-    async listen(channel, listener, lost) {
-      client.on('notification', ({ payload = '' }) => listener(payload))
-      client.on('end', lost)
-      await plain(`LISTEN ${channel}`)
-    },
-    end(isBroken) {
-      if (!isEnded) client.release(isBroken)
-      isEnded = true
-    },
-  }
+  return poolDatabase(pool as unknown as Pool, synchronousCommit, what === 'copy')
 }
 
 const queryOn =
