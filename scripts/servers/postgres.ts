@@ -17,10 +17,16 @@ export interface PostgresServer extends ServerGroup {
   readonly standby: (name: string) => Promise<ServerNode>
 }
 
-/** With `isSynced`, commits wait for the disk, as a benchmark needs it. */
-export function startPostgres({ isSynced = false } = {}): Promise<PostgresServer> {
+interface PostgresSettings {
+  /** True if commits wait for the disk, as a benchmark needs it. */
+  readonly isSynced?: boolean
+  /** True if the server also listens on a Unix socket in its data folder. */
+  readonly hasSocket?: boolean
+}
+
+export function startPostgres(settings: PostgresSettings = {}): Promise<PostgresServer> {
   return startGroup<PostgresServer>('postgres', async pen => {
-    const primary = await added(pen, 'postgres', isSynced, data => [
+    const primary = await added(pen, 'postgres', settings, data => [
       ...['initdb', '-D', data, '-U', 'postgres', '-A', 'trust'],
       ...['-E', 'UTF8', '--locale=C', '--no-sync'],
     ])
@@ -29,7 +35,7 @@ export function startPostgres({ isSynced = false } = {}): Promise<PostgresServer
       url: `postgres://postgres@${primary.address}/postgres`,
       async standby(name) {
         const server = ['-h', '127.0.0.1', '-p', String(primary.port), '-U', 'postgres']
-        const node = await added(pen, name, isSynced, data => [
+        const node = await added(pen, name, settings, data => [
           ...['pg_basebackup', ...server, '-D', data, '-d', `application_name=${name}`],
           ...['-R', '-X', 'stream', '-c', 'fast', '--no-sync'],
         ])
@@ -44,7 +50,7 @@ export function startPostgres({ isSynced = false } = {}): Promise<PostgresServer
 async function added(
   pen: Pen,
   name: string,
-  isSynced: boolean,
+  { isSynced = false, hasSocket = false }: PostgresSettings,
   maker: (data: string) => readonly string[],
 ): Promise<ServerNode> {
   const [port = 0] = await freePorts(1)
@@ -56,7 +62,7 @@ async function added(
   const settings = {
     listen_addresses: '127.0.0.1',
     port,
-    unix_socket_directories: '',
+    unix_socket_directories: hasSocket ? data : '',
     // Without fsync, data still survives a crash of the server, but not one of the machine.
     fsync: isSynced ? 'on' : 'off',
   }

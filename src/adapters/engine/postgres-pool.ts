@@ -1,7 +1,7 @@
 /** Sessions on a `pg` pool: their prepared statements, their transactions, and the settings of those. */
 
 import { messageOf } from '../../core/base/error'
-import { ignore, isOpenEnded, type Pool, warningsOn } from '../postgres/driver'
+import { ignore, isOpenEnded, type Pool, stateOf, warningsOn } from '../postgres/driver'
 import { keepPool, type Lease, leaseFrom } from '../postgres/lease'
 import {
   type Database,
@@ -12,6 +12,8 @@ import {
   type Query,
   type Session,
 } from './postgres-session'
+
+const idleTimeout = '25P03'
 
 /** Pools behind a pooler that does not support prepared statements. They get unnamed ones. */
 const unprepared = new WeakSet<Pool>()
@@ -84,7 +86,8 @@ function sessionOf(pool: Pool, lease: Lease, commit: string | undefined, idleMs:
         return result
       } catch (error) {
         const isLost = error instanceof Error && isOpenEnded(error)
-        if (isLost && !isCommitting && performance.now() - startMs >= idleMs)
+        const isRolledBack = !isCommitting || stateOf(error) === idleTimeout
+        if (isLost && isRolledBack && performance.now() - startMs >= idleMs)
           throw new ExpiredTransaction(messageOf(error))
         await plain('ROLLBACK').catch(ignore)
         throw error

@@ -53,7 +53,7 @@ export const firstIdleMs = 5000
 /** The limit of one wait for a lock. The statements of a vanished process then leave the queue, and others retry. */
 export const lockMs = 5000
 
-/** Thrown when a transaction has lost its connection before its COMMIT, and may have exceeded its idle limit. */
+/** Thrown when a transaction was rolled back with its connection, and may have exceeded its idle limit. */
 export class ExpiredTransaction extends Error {}
 
 /** A prepared statement is missing or exists already: a pooler has switched the server connection. */

@@ -89,12 +89,15 @@ function notifications(database: Database): Notifications {
   let pingedMs = 0
   /** Numbers the attempts to connect. Only the latest is valid, and none after the last unsubscribe. */
   let attempts = 0
+  /** Gives up the latest attempt's place in the pool's queue. */
+  let abandon = (): void => {}
 
   function disconnect(): void {
     const last = session
     session = undefined
     isListening = false
     clearTimeout(retry)
+    abandon()
     last?.end(true)
   }
 
@@ -109,7 +112,10 @@ function notifications(database: Database): Notifications {
     isListening = true
     const mine = ++attempts
     try {
-      const next = await database.connect()
+      const abandoned = new Promise<void>(resolve => {
+        abandon = resolve
+      })
+      const next = await database.connect({ abandoned })
       if (mine !== attempts) return next.end(false)
       session = next
       pingedMs = performance.now()

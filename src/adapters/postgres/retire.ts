@@ -48,7 +48,7 @@ const tickMs = 250
 /** The time that steps 1 and 2 get before the first probe. */
 const probeAfterMs = 2000
 /** The pause between two cancel requests, and between two probes, doubles up to this. */
-const pauseMsMax = 8000
+const pauseMsMax = 4000
 /** The timeout of one cancel request or probe. */
 const answerMs = 5000
 /** How long a shutdown waits for steps 1 and 2. */
