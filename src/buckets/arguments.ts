@@ -3,7 +3,13 @@
 import { type Duration, duration, isDuration } from '../core/base/duration'
 import { invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
-import { type BucketBackend, type BuiltInBackend, checkDistinct, missingFunctions } from '../quorum/kv/backend'
+import {
+  type BucketBackend,
+  type BuiltInBackend,
+  checkDistinct,
+  missingFunctions,
+  recordDeadline,
+} from '../quorum/kv/backend'
 import { type StepLimits, sharedSignal } from '../quorum/kv/steps'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
 import { quorumMembersMax } from '../quorum/systems/quorums'
@@ -44,11 +50,15 @@ export function millisecondsOf(name: string, length: Duration, max = Number.MAX_
 /** A longer timer would fire at once. */
 export const timerOf = (name: string, length: Duration): number => millisecondsOf(name, length, 0x7fffffff)
 
-export function limitsOf({ deadline, signal }: Omit<BucketCallOptions, 'level'>, usualMs: number): StepLimits {
-  const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
-  checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
-  return {
-    deadlineMs: deadline === undefined ? usualMs : timerOf('deadline', deadline),
-    signal: signal && sharedSignal(signal),
+/** Returns the limits of one call. */
+export type LimitsOf = (options: Omit<BucketCallOptions, 'level'>) => StepLimits
+
+export function limitsOn(backends: Readonly<Record<string, BucketBackend>>, usualMs: number): LimitsOf {
+  return ({ deadline, signal }) => {
+    const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
+    checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
+    const deadlineMs = deadline === undefined ? usualMs : timerOf('deadline', deadline)
+    recordDeadline(backends, deadlineMs)
+    return { deadlineMs, signal: signal && sharedSignal(signal) }
   }
 }

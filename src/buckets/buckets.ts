@@ -11,7 +11,7 @@ import type { RunOutcome } from '../quorum/protocols/run-operation'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
 import type { Migrating } from '../schema/schema'
 import type { AnyCrdt } from '../types/contract'
-import { checkBackends, checkOptions, limitsOf, millisecondsOf, timerOf } from './arguments'
+import { checkBackends, checkOptions, type LimitsOf, limitsOn, millisecondsOf, timerOf } from './arguments'
 import { consensusKeys, consensusOf } from './consensus-keys'
 import { type BucketPlan, planOf, sizeOf } from './core/bucket'
 import type { Applied, Recipe } from './core/commit'
@@ -76,7 +76,7 @@ export function buckets<S extends BucketSchema, Backends extends Readonly<Record
   checkThat(observer === undefined || typeof observer === 'object', 'buckets: observer must be an object', observer)
   checkWhole('buckets: sizeMax', sizeMax, 1, 2 ** 24)
   const graceMs = millisecondsOf('grace', grace)
-  const deadlineMs = timerOf('deadline', deadline)
+  const limits = limitsOn({ ...backends }, timerOf('deadline', deadline))
   const settings = { servers: Object.keys(backends).sort(), sizeMax }
   const lifetimes = new Map(Object.entries<Duration | undefined>(expire))
   const plans = Object.entries(schema).map(([label, field]) => {
@@ -109,7 +109,7 @@ export function buckets<S extends BucketSchema, Backends extends Readonly<Record
   const keysOf = (plan: BucketPlan): Keys =>
     needsConsensus(plan) ? consensusKeys(servers, plan, kv) : homeKeys(servers, plan)
   const all = new Map(plans.map(plan => [plan.name, keysOf(plan)]))
-  const handles = plans.map(plan => [plan.label, handleOf(servers, plan, all.get(plan.name) as Keys, deadlineMs)])
+  const handles = plans.map(plan => [plan.label, handleOf(servers, plan, all.get(plan.name) as Keys, limits)])
 
   async function repairAll(given: RepairOptions = {}): Promise<RunOutcome<RepairCounts>> {
     checkOptions('repair', given, ['deadline', 'signal', 'onProgress'])
@@ -120,12 +120,12 @@ export function buckets<S extends BucketSchema, Backends extends Readonly<Record
       onProgress,
     )
     const parts = { servers, buckets: all, kv: plans.some(needsConsensus) ? kv() : undefined }
-    return repair(parts, { ...limitsOf(given, deadlineMs), graceMs, awake: new Set(servers.all) }, onProgress)
+    return repair(parts, { ...limits(given), graceMs, awake: new Set(servers.all) }, onProgress)
   }
   return { ...Object.fromEntries(handles), repair: repairAll }
 }
 
-function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: number): Bucket<AnyCrdt> {
+function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, limits: LimitsOf): Bucket<AnyCrdt> {
   const { label } = plan
   const results = new Map<string, Map<string, Applied>>()
   const sizeFor = ({ level }: BucketCallOptions, usual: number): number =>
@@ -155,7 +155,7 @@ function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: nu
     const reads = options.level === undefined ? plan.reads : Math.max(plan.reads, writes)
     const outcome = await keys.change(
       { key, recipe, target, id, nextUnique, resumed, runs, reads, writes },
-      limitsOf(options, deadlineMs),
+      limits(options),
     )
     if (outcome.kind === 'unknown') results.set(id, runs)
     if (results.size > resultsMax) results.delete(results.keys().next().value as string)
@@ -166,7 +166,7 @@ function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: nu
     async read(key, options = {}) {
       checkText('a key', key)
       checkOptions(label, options, callOptions)
-      return keys.read(key, sizeFor(options, plan.reads), limitsOf(options, deadlineMs))
+      return keys.read(key, sizeFor(options, plan.reads), limits(options))
     },
     async change(key, recipe, options) {
       checkThat(typeof recipe === 'function', `${label}: change needs a function that edits the value`, recipe)
@@ -177,7 +177,7 @@ function handleOf(servers: Servers, plan: BucketPlan, keys: Keys, deadlineMs: nu
       checkOptions(label, options, [...callOptions, 'prefix', 'limit', 'cursor'])
       const { prefix = '', limit, cursor } = options
       checkText('the prefix', prefix)
-      return keys.list({ prefix, limit, cursor }, sizeFor(options, plan.reads), limitsOf(options, deadlineMs))
+      return keys.list({ prefix, limit, cursor }, sizeFor(options, plan.reads), limits(options))
     },
   }
 }

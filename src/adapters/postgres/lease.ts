@@ -156,12 +156,11 @@ export async function leaseFrom(pool: Pool, options: LeaseOptions = {}): Promise
   /** Asks a connection for its session when it is first used. A server may refuse to tell. */
   async function identify(): Promise<void> {
     if (!hasWire(client)) return
-    origins.set(client, originOf(client, undefined))
-    try {
-      origins.set(client, originOf(client, (await send(sessionRequest))[0]))
-    } catch (error) {
-      if (!stateOf(error).startsWith('42')) throw error
-    }
+    const [row] = await send(sessionRequest).catch(error => {
+      if (stateOf(error).startsWith('42')) return []
+      throw error
+    })
+    origins.set(client, originOf(client, row))
   }
 
   return {

@@ -51,6 +51,8 @@ const probeAfterMs = 2000
 const pauseMsMax = 4000
 /** The timeout of one cancel request or probe. */
 const answerMs = 5000
+/** A statement that has run for less time may be another one with the same text. */
+const youngMs = 1000
 /** How long a shutdown waits for steps 1 and 2. */
 const shutdownMs = 1000
 
@@ -73,7 +75,7 @@ export function originOf({ connection, processID }: WireClient, row: Row | undef
 
 /** Resolves when the connection's slot in the pool may be used again. */
 export async function retire(retirement: Retirement): Promise<void> {
-  const { client, running, waitsForStandbys, isUnwanted } = retirement
+  const { client, origin, running, waitsForStandbys, isUnwanted } = retirement
   const reported = reportsOf(client)
   const startMs = nowMs()
   /** The side connections that are open, as the functions that close them. */
@@ -81,6 +83,8 @@ export async function retire(retirement: Retirement): Promise<void> {
   let mayCancel = running !== undefined && !waitsForStandbys
   let isClosing = false
   let isGone = false
+  /** When a probe last found the session, or else when the first one answered. */
+  let seenMs: number | undefined
   let wake = ignore
 
   function close(): void {
@@ -93,8 +97,11 @@ export async function retire(retirement: Retirement): Promise<void> {
   const cancelIfDue = repeated(0, () => cancel(retirement, sides))
   const probeIfDue = repeated(waitsForStandbys ? 0 : probeAfterMs, async () => {
     const found = await inTurn(retirement.pool, async () => (isOver() ? undefined : probe(retirement, sides)))
-    isGone ||= found === 'gone'
-    if (found !== undefined) mayCancel = running !== undefined && found === 'held'
+    if (found === undefined) return
+    mayCancel = running !== undefined && !found.spares
+    if (found.isHeld || seenMs === undefined) seenMs = nowMs()
+    // Without a name, a probe overlooks a statement that has just begun.
+    isGone ||= !found.isHeld && (origin.session !== undefined || nowMs() - seenMs > youngMs)
     wake()
   })
 
@@ -184,11 +191,19 @@ function inTurn<T>(pool: Pool, run: () => Promise<T>): Promise<T> {
  * Finds the session `$1`, and terminates it. Without that name it terminates nothing, and any session counts that has
  * been running the statement `$2` for a while.
  */
-const probeText = `WITH stall AS (
-    SELECT $3::text = 'true' AND EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS spares)
-  SELECT spares::text, CASE WHEN $1::text <> '' AND NOT spares THEN pg_terminate_backend(pid) END
-  FROM pg_stat_activity, stall WHERE CASE WHEN $1::text <> '' THEN ${sessionName} = $1::text
-    ELSE state = 'active' AND query <> '' AND starts_with($2::text, query) AND query_start < now() - interval '1 s' END`
+const probeText = `SELECT spares::text, pid::text,
+    CASE WHEN $1::text <> '' AND NOT spares THEN pg_terminate_backend(pid) END
+  FROM (SELECT $3::text = 'true' AND EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS spares) AS stall
+  LEFT JOIN pg_stat_activity ON CASE WHEN $1::text <> '' THEN ${sessionName} = $1::text
+    ELSE state = 'active' AND query <> '' AND starts_with($2::text, query)
+      AND query_start < now() - interval '${youngMs} ms' END`
+
+interface Finding {
+  /** True if the server still has the session. */
+  readonly isHeld: boolean
+  /** True if its statement must be left running, because commits wait for standbys. */
+  readonly spares: boolean
+}
 
 /** A wrong login, or a server that does not show its sessions. No later probe would get an answer. */
 const unanswerable = /^(0A|28|42)/
@@ -197,7 +212,7 @@ const unanswerable = /^(0A|28|42)/
 async function probe(
   { pool, client, origin, running = '', waitsForStandbys }: Retirement,
   sides: Set<() => void>,
-): Promise<'gone' | 'held' | 'spared' | undefined> {
+): Promise<Finding | undefined> {
   const side = pool.Client
     ? new pool.Client(pool.options)
     : new (client.constructor as NonNullable<Pool['Client']>)(client.connectionParameters)
@@ -208,9 +223,9 @@ async function probe(
       const values = [origin.session ?? '', running, String(waitsForStandbys)]
       const [row] = (await side.query({ text: probeText, values })).rows as readonly Row[]
       await side.end()
-      return row === undefined ? 'gone' : row.spares === 'true' ? 'spared' : 'held'
+      return { isHeld: row?.pid !== null, spares: row?.spares === 'true' }
     } catch (error) {
-      return unanswerable.test(stateOf(error)) ? 'gone' : undefined
+      return unanswerable.test(stateOf(error)) ? { isHeld: false, spares: waitsForStandbys } : undefined
     }
   })
 }

@@ -158,6 +158,17 @@ export function checkedScan(backend: KvBackend): ScanKeys {
   }
 }
 
+/** The longest deadline of any call on a backend, by its `get`, which a copy of the backend shares. */
+const deadlinesMs = new WeakMap<KvBackend['get'], number>()
+
+/** Records the deadline of a call. A backend may give up a request that is older than all deadlines. */
+export function recordDeadline(backends: Readonly<Record<string, KvBackend>>, ms: number): void {
+  for (const { get } of Object.values(backends)) if (ms > (deadlinesMs.get(get) ?? 0)) deadlinesMs.set(get, ms)
+}
+
+/** Returns undefined if no call is known, as when the application has wrapped the backend's functions. */
+export const longestDeadlineOf = ({ get }: KvBackend): number | undefined => deadlinesMs.get(get)
+
 /** Returns a promise and the function that resolves it. */
 export function deferred<Value = void>(): readonly [Promise<Value>, (value: Value) => void] {
   let resolve!: (value: Value) => void

@@ -11,7 +11,7 @@ import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/
 import { checkThat, checkWhole } from '../systems/checks'
 import { quorumMembersMax } from '../systems/quorums'
 import { majorityOf } from '../systems/standard'
-import { checkDistinct, deferred, type KvBackend, type KvPage } from './backend'
+import { checkDistinct, deferred, type KvBackend, type KvPage, recordDeadline } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
 import { type Cluster, newCluster } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
@@ -204,7 +204,9 @@ export function kvClient<Value>(
   const list = listOf('quorumKv', cluster)
 
   function limitsOf({ deadline = defaultDeadlineMs, signal }: KvCallOptions = {}): StepLimits {
-    return { deadlineMs: deadlineOf(deadline), signal: signal && sharedSignal(signal) }
+    const deadlineMs = deadlineOf(deadline)
+    recordDeadline(given, deadlineMs)
+    return { deadlineMs, signal: signal && sharedSignal(signal) }
   }
 
   function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {

@@ -2,8 +2,10 @@
 
 import { EventEmitter, once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
+import { register, strong } from 'meldkit'
+import { buckets } from 'meldkit/buckets'
 import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
-import { postgresBackend } from 'meldkit/quorum'
+import { postgresBackend, quorumKv } from 'meldkit/quorum'
 import pg from 'pg'
 import { expect, onTestFinished, test } from 'vitest'
 import { sleep } from '../../../src/adapters/engine/requests'
@@ -85,10 +87,21 @@ test(
   }),
 )
 
-test('a backend refuses an invalid timeout', () => {
-  for (const timeout of [0, 'soon', '30d'])
-    expect(() => postgresBackend({ unsafe: async () => [] }, { timeout: timeout as never })).toThrow(/timeout|Duration/)
-})
+test(
+  'a backend gives up a request after the longest deadline that its calls have had',
+  inVirtualTime(async ({ wait }) => {
+    const backend = postgresBackend(Object.assign(new FakePool('silent'), { totalCount: 0, query: expect.unreachable }))
+    const timeoutOf = () => wait(backend.get('x').catch(error => /\d+/.exec(error.message)?.[0]))
+    expect(await timeoutOf()).toBe('60000')
+    const kv = quorumKv({ main: backend })
+    await wait(kv.get('x', { deadline: 10 }))
+    expect(await timeoutOf()).toBe('1000')
+    const pending = timeoutOf()
+    void buckets({ seats: strong(register(0)) }, { main: { ...backend } }).seats.read('x', { deadline: '2m' })
+    void kv.get('x', { deadline: 10 })
+    expect(await pending).toBe('120000')
+  }),
+)
 
 test('a connection that ends together with its greeting fails the call, and not the process', async () => {
   function message(type: string, text: string): Buffer {

@@ -9,14 +9,16 @@ import { isOpenEnded, type Row, refuseStandby, roleColumns, warningsOn } from '.
 import { unconfirmedWrites } from '../../../adapters/postgres/unconfirmed'
 import { isWellFormed } from '../../../clocks/replica-id'
 import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
-import { type Duration, duration } from '../../../core/base/duration'
 import { invariant, kindOf } from '../../../core/base/error'
-import { checkThat, checkWhole } from '../../systems/checks'
-import type { BucketBackend, BuiltInBackend, Inspection } from '../backend'
+import { checkThat } from '../../systems/checks'
+import { type BucketBackend, type BuiltInBackend, type Inspection, longestDeadlineOf } from '../backend'
 import { generationKey } from '../record'
 import { type PostgresBackendClient, senderOf } from './postgres-driver'
 
 const scanRows = 1000
+/** A late answer still helps later calls, so even short deadlines leave a request this long. */
+const timeoutMsMin = 1000
+const unknownDeadlineMs = 60_000
 const readTriesMax = 4
 const undefinedTable = '42P01'
 const serializationFailure = '40001'
@@ -54,7 +56,6 @@ function inspectionOf({ record, other, generation, seconds, read_only }: Inspect
  * transaction.
  *
  * @param options.table The table's name, taken literally and found through `search_path`. Default: `'meldkit_kv'`.
- * @param options.timeout With a pg `Pool`, a request is given up and ended on the server after this time. Default: `'10s'`.
  *
  * @example
  * ```ts
@@ -68,9 +69,9 @@ function inspectionOf({ record, other, generation, seconds, read_only }: Inspect
  */
 export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>(
   client: PostgresBackendClient,
-  options: { readonly table?: string; readonly timeout?: Duration } = {},
+  options: { readonly table?: string } = {},
 ): Backend {
-  const { table = 'meldkit_kv', timeout = '10s' } = options
+  const { table = 'meldkit_kv' } = options
   invariant('query' in Object(client) || 'unsafe' in Object(client), 'argument', () => {
     return `postgresBackend: expected a pg Pool or Client, PGlite or postgres.js, got ${kindOf(client)}.`
   })
@@ -78,8 +79,7 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
   const isName = typeof table === 'string' && isWellFormed(table) && table !== '' && encodeUtf8(table).length <= 63
   checkThat(isName && !table.includes('\0'), 'postgresBackend: a table name has 1 to 63 bytes and no NUL', table)
   const name = `"${table.replaceAll('"', '""')}"`
-  const timeoutMs = checkWhole('postgresBackend: the timeout in milliseconds', duration(timeout), 1, 0x7fffffff)
-  const send = senderOf(client, timeoutMs)
+  const send = senderOf(client, () => Math.max(timeoutMsMin, longestDeadlineOf(backend) ?? unknownDeadlineMs))
   const unconfirmed = unconfirmedWrites()
 
   /** Creates the table only when it is missing, so a role without CREATE can use an existing one. */

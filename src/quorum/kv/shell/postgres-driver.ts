@@ -21,7 +21,7 @@ export type PostgresBackendClient =
 export type Send = (sql: string, values: Uint8Array[], isWrite: boolean) => Promise<readonly unknown[]>
 
 /** Only a pg `Pool` lends out a connection, so only its statements can be timed out without harming other work. */
-export function senderOf(client: PostgresBackendClient, timeoutMs: number): Send {
+export function senderOf(client: PostgresBackendClient, timeoutMs: () => number): Send {
   if (!('query' in client)) return async (sql, values) => client.unsafe(sql, values)
   if ('totalCount' in client && 'connect' in client) return poolSender(client as unknown as Pool, timeoutMs)
   const send: Send = async (sql, values) => (await client.query(sql, values)).rows
@@ -40,7 +40,7 @@ export function senderOf(client: PostgresBackendClient, timeoutMs: number): Send
 /** The pools that have a backend. A backend is never closed, so its pool keeps the error listener. */
 const used = new WeakSet<Pool>()
 
-function poolSender(pool: Pool, timeoutMs: number): Send {
+function poolSender(pool: Pool, timeoutMs: () => number): Send {
   if (!used.has(pool)) keepPool(pool)
   used.add(pool)
   return async (text, values, isWrite) => {
@@ -54,9 +54,15 @@ function poolSender(pool: Pool, timeoutMs: number): Send {
       return lease.query({ text, values })
     }
     try {
-      const rows = await within(timeoutMs, run())
-      if (rows === undefined) throw new Error(`PostgreSQL did not answer within ${timeoutMs} ms.`)
-      return rows
+      const answer = run()
+      let waitedMs = 0
+      // A call with a longer deadline may start meanwhile, and depend on this request.
+      for (let limitMs = timeoutMs(); waitedMs < limitMs; limitMs = timeoutMs()) {
+        const rows = await within(limitMs - waitedMs, answer)
+        if (rows !== undefined) return rows
+        waitedMs = limitMs
+      }
+      throw new Error(`PostgreSQL did not answer within ${waitedMs} ms.`)
     } finally {
       isOver = true
       leave()
