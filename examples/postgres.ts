@@ -11,7 +11,7 @@ import pg from 'pg'
 const schema = { cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
 
 export function openShop(connectionString: string) {
-  const pool = new pg.Pool({ connectionString, connectionTimeoutMillis: 5000 })
+  const pool = new pg.Pool({ connectionString, connectionTimeoutMillis: 5000 }).on('error', console.error)
   return open(schema, { engine: { relay: postgresRelay(pool), strong: postgresStrong(pool) } })
 }
 // #endregion
@@ -24,8 +24,8 @@ await shop.close()
 await database.close()
 
 export function engineWithStandby() {
-  const primary = new pg.Pool({ host: 'db-1', connectionTimeoutMillis: 5000, keepAlive: true })
-  const standby = new pg.Pool({ host: 'db-2', connectionTimeoutMillis: 5000, keepAlive: true })
+  const primary = new pg.Pool({ host: 'db-1', connectionTimeoutMillis: 5000 }).on('error', console.error)
+  const standby = new pg.Pool({ host: 'db-2', connectionTimeoutMillis: 5000 }).on('error', console.error)
   const engine = {
     strong: postgresStrong(primary, { synchronousCommit: 'on', copies: [standby] }),
     relay: postgresRelay(primary, { synchronousCommit: 'on' }),

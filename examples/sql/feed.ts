@@ -31,25 +31,30 @@ async function write(db: PoolClient, { room, from, to, isWhole, rows }: FeedBatc
   await db.query('INSERT INTO cards SELECT * FROM json_populate_recordset(NULL::cards, $1)', [JSON.stringify(kept)])
 }
 
-export const sqlFeed = (pool: Pool): Feed<typeof schema> => ({
-  fields: ['cards'],
-  async position(room) {
-    const { rows } = await pool.query('SELECT position FROM feed_positions WHERE room = $1', [room])
-    return rows[0]?.position
-  },
-  async apply(batch) {
-    const db = await pool.connect()
-    const ignore = () => {} // a lost connection also fails the query
-    db.on('error', ignore)
-    try {
-      await db.query('BEGIN')
-      await write(db, batch)
-      await db.query('COMMIT')
-    } catch (error) {
-      db.release(true) // closes the connection, which rolls back
-      throw error
-    }
-    db.off('error', ignore).release()
-  },
-})
+const ignore = () => {}
+
+export function sqlFeed(pool: Pool): Feed<typeof schema> {
+  // A connection can end before `connect` resolves. Its query fails too, so this listener only prevents a crash.
+  pool.on('acquire', db => db.off('error', ignore).on('error', ignore))
+  return {
+    fields: ['cards'],
+    async position(room) {
+      const { rows } = await pool.query('SELECT position FROM feed_positions WHERE room = $1', [room])
+      return rows[0]?.position
+    },
+    async apply(batch) {
+      const db = await pool.connect()
+      try {
+        // The timeout frees the locks if this process vanishes.
+        await db.query("BEGIN; SET LOCAL idle_in_transaction_session_timeout = '30s'")
+        await write(db, batch)
+        await db.query('COMMIT')
+      } catch (error) {
+        db.release(true) // closes the connection, which rolls back
+        throw error
+      }
+      db.release()
+    },
+  }
+}
 // #endregion

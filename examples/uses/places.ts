@@ -64,7 +64,8 @@ const enginesOf: Readonly<Record<EngineName, (addresses: readonly string[]) => P
   async postgres([address]) {
     const { postgresRelay, postgresStrong } = await import('meldkit/engine/postgres')
     const { default: pg } = await import('pg')
-    const pools = [0, 1].map(() => new pg.Pool({ connectionString: `postgres://postgres@${address}/postgres` }))
+    const connectionString = `postgres://postgres@${address}/postgres`
+    const pools = [0, 1].map(() => new pg.Pool({ connectionString }).on('error', console.error))
     const [one, other] = pools as [pg.Pool, pg.Pool]
     return { strong: withPool(postgresStrong(one), one), relay: withPool(postgresRelay(other), other) }
   },
