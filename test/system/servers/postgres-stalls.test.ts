@@ -242,8 +242,9 @@ describe.skipIf(!haveServers('postgres', 'pgbouncer'))('a PostgreSQL server that
   })
 
   test.each(['directly', 'behind PgBouncer'])('a backend ends its waits for a lock %s', async how => {
-    const config = { port: how === 'directly' ? port : await bouncerPort(), max, application_name: 'kv' }
-    const backend = await hastyBackend(poolFor(config))
+    // A probe needs one of PgBouncer's two connections.
+    const config = how === 'directly' ? { port, max } : { port: await bouncerPort(), max: 1 }
+    const backend = await hastyBackend(poolFor({ ...config, application_name: 'kv' }))
     const [peak, end] = [peakOf(admin, 'kv'), await stall('a lock')]
     const write = () => backend.compareAndSet(`key ${++keys}`, undefined, 'v')
     for (let round = 0; round < 2; round++)

@@ -23,8 +23,11 @@ export type Send = (sql: string, values: Uint8Array[], isWrite: boolean) => Prom
 /** Only a pg `Pool` lends out a connection, so only its statements can be timed out without harming other work. */
 export function senderOf(client: PostgresBackendClient, timeoutMs: () => number): Send {
   if (!('query' in client)) return async (sql, values) => client.unsafe(sql, values)
-  if ('totalCount' in client && 'connect' in client) return poolSender(client as unknown as Pool, timeoutMs)
   const send: Send = async (sql, values) => (await client.query(sql, values)).rows
+  if ('totalCount' in client && 'connect' in client) {
+    const leased = poolSender(client as unknown as Pool, timeoutMs)
+    return (...request) => (hasDriverQuery(client) ? leased : send)(...request)
+  }
   if (!('connectionParameters' in client)) return send
   const single = 'on' in client ? (client as unknown as Client) : undefined
   if (single) reportsOf(single)
@@ -35,6 +38,13 @@ export function senderOf(client: PostgresBackendClient, timeoutMs: () => number)
     last = result.catch(ignore)
     return result
   }
+}
+
+/** Returns false if the application has replaced the pool's `query`, which must then see every statement. */
+function hasDriverQuery(pool: object): boolean {
+  let owner: object | null = pool
+  while (owner !== null && !Object.hasOwn(owner, 'query')) owner = Object.getPrototypeOf(owner)
+  return owner !== null && Object.hasOwn(owner, 'totalCount')
 }
 
 /** The pools that have a backend. A backend is never closed, so its pool keeps the error listener. */
