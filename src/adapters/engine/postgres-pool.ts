@@ -47,7 +47,7 @@ const writeSettings = `SELECT ${warningsOn} || ${/* @__PURE__ */ atMost('lock_ti
 
 /**
  * Limits how long a transaction keeps its locks for a client that has vanished. A session is not idle while it receives
- * a statement or sends rows, so TCP must notice that case. Windows lacks `tcp_user_timeout`, and would log each attempt.
+ * a statement or sends rows, so TCP must notice that case. Windows lacks `tcp_user_timeout`, and would log that.
  */
 const transactionLimits = (idleMs: number): string =>
   [

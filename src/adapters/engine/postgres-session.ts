@@ -50,7 +50,7 @@ export interface Database {
 
 /** The first limit of an idle transaction. It bounds the time for which a vanished process keeps its locks. */
 export const firstIdleMs = 5000
-/** The limit of one wait for a lock. The statements of a vanished process then leave the queue, and others retry. */
+/** The limit of one wait for a lock. The statements of a vanished process then leave the queue, and live ones retry. */
 export const lockMs = 5000
 
 /** Thrown when a transaction was rolled back with its connection, and may have exceeded its idle limit. */

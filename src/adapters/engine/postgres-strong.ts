@@ -304,7 +304,7 @@ async function swap({ query, transact }: Session, writes: readonly EngineWrite[]
 /** Every acknowledged commit precedes the WAL insert position. */
 const written: Statement = {
   name: 'meldkit_written_2',
-  text: `SELECT ${roleColumns}, CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn()::text END AS at`,
+  text: `SELECT ${roleColumns}, (SELECT pg_current_wal_insert_lsn()::text WHERE NOT pg_is_in_recovery()) AS at`,
 }
 /** Runs before the read, so the data is at least as new as this position. */
 const replayed: Statement = {

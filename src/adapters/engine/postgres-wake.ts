@@ -89,7 +89,7 @@ function notifications(database: Database): Notifications {
   let pingedMs = 0
   /** Numbers the attempts to connect. Only the latest is valid, and none after the last unsubscribe. */
   let attempts = 0
-  /** Gives up the latest attempt's place in the pool's queue. */
+  /** Lets another caller take over the latest attempt, if that still waits for the pool. */
   let abandon = (): void => {}
 
   function disconnect(): void {

@@ -96,7 +96,7 @@ export const warningsOn = "set_config('client_min_messages', 'warning', true)"
 /** The routine that warns when PostgreSQL stops waiting for standbys. The write may then be on the primary only. */
 const standbyWaitRoutine = 'SyncRepWaitForLSN'
 
-/** What a client has reported since Meldkit first used it. */
+/** The events of a client since Meldkit first used it. */
 interface Reports {
   standbyWarnings: number
   isEnded: boolean

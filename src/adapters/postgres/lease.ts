@@ -48,7 +48,7 @@ interface Waiter {
   reject: (error: unknown) => void
 }
 
-/** What all users of one pool share. */
+/** The state that all users of one pool share. */
 interface Shared {
   /** The waiters whose callers have left, the newest last. */
   readonly abandoned: Waiter[]
@@ -153,7 +153,7 @@ export async function leaseFrom(pool: Pool, options: LeaseOptions = {}): Promise
     }
   }
 
-  /** Asks a connection for its session when it is first used. A server may refuse to tell. */
+  /** Asks a connection for its session when it is first used. A server may hide its sessions. */
   async function identify(): Promise<void> {
     if (!hasWire(client)) return
     const [row] = await send(sessionRequest).catch(error => {

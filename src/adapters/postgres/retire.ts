@@ -5,7 +5,7 @@
  * connection for each abandoned one, until the server has none left. These steps follow each other:
  *
  * 1. A running statement gets cancel requests. The connection is never reused, so a late one cannot hit other work.
- * 2. An idle connection is closed, and the server closes its side when the session has ended.
+ * 2. An idle connection is closed, and the server closes its extra when the session has ended.
  * 3. If that takes long, either the session is stuck or the connection is dead. A *probe* asks the server which it is.
  */
 
@@ -78,8 +78,8 @@ export async function retire(retirement: Retirement): Promise<void> {
   const { client, origin, running, waitsForStandbys, isUnwanted } = retirement
   const reported = reportsOf(client)
   const startMs = nowMs()
-  /** The side connections that are open, as the functions that close them. */
-  const sides = new Set<() => void>()
+  /** The extra connections that are open, as the functions that close them. */
+  const extras = new Set<() => void>()
   let mayCancel = running !== undefined && !waitsForStandbys
   let isClosing = false
   let isGone = false
@@ -94,9 +94,9 @@ export async function retire(retirement: Retirement): Promise<void> {
 
   const isOver = (): boolean => isGone || reported.isEnded
   // The server drops a request that arrives before its statement, and so does a pooler that still queues it.
-  const cancelIfDue = repeated(0, () => cancel(retirement, sides))
+  const cancelIfDue = repeated(0, () => cancel(retirement, extras))
   const probeIfDue = repeated(waitsForStandbys ? 0 : probeAfterMs, async () => {
-    const found = await inTurn(retirement.pool, async () => (isOver() ? undefined : probe(retirement, sides)))
+    const found = await inTurn(retirement.pool, async () => (isOver() ? undefined : probe(retirement, extras)))
     if (found === undefined) return
     mayCancel = running !== undefined && !found.spares
     if (found.isHeld || seenMs === undefined) seenMs = nowMs()
@@ -118,12 +118,12 @@ export async function retire(retirement: Retirement): Promise<void> {
       wake = () => resolve(stop())
     })
   } while (!isOver() && !(isUnwanted() && nowMs() - startMs >= shutdownMs))
-  if (!isOver()) for (const closeSide of sides) closeSide()
+  if (!isOver()) for (const closeExtra of extras) closeExtra()
   isGone = true
   client.connection.stream.destroy()
 }
 
-/** Returns a function that starts `run` if it is due: first after `firstMs`, and then after longer and longer pauses. */
+/** Returns a function that starts `run` if it is due: after `firstMs`, and then after growing pauses. */
 function repeated(firstMs: number, run: () => Promise<void>): () => void {
   let dueMs = nowMs() + firstMs
   let pauseMs = tickMs
@@ -139,14 +139,14 @@ function repeated(firstMs: number, run: () => Promise<void>): () => void {
   }
 }
 
-/** Runs `work` on a side connection, which is closed afterwards or at the timeout. */
-async function onSide<T>(wire: Wire, sides: Set<() => void>, work: () => Promise<T>): Promise<T | undefined> {
+/** Runs `work` on an extra connection, which is closed afterwards or at the timeout. */
+async function onExtra<T>(wire: Wire, extras: Set<() => void>, work: () => Promise<T>): Promise<T | undefined> {
   const close = (): void => void wire.stream.destroy()
-  sides.add(close)
+  extras.add(close)
   try {
     return await within(answerMs, work())
   } finally {
-    sides.delete(close)
+    extras.delete(close)
     close()
   }
 }
@@ -155,7 +155,7 @@ async function onSide<T>(wire: Wire, sides: Set<() => void>, work: () => Promise
  * Sends a CancelRequest, with TLS if the connection has it. It needs no login and no free connection on the server.
  * Only this connection's secret key authorizes it, so it cannot reach another session, even through a pooler.
  */
-async function cancel({ pool, client, origin }: Retirement, sides: Set<() => void>): Promise<void> {
+async function cancel({ pool, client, origin }: Retirement, extras: Set<() => void>): Promise<void> {
   const { host, port, ssl, sslNegotiation, processID, secretKey } = client
   const stream = pool.options?.stream
   const wire = new (client.connection.constructor as new (options: unknown) => Wire)({ ssl, sslNegotiation, stream })
@@ -174,7 +174,7 @@ async function cancel({ pool, client, origin }: Retirement, sides: Set<() => voi
       if (host.startsWith('/')) wire.connect(`${host}/.s.PGSQL.${port}`)
       else wire.connect(port, host)
     })
-  await onSide(wire, sides, sent)
+  await onExtra(wire, extras, sent)
 }
 
 /** The last probe of each pool. */
@@ -193,7 +193,8 @@ function inTurn<T>(pool: Pool, run: () => Promise<T>): Promise<T> {
  */
 const probeText = `SELECT spares::text, pid::text,
     CASE WHEN $1::text <> '' AND NOT spares THEN pg_terminate_backend(pid) END
-  FROM (SELECT $3::text = 'true' AND EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS spares) AS stall
+  FROM (SELECT $3::text = 'true'
+    AND EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS spares) AS stall
   LEFT JOIN pg_stat_activity ON CASE WHEN $1::text <> '' THEN ${sessionName} = $1::text
     ELSE state = 'active' AND query <> '' AND starts_with($2::text, query)
       AND query_start < now() - interval '${youngMs} ms' END`
@@ -211,18 +212,18 @@ const unanswerable = /^(0A|28|42)/
 /** Resolves to undefined if the server does not answer. The slot is then of no use to the pool either. */
 async function probe(
   { pool, client, origin, running = '', waitsForStandbys }: Retirement,
-  sides: Set<() => void>,
+  extras: Set<() => void>,
 ): Promise<Finding | undefined> {
-  const side = pool.Client
+  const extra = pool.Client
     ? new pool.Client(pool.options)
     : new (client.constructor as NonNullable<Pool['Client']>)(client.connectionParameters)
-  side.on('error', ignore)
-  return onSide(side.connection, sides, async () => {
+  extra.on('error', ignore)
+  return onExtra(extra.connection, extras, async () => {
     try {
-      await side.connect()
+      await extra.connect()
       const values = [origin.session ?? '', running, String(waitsForStandbys)]
-      const [row] = (await side.query({ text: probeText, values })).rows as readonly Row[]
-      await side.end()
+      const [row] = (await extra.query({ text: probeText, values })).rows as readonly Row[]
+      await extra.end()
       return { isHeld: row?.pid !== null, spares: row?.spares === 'true' }
     } catch (error) {
       return unanswerable.test(stateOf(error)) ? { isHeld: false, spares: waitsForStandbys } : undefined
