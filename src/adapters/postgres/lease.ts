@@ -156,7 +156,7 @@ export async function leaseFrom(pool: Pool, options: LeaseOptions = {}): Promise
   /** Asks a connection for its session when it is first used. A server may hide its sessions. */
   async function identify(): Promise<void> {
     if (!hasWire(client)) return
-    const [row] = await send(sessionRequest).catch(error => {
+    const [row] = await send(sessionRequest()).catch(error => {
       if (stateOf(error).startsWith('42')) return []
       throw error
     })

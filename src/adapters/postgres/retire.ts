@@ -60,9 +60,9 @@ const shutdownMs = 1000
 const sessionName = "pid || ' ' || extract(epoch FROM backend_start)"
 
 /** Reads the row that `originOf` takes. */
-export const sessionRequest: Request = {
+export const sessionRequest = (): Request => ({
   text: `SELECT pid::text, ${sessionName} AS session FROM pg_stat_activity WHERE pid = pg_backend_pid()`,
-}
+})
 
 export function originOf({ connection, processID }: WireClient, row: Row | undefined): Origin {
   const isDirect = row?.pid === String(processID) && typeof row.session === 'string'
@@ -191,7 +191,7 @@ function inTurn<T>(pool: Pool, run: () => Promise<T>): Promise<T> {
  * Finds the session `$1`, and terminates it. Without that name it terminates nothing, and any session counts that has
  * been running the statement `$2` for a while.
  */
-const probeText = `SELECT spares::text, pid::text,
+const probeText = (): string => `SELECT spares::text, pid::text,
     CASE WHEN $1::text <> '' AND NOT spares THEN pg_terminate_backend(pid) END
   FROM (SELECT $3::text = 'true'
     AND EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS spares) AS stall
@@ -222,7 +222,7 @@ async function probe(
     try {
       await extra.connect()
       const values = [origin.session ?? '', running, String(waitsForStandbys)]
-      const [row] = (await extra.query({ text: probeText, values })).rows as readonly Row[]
+      const [row] = (await extra.query({ text: probeText(), values })).rows as readonly Row[]
       await extra.end()
       return { isHeld: row?.pid !== null, spares: row?.spares === 'true' }
     } catch (error) {
