@@ -4,6 +4,7 @@
  * Changes are always read from the tables, so only latency depends on notifications.
  */
 import { getOrAdd } from '../../core/base/objects'
+import { roleColumns } from '../postgres/driver'
 import { channel } from './postgres-schema'
 import type { Database, Session } from './postgres-session'
 import { addTo, callAll, removeFrom } from './requests'
@@ -88,12 +89,15 @@ function notifications(database: Database): Notifications {
   let pingedMs = 0
   /** Numbers the attempts to connect. Only the latest is valid, and none after the last unsubscribe. */
   let attempts = 0
+  /** Lets another caller take over the latest attempt, if that still waits for the pool. */
+  let abandon = (): void => {}
 
   function disconnect(): void {
     const last = session
     session = undefined
     isListening = false
     clearTimeout(retry)
+    abandon()
     last?.end(true)
   }
 
@@ -108,7 +112,10 @@ function notifications(database: Database): Notifications {
     isListening = true
     const mine = ++attempts
     try {
-      const next = await database.connect()
+      const abandoned = new Promise<void>(resolve => {
+        abandon = resolve
+      })
+      const next = await database.connect({ abandoned })
       if (mine !== attempts) return next.end(false)
       session = next
       pingedMs = performance.now()
@@ -125,16 +132,13 @@ function notifications(database: Database): Notifications {
     }
   }
 
-  /** Detects a connection that died without an error. */
+  /** Detects a connection that died without an error, and a server that is no longer the primary. */
   async function ping(of: Session): Promise<void> {
     if (pinged === of) return lost()
     pinged = of
     pingedMs = performance.now()
-    try {
-      await of.query({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
-    } catch {
-      // The connection also reports its end through `lost`.
-    }
+    const rows = await of.query({ name: 'meldkit_ping_2', text: `SELECT ${roleColumns}` }, []).catch(() => undefined)
+    if (session === of && (rows === undefined || rows[0]?.read_only === 'on')) lost()
     if (pinged === of) pinged = undefined
   }
 
