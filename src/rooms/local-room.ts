@@ -132,13 +132,12 @@ class LocalRoom implements Room, Transport, DiskOwner {
   readonly role = 'server'
   opened = undefined as unknown as Opened
   draining: Promise<void> | undefined = undefined
+  rewriting: Promise<void> | undefined = undefined
   feeds: RoomFeeds | undefined = undefined
   followUps: RoomFollowUps | undefined = undefined
   #host: TransportHost | undefined
   readonly #disk: RoomDisk
   #uncount: () => void = ignore
-  /** Resolves once the store has its storage back. */
-  #rewriting: Promise<void> | undefined
   readonly #kind: RoomKind
   readonly #name: string
 
@@ -159,7 +158,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const kind = this.#kind
     const name = this.#name
     const disk = this.#disk
-    const { canApply, onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
+    const { canApply, onOpen, onChange, feeds, followUps } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
     const peers = [this]
@@ -183,8 +182,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     this.opened = await openWithParts(kind.schema, options, this.identity)
     const { store, context } = this.opened
     try {
-      if (sinceMs !== undefined && context.plan.agreed.length > 0)
-        (context as StoreContext).take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
+      this.#expectEarlierLoss()
       this.#uncount = kind.budget.follow(context, () => this.#shed())
       onCounted()
       if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
@@ -212,7 +210,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
-    if (this.#rewriting) await this.#rewriting
+    if (this.rewriting) await this.rewriting
     if (!connection.isServer) Object.assign(connection, { intake: this.#kind.intake.of(this.opened.context) })
     if (this.draining === undefined || connection.isServer)
       return this.isGone() ? undefined : this.#host?.connected(connection)
@@ -253,10 +251,10 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const { supervisor } = this.opened.context
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
-      if (this.#rewriting) await this.#rewriting
+      await supervisor.restarted()
       await this.#rush(() => saved(supervisor.instance))
       const { disk } = supervisor.instance
-      const isSaved = supervisor.storage().kind === 'open' && disk.isIdle() && !this.#rewriting
+      const isSaved = supervisor.storage().kind === 'open' && disk.isIdle() && !this.rewriting
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
       await sleep(this.#kind.clock, reopenMs)
     }
@@ -282,10 +280,11 @@ class LocalRoom implements Room, Transport, DiskOwner {
       this.feeds?.pause()
       await this.#disk.closeFor(work)
     })
-    this.#rewriting = done.catch(ignore).then(() => {
-      this.#rewriting = undefined
+    this.rewriting = done.catch(ignore).then(() => {
+      this.rewriting = undefined
+      if (!this.isGone()) this.#expectEarlierLoss()
     })
-    return this.#rewriting.then(() => done)
+    return this.rewriting.then(() => done)
   }
 
   settle(): Promise<unknown> {
@@ -322,6 +321,14 @@ class LocalRoom implements Room, Transport, DiskOwner {
     this.feeds?.stop()
     this.followUps?.stop()
     this.#uncount()
+  }
+
+  /** A server in memory has none of its predecessor's data. That must not stop the strong fields of a new instance. */
+  #expectEarlierLoss(): void {
+    const context: StoreContext = this.opened.context
+    const { inMemorySinceMs: sinceMs } = this.#kind
+    if (sinceMs !== undefined && context.plan.agreed.length > 0)
+      context.take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
   }
 
   /** A busy room is never idle, so this waits for two writes only: the running one and the next cover all changes. */

@@ -32,6 +32,8 @@ export interface Room extends Closable {
   readonly lacksMemory?: boolean
   /** Set once it takes no more input from clients. */
   readonly draining?: Promise<void> | undefined
+  /** Set while `rewrite` runs. */
+  readonly rewriting?: Promise<void> | undefined
   readonly feeds?: RoomFeeds | undefined
   readonly followUps?: RoomFollowUps | undefined
   /** Returns true if it has to be opened again: its store is closed, or its owner is unavailable. */

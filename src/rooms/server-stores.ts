@@ -36,7 +36,8 @@ export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): Serv
   async function lendOwn(room: string): Promise<Lent> {
     for (;;) {
       const held = await lobby.registry.hold(room, { isForced: true })
-      const { opened } = held.room
+      const { opened, rewriting } = held.room
+      if (rewriting) await rewriting
       if (opened && !held.room.isGone()) return { opened, save: () => held.room.save(), release: () => held.release() }
       await held.evict()
     }
@@ -66,8 +67,11 @@ export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): Serv
           await end(room, lent).finally(() => closers.delete(close))
         }
       })
-      const members = copies && Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
-      const handle = roomHandle(lent.opened, { close, ...(members && { members }) }, copies !== undefined)
+      const { members: own } = lent.opened.store
+      // A purge restarts the room's store, which would forget a decision that it has not saved.
+      const accept = (): Promise<void> => (copies ? acceptLoss(room) : lobby.registry.reading(room, own.acceptLoss))
+      const members = Object.freeze({ ...own, acceptLoss: accept })
+      const handle = roomHandle(lent.opened, { close, members }, copies !== undefined)
       closers.set(close, [room, lent])
       return handle.store as never
     },

@@ -178,6 +178,11 @@ export class Supervisor implements OwnRoom {
     return this.#enqueue(() => this.#regain(true, undefined, this.#slicer())).then(() => done)
   }
 
+  /** Resolves once the queued attempts to start an instance have ended. */
+  restarted(): Promise<void> {
+    return this.#changing
+  }
+
   storage(): StorageStatus {
     const { storage } = this.#host.options
     if (storage === undefined) return { kind: 'memory' }

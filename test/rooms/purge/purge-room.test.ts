@@ -15,7 +15,7 @@ import { errorNaming } from '../../support/naming'
 import { feedTable } from '../feeds/feed-table'
 import { member, two } from '../members'
 import { serverOf, slicingClock } from '../stored-rooms'
-import { deadline, gate, hurried, revisionTable, serve, table, until } from '../support'
+import { deadline, gate, hurried, pause, revisionTable, sellOne, serve, table, until } from '../support'
 import { purgeRoom } from './support/purging'
 import { secretOf, secretsIn, withoutCompression } from './support/secrets'
 
@@ -130,12 +130,44 @@ describe('while a purge runs', () => {
     expect(await room.seats.read()).toMatchObject({ value: { size: 1 } })
   })
 
+  test('server.open waits, so that its strong changes are confirmed', async () => {
+    const { server, resume } = await halfPurged()
+    const selling = server.open('a').then(({ seats }) => seats.change(map => map.set('a', 'sold')))
+    setTimeout(resume, 20)
+    expect(await selling).toMatchObject({ kind: 'ok' })
+  })
+
+  test('acceptLoss waits, because the next instance would not know of it', async () => {
+    const { room, resume } = await halfPurged()
+    const order: string[] = []
+    const accepting = room.members.acceptLoss().then(() => order.push('accepted'))
+    await pause(20)
+    order.push('purged')
+    resume()
+    await accepting
+    expect(order).toEqual(['purged', 'accepted'])
+  })
+
   test('other rooms keep working', async () => {
     const { server, resume } = await halfPurged()
     const { notes } = await server.open('b')
     expect(await notes.change(map => map.set('a', 'b')).reached('saved', deadline)).toMatchObject({ kind: 'ok' })
     resume()
   })
+})
+
+test('a server in memory still expects the loss of what its predecessor had sold', async () => {
+  const storage = memoryStorage()
+  const ann = await (await serve()).join('a', { storage })
+  await ann.stock.update(sellOne, deadline)
+  await ann.close()
+  await pause(5)
+  const { server, join } = await serve()
+  const room = await server.open('a')
+  await room.cart.change(cart => cart.add('milk')).reached('saved', deadline)
+  await server.purge('a')
+  const back = await join('a', { storage })
+  expect(await back.stock.update(sellOne, deadline)).toMatchObject({ kind: 'ok', value: 9 })
 })
 
 test('with keepVersions, only the removed versions are erased', async () => {

@@ -21,6 +21,7 @@ import {
   firstSeedWithEditors,
   firstSeedWithFeed,
   firstSeedWithLines,
+  firstSeedWithPurges,
   firstSeedWithRows,
   firstSeedWithSleep,
   firstSeedWithSwitches,
@@ -233,6 +234,17 @@ describe.skipIf(only !== undefined)('schedules with tabs that sleep', () => {
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })
 })
+
+test.skipIf(only !== undefined)(
+  'schedules with purges satisfy the oracle',
+  { timeout: 60_000 * byDepth(4, 14, 1000), tags: ['search'] },
+  async () => {
+    // In this one, an operator accepts a loss during a purge.
+    const result = await search([9_000_021, ...seedsFrom(firstSeedWithPurges, byDepth(3, 14, 1000))])
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+    expect(result.statistics.has('purged room')).toBe(true)
+  },
+)
 
 test.skipIf(only !== undefined)(
   'schedules with undo in editors satisfy the oracle',

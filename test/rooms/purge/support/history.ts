@@ -51,7 +51,7 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
     const report = (problem: unknown) => void problems.push(problem)
     const options = { peers: [transport], storage, clock: app.clock, onError: report, onRejected: report }
     const store: Loose = await m.open(schemaOf(m, kind), options)
-    const history = kind.isPresence ? undefined : m.undoOf(store, [...local])
+    const history = kind.isPresence ? undefined : m.undoOf(store, local as Loose)
     await app.settle()
     return { m, transport, storage, store, history, isOnline: true }
   }
@@ -97,7 +97,7 @@ export async function runHistory(kind: Kind, releases: readonly Release[], steps
     erased += stored.filter(number => !shown.includes(number)).length
   }
 
-  const users = []
+  const users: Awaited<ReturnType<typeof start>>[] = []
   for (const m of releases) users.push(await start(m))
   for (const { user: at, action, choices } of steps) {
     const user = users[at]!
