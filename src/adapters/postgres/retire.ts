@@ -5,7 +5,7 @@
  * connection for each abandoned one, until the server has none left. These steps follow each other:
  *
  * 1. A running statement gets cancel requests. The connection is never reused, so a late one cannot hit other work.
- * 2. An idle connection is closed, and the server closes its extra when the session has ended.
+ * 2. An idle connection is closed, and the server closes its side when the session has ended.
  * 3. If that takes long, either the session is stuck or the connection is dead. A *probe* asks the server which it is.
  */
 
