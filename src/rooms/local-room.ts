@@ -267,15 +267,19 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   rewrite(work: () => Promise<void>): Promise<void> {
     const { supervisor, plan } = this.opened.context
+    const checkStorage = (): void => {
+      const storage = supervisor.storage()
+      if (storage.kind === 'failing') throw storageFailure(`rooms: ${this.#name} cannot be saved. ${storage.reason}`)
+    }
     const done = supervisor.restartAfter(async instance => {
       const { shell, peers, disk } = instance
-      await peers.stop('restarting')
+      // If the restart fails, this instance serves them again from memory.
+      for (const link of [...peers.links.all]) link.close('restarting')
       const before = shell.state
       await this.#flush()
       disk.stop()
       await this.#rush(async () => disk.writing)
-      const storage = supervisor.storage()
-      if (storage.kind === 'failing') throw storageFailure(`rooms: ${this.#name} cannot be saved. ${storage.reason}`)
+      checkStorage()
       instance.handedOver = changesSince(plan, before)
       this.feeds?.pause()
       await this.#disk.closeFor(work)
@@ -284,7 +288,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       this.rewriting = undefined
       if (!this.isGone()) this.#expectEarlierLoss()
     })
-    return this.rewriting.then(() => done)
+    return this.rewriting.then(() => done).then(checkStorage)
   }
 
   settle(): Promise<unknown> {

@@ -321,6 +321,23 @@ describe('a purge changes nothing', () => {
     expect([secretsIn(bytesIn(storage.records())), room.notes.value.size, room.posts.value.size]).toEqual([[], 1, 1])
   })
 
+  test('for clients, if the room cannot restart', async () => {
+    const storage = memoryStorage()
+    const onTurn = vi.fn()
+    const clock = { ...slicingClock(onTurn), monotonicMs: () => performance.now() }
+    const { server, join, errors } = await serve({ storage: () => storage, clock })
+    const ann = await join('a')
+    await ann.cart.change(cart => cart.add('milk')).reached('majority', deadline)
+    onTurn.mockImplementationOnce(() => storage.failWith(new Error('full')))
+    await expect(server.purge('a')).rejects.toThrow('full')
+    const bob = await join('a')
+    const receipt = bob.cart.change(cart => cart.add('tea'))
+    await until(() => ann.cart.value.size === 2)
+    storage.failWith(undefined)
+    expect(await receipt.reached('majority', deadline)).toMatchObject({ kind: 'ok' })
+    expect(errors.splice(0).join()).toContain('full')
+  })
+
   test('if an engine has lost data of the room, whose strong fields then stop', slow, async () => {
     onTestFinished(vi.spyOn(console, 'warn').mockImplementation(() => {}).mockRestore)
     const engine = memoryEngine()
