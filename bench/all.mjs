@@ -22,10 +22,11 @@ const parts = {
   tickets: ['tickets'],
   scale: ['scale'],
   lines: ['lines'],
+  stalls: ['stalls'],
   growth: ['growth'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines']
+const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines', 'stalls']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */
