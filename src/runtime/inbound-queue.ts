@@ -39,6 +39,23 @@ export class InboundQueue<Event> {
     this.#schedule()
   }
 
+  /** Returns events to the front of the queue, and ends a pause. Not for calls within `take`. */
+  putBack(events: readonly Event[]): void {
+    if (this.#isStopped) return
+    const queue = this.#events
+    const all = [...events]
+    for (let event = queue.first(); event !== undefined; event = queue.first()) {
+      all.push(event)
+      queue.shift()
+    }
+    for (const event of all) queue.push(event)
+    this.resume()
+  }
+
+  isStopped(): boolean {
+    return this.#isStopped
+  }
+
   isEmpty(): boolean {
     return this.#events.first() === undefined
   }

@@ -8,12 +8,13 @@ export const sliceCost = 65_536
 /** It also ends after this time, because compressed text takes longer than its size suggests. */
 const sliceMs = 10
 /** The cost between two readings of the clock. */
-const checkCost = 1024
+export const checkCost = 1024
 
 /** The last turn that was asked for. All work on one clock shares one slice a turn. */
 const turns = /* @__PURE__ */ new WeakMap<Clock, Promise<void>>()
 
-function nextTurn(clock: Clock): Promise<void> {
+/** Resolves in a later turn of the event loop, which no other sliced work gets. */
+export function nextTurn(clock: Clock): Promise<void> {
   const turn = Promise.resolve(turns.get(clock)).then(() => new Promise<void>(clock.afterTurn ?? afterTurn))
   turns.set(clock, turn)
   return turn

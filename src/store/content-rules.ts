@@ -35,6 +35,8 @@ import type { RoomRowRules, RoomRules } from './rule-types'
 
 type AnyRowRules = RoomRowRules<unknown, unknown, unknown>
 type Rows = ReadonlyMap<string, unknown>
+/** The row that a read rule gets, and the two that a write rule gets. */
+type RowInput = readonly [row: unknown, before: unknown, after: unknown]
 
 /** Returns the first answer of the rules about a change that is not `true`. */
 function answerOfRows({ read, write }: AnyRowRules, { guarantee, type }: Guaranteed, change: TimedChange): unknown {
@@ -46,29 +48,37 @@ function answerOfRows({ read, write }: AnyRowRules, { guarantee, type }: Guarant
     const stored = guarantee === 'strong' ? undefined : behindView(rows)
     return stored ? contentOf(stored.show, key, champGet(stored.map, key)) : rows.get(key)
   }
-  for (const key of changedKeys(type, before, after, change.storedKeys?.())) {
+  function inputOf(key: string): RowInput {
     const row = contentIn(before, key)
-    if (row === undefined && change.isPartial) continue
+    const staysDeleted = !before.has(key) && !after.has(key)
+    const next = staysDeleted ? contentIn(after, key) : after.get(key)
+    // The content of a deleted row stays the same if the row is deleted once more.
+    return staysDeleted ? [row, row, next === row ? undefined : next] : [row, before.get(key), next]
+  }
+  function answerOfRow(key: string, [row, was, next]: RowInput, value: () => unknown): unknown {
+    if (row === undefined && change.isPartial) return true
     // This comes first, because the reason of a write rule could quote the row.
     if (read !== undefined && row !== undefined && read({ user: change.user, key, row }) !== true)
       return unreadableRowReason
-    const staysDeleted = !before.has(key) && !after.has(key)
-    const was = staysDeleted ? row : before.get(key)
-    const next = staysDeleted ? contentIn(after, key) : after.get(key)
-    if (write === undefined || (was === undefined && next === undefined)) continue
-    const argument = withValue(() => change.value, {
-      key,
-      before: was,
-      // The content of a deleted row stays the same if the row is deleted once more.
-      after: staysDeleted && next === was ? undefined : next,
-      get user() {
-        return change.user
-      },
-      get now() {
-        return change.now as number
-      },
-    })
-    const answer = write(argument)
+    if (write === undefined || (was === undefined && next === undefined)) return true
+    return write(
+      withValue(value, {
+        key,
+        before: was,
+        after: next,
+        get user() {
+          return change.user
+        },
+        get now() {
+          return change.now as number
+        },
+      }),
+    )
+  }
+  const keys = changedKeys(type, before, after, change.storedKeys?.())
+  if (change.checkRows !== undefined && keys.size > 1) return change.checkRows({ keys, inputOf, answerOf: answerOfRow })
+  for (const key of keys) {
+    const answer = answerOfRow(key, inputOf(key), () => change.value)
     if (answer !== true) return answer
   }
   return true
@@ -80,7 +90,7 @@ function changedKeys(
   before: Rows,
   after: Rows,
   storedKeys: readonly string[] | undefined,
-): Iterable<string> {
+): ReadonlySet<string> {
   const keys = new Set(storedKeys)
   const old = behindView(before)
   const next = behindView(after)

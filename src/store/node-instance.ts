@@ -135,8 +135,11 @@ export function startInstance(
   const peers = new Peers(host, shell)
   const disk = new Disk(session, shell, supervisor)
   const earlier = replaced?.peers.access
-  if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0)
-    peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan), shell)
+  if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0) {
+    const { RuledAccess, SlicedChecks } = features.rules.get()
+    shell.slices = new SlicedChecks(host.clock, shell)
+    peers.access = new RuledAccess(host, peers, versionsOf(plan), shell)
+  }
   const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)

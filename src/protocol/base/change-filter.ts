@@ -18,6 +18,7 @@ import {
 } from '../../clocks/causal-context'
 import { authoredDots, isInitialWriter } from '../../clocks/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import type { Steps } from '../../core/base/steps'
 import type { Delta } from '../../replica/replica'
 import { type AnyCrdt, fieldView, shownState } from '../../types/contract'
 import { declaredField, type StructState } from '../../types/struct'
@@ -70,6 +71,13 @@ export const splitRowReason = 'This row was deleted and edited at the same time,
 
 /** The answer to joined changes if a rule reads a field that they change. No client receives it. */
 export const checkSinglyReason = 'These changes must be checked one by one.'
+
+/** Thrown by a filter that needs too long for one step. The host runs `rest` in slices, and repeats the step. */
+export class LongCheck extends Error {
+  constructor(readonly rest: Steps<void>) {
+    super('This check continues in slices.')
+  }
+}
 
 /** The circumstances of a check, which matter to rules that read other rows. */
 export interface Checking {

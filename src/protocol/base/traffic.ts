@@ -27,6 +27,8 @@ export interface Traffic {
   readonly isFull: (peer: string, lane: Lane) => boolean
   /** Returns true while the connection to a peer carries datagrams. */
   readonly hasDatagrams?: (peer: string) => boolean
+  /** Returns true once this step has taken long, if the host can run a `defer` effect for the rest of its work. */
+  readonly isSliceOver?: () => boolean
   /** Describes this end of the connections, for other tabs. A simulated node has none. */
   readonly local?: () => LocalEnd
 }

@@ -35,6 +35,7 @@ import { hideUnknown, startOver } from './peers/direct-peers'
 import { openMutual, receiveCheckedBody, receiveCheckedSync } from './peers/several-sources'
 import { answerFollow, closeSink, publishVoids } from './server/answer-follow'
 import { addAwaited, reportSaved, watchSaved } from './server/saved-reports'
+import type { DeferredWork } from './server/slices'
 import { termsOf } from './sources'
 import { advanceFirstCopy, tickFirstCopy } from './tabs/first-copy'
 import { receiveList } from './tabs/held-entries'
@@ -46,7 +47,16 @@ import { checkAnswer, endSilence } from './tabs/silent-tabs'
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
 /** Routes a message by the roles of this store and of the sender. */
-function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
+function route(
+  context: StepContext,
+  settings: OutboxSettings,
+  contact: Contact,
+  message: Message | DeferredWork,
+): void {
+  if ('resume' in message) {
+    if (isAuthority(context)) message.resume(context)
+    return
+  }
   const { event, isDirect, isSink, source } = contact
   const from = event.peer
   if (message.to === 'outbox') {

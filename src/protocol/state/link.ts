@@ -95,6 +95,8 @@ export interface Parked {
   /** The replica without and with them. */
   readonly before: Replica<AnyCrdt>
   readonly after: Replica<AnyCrdt>
+  /** True if checking them took several steps. */
+  readonly isLong?: boolean
 }
 
 export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {

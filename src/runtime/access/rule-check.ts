@@ -30,6 +30,25 @@ export interface TimedChange extends RuledChange<unknown, unknown> {
   readonly isPartial?: boolean | undefined
   /** On a server: returns the keys whose stored content has changed, even if their rows look the same. */
   readonly storedKeys?: (() => readonly string[]) | undefined
+  /** On a server: runs the rules of several rows, perhaps in slices. Returns the first answer that is not `true`. */
+  readonly checkRows?: ((rows: RowChecks) => unknown) | undefined
+}
+
+/** The rules of a map, for the rows of one change. */
+export interface RowChecks {
+  readonly keys: ReadonlySet<string>
+  /** Returns the contents of a row that its rules get. */
+  inputOf(key: string): unknown
+  answerOf(key: string, input: unknown, value: () => unknown): unknown
+}
+
+/** The rows of one map in one check. */
+export interface RowsToCheck extends RowChecks {
+  readonly label: string
+  readonly user: unknown
+  readonly value: () => object
+  /** Returns true once the answers no longer matter. */
+  readonly isMoot: () => boolean
 }
 
 /** The reason to reject a change of a row that its author may not read. */
@@ -154,11 +173,12 @@ export function ruledChange(
   before: () => unknown,
   after: () => unknown,
   now: () => number,
-  rows: Pick<TimedChange, 'isPartial' | 'storedKeys'> & { readonly value: () => object },
+  rows: Pick<TimedChange, 'isPartial' | 'storedKeys' | 'checkRows'> & { readonly value: () => object },
 ): RuledChange<unknown, never> & TimedChange {
   return withValue(rows.value, {
     isPartial: rows.isPartial,
     storedKeys: rows.storedKeys,
+    checkRows: rows.checkRows,
     get now() {
       return now()
     },

@@ -2,8 +2,15 @@
 
 import { show } from '../../core/base/error'
 import { once } from '../../core/base/memo'
-import { checkSinglyReason, type FilteredChange, splitRowReason } from '../../protocol/base/change-filter'
-import { type RuledChange, type Rules, ruledChange, unreadableRowReason } from '../../runtime/access/rule-check'
+import { checkSinglyReason, type FilteredChange, LongCheck, splitRowReason } from '../../protocol/base/change-filter'
+import {
+  type RowChecks,
+  type RowsToCheck,
+  type RuledChange,
+  type Rules,
+  ruledChange,
+  unreadableRowReason,
+} from '../../runtime/access/rule-check'
 import { type Field, fieldByLabel, type Plan, shownTypeOf } from '../../runtime/plan'
 import type { Clock } from '../../runtime/platform'
 import { answerOfRead, isRemnant, splitsRow } from './incomplete-rows'
@@ -36,6 +43,8 @@ export function validatorProblem(
 export interface Guard extends RowGuard {
   readonly user: unknown
   readonly clock: Clock
+  /** Set if the rules of many rows may run in slices. */
+  readonly rowChecker?: ((rows: RowsToCheck) => unknown) | undefined
 }
 
 /** Returns the reason of the first rule that a change breaks. */
@@ -50,7 +59,7 @@ export function ruleProblem(change: FilteredChange, guard: Guard): string | unde
   }
   const problemWith = (start: FilteredChange, onPassed?: () => void): string | undefined => {
     const versions = once(() => versionsAround(change, guard, onRead, start))
-    return problemIn(change, guard, versions, onPassed)
+    return problemIn(change, guard, versions, () => needsOrder, onPassed)
   }
   let reason: string | undefined
   try {
@@ -73,20 +82,27 @@ const hasRowRules = ({ byField }: Rules, label: string): boolean => typeof byFie
 function isAllowed(problemOf: () => string | undefined): boolean {
   try {
     return problemOf() === undefined
-  } catch {
+  } catch (error) {
+    if (error instanceof LongCheck) throw error
     return false
   }
 }
 
-/** @param onPassed is called after each check that allows the change. */
+/**
+ * @param isMoot returns true once the answer no longer matters.
+ * @param onPassed is called after each check that allows the change.
+ */
 function problemIn(
   change: FilteredChange,
   guard: Guard,
   versions: () => RoomVersions,
+  isMoot: () => boolean,
   onPassed?: () => void,
 ): string | undefined {
   const { plan, rules, user, clock } = guard
   const { of, data, value, before = () => undefined } = migrated(change, plan)
+  // The turn of a strong writer would run out between the slices.
+  const rowChecker = of === 'eventual' || of === 'causal' ? guard.rowChecker : undefined
   const changed = data.map(label => {
     const field = fieldByLabel(plan, label)
     return { label, field, rows: once(() => (field ? storedIn(change, field).slice(0, 1).flatMap(changedRows) : [])) }
@@ -101,12 +117,14 @@ function problemIn(
     // Removing one's weak value is always allowed.
     if (of === 'weak' && value[label] === undefined) continue
     const check = (values: Values, room: Room | undefined): string | undefined => {
+      const others = room?.value ?? (() => ({}))
+      const checkRows = rowChecker && ((rows: RowChecks) => rowChecker({ ...rows, label, user, value: others, isMoot }))
       const argument = ruledChange(
         () => user,
         values.before,
         values.after,
         () => clock.wallMs(),
-        { storedKeys: () => rows().map(({ key }) => key), value: room?.value ?? (() => ({})) },
+        { storedKeys: () => rows().map(({ key }) => key), checkRows, value: others },
       )
       const reason =
         rules.check(label, argument) ??

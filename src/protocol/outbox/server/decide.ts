@@ -9,24 +9,46 @@ import { contextsDisjoint } from '../../../clocks/causal-context'
 import { countReplicas } from '../../../clocks/replica-map'
 import { authorOf } from '../../../replica/settle'
 import { hasDots } from '../../base/ledger'
-import { moveLink } from '../../kernel/outbox-context'
+import { contactOf, moveLink } from '../../kernel/outbox-context'
 import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
 import type { Reason } from '../../wire/outbox-messages'
 import { permissionProblem, requestResend, sendDrop } from '../common/incoming'
-import { blocked, parked } from '../common/link-receiving'
+import { blocked, ignored, isBusy, parked } from '../common/link-receiving'
 import type { Escalations, Inbound } from '../common/settings'
 import { isIn } from '../rejections/rebase-entry'
 import { mayVoid } from './checks'
-import { commit } from './commit'
-import { type Decisions, decideNext, type Stop, startDecisions } from './verdicts'
+import { commit, mergeParked } from './commit'
+import { defer, withinSlice } from './slices'
+import { type Decisions, decideNext, isRebasing, resumedDecisions, type Stop, startDecisions } from './verdicts'
 
 /** @param isHeld true if all other servers have granted holds for these entries. */
 export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld = false): void {
+  decideSlice(inbound, startDecisions(inbound, entries, isHeld))
+}
+
+function decideSlice(inbound: Inbound, decisions: Decisions): void {
+  const stop = decideUntilStop(inbound, decisions)
+  if (stop !== undefined) conclude(inbound, decisions, stop)
+  else {
+    if (!isRebasing(decisions)) commit(inbound, decisions)
+    defer(inbound, later => resume(later, decisions))
+  }
+}
+
+function resume(inbound: Inbound, earlier: Decisions): void {
+  const { context, from, of } = inbound
+  const { isSink, [of]: link } = contactOf(context, from)
+  if (!isSink) return
+  const decisions = link.receiving.state === 'open' ? resumedDecisions(inbound, earlier) : undefined
+  if (decisions !== undefined) decideSlice(inbound, decisions)
+  else if (isBusy(link)) moveLink(context, from, of, ignored)
+  else requestResend(inbound)
+}
+
+function conclude(inbound: Inbound, decisions: Decisions, stop: Stop): void {
   const { context, settings, from, of } = inbound
   const escalations: Escalations = settings.deciding()
-  const decisions = startDecisions(inbound, entries, isHeld)
-  const stop = decideUntilStop(inbound, decisions)
-  const rest = entries.slice(decisions.count)
+  const rest = decisions.entries.slice(decisions.count)
   const hasNewVoids = decisions.reasons.length > 0
   assert((stop.kind === 'end') === (rest.length === 0), 'only the end of a submit leaves no entries')
   assert(stop.kind !== 'holds' || !decisions.isExclusive, 'a submit needs holds only once')
@@ -65,20 +87,25 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
   }
 }
 
-function decideUntilStop(inbound: Inbound, decisions: Decisions): Stop {
+/** Returns undefined if the step has no time for the next entry. */
+function decideUntilStop(inbound: Inbound, decisions: Decisions): Stop | undefined {
+  const first = decisions.count
+  const mayStop = (): boolean => decisions.mayDefer && decisions.count > first
   while (decisions.count < decisions.entries.length) {
     const before = decisions.count
-    const verdict = decideNext(inbound, decisions)
-    if (verdict.kind !== 'decided') return verdict
+    const verdict = withinSlice(inbound, mayStop, () => decideNext(inbound, decisions))
+    if (verdict?.kind !== 'decided') return verdict
     assert(decisions.count > before, 'a verdict covers at least one entry')
   }
   return { kind: 'end' }
 }
 
 /** Keeps the changes behind an unsaved void on the sender's link, until `releaseVoids` merges them. */
-function park({ context, from, of }: Inbound, decisions: Decisions, rest: readonly Entry[]): void {
-  const waiting = { changes: decisions.parked, before: decisions.replica, after: decisions.pass.now }
-  moveLink(context, from, of, parked, waiting, rest.length > 0)
+function park(inbound: Inbound, { parked: changes, replica, pass, isLong }: Decisions, rest: readonly Entry[]): void {
+  const { context, from, of } = inbound
+  moveLink(context, from, of, parked, { changes, before: replica, after: pass.now, isLong }, rest.length > 0)
+  // Changes that are parked only because of the slices have no write to wait for.
+  if (isLong && changes.length > 0) mergeParked(inbound)
 }
 
 /**

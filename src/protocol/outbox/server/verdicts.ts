@@ -17,9 +17,9 @@ import { type Delta, emptyDelta, type Replica } from '../../../replica/replica'
 import { refills } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import { checkSinglyReason } from '../../base/change-filter'
-import { hasDots } from '../../base/ledger'
+import { commonDots, hasDots, type Ledger } from '../../base/ledger'
 import { contactOf, ledgerIn, syncedOf } from '../../kernel/outbox-context'
-import { dotsOf, type Entry } from '../../state/entry'
+import { dotsOf, dotsOfAll, type Entry } from '../../state/entry'
 import type { Checked } from '../../state/link'
 import { joinOf } from '../../state/pages'
 import { namesHeld } from '../../sync/core/leaf-fields'
@@ -31,6 +31,7 @@ import type { Escalations, Inbound, Problem } from '../common/settings'
 import { advanced, isCostly, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
 import { mayVoid, problemOf, safeBlank, withValidStamps } from './checks'
 import { type RunLengths, runLengths } from './run-lengths'
+import { isSliceOver } from './slices'
 
 type Version = Replica<AnyCrdt>
 
@@ -79,9 +80,31 @@ export interface Decisions {
   hasLowered: boolean
   /** True if no other server can decide about these entries meanwhile. */
   readonly isExclusive: boolean
+  /** False under holds, which may run out between two steps. */
+  readonly mayDefer: boolean
+  /** The confirmed state that `pass` has started from. */
+  readonly base: { readonly replica: Version; readonly ledger: Ledger }
+  /** Set while only a part of a run is decided. */
+  search: Search | undefined
+  /** True if an earlier step has begun the parked changes. */
+  readonly isLong: boolean
 }
 
-export function startDecisions(inbound: Inbound, entries: readonly Entry[], isHeld: boolean): Decisions {
+/** The search for a forbidden entry in a run. */
+interface Search {
+  /** The positions after the run, and after the entries of the next check. */
+  readonly end: number
+  readonly upTo: number
+  /** True if each entry is checked alone. */
+  readonly isSingly: boolean
+}
+
+export function startDecisions(
+  inbound: Inbound,
+  entries: readonly Entry[],
+  isHeld: boolean,
+  lengths: RunLengths = runLengths(typeOf(inbound), entries),
+): Decisions {
   const { context, settings, from, of } = inbound
   const { type } = settings[of]
   const ledger = ledgerIn(context, of)
@@ -91,7 +114,7 @@ export function startDecisions(inbound: Inbound, entries: readonly Entry[], isHe
   return {
     entries,
     count: 0,
-    lengths: runLengths(type, entries),
+    lengths,
     pass: withLoss(type, startPass(replica, ledger.voids, entries, privateMaps, hasUndo), ledger),
     ready: [],
     replica,
@@ -102,6 +125,46 @@ export function startDecisions(inbound: Inbound, entries: readonly Entry[], isHe
     known: emptyContext(),
     hasLowered: false,
     isExclusive: isHeld || !hasEqualServers(context, settings),
+    mayDefer: !isHeld,
+    base: { replica, ledger },
+    search: undefined,
+    isLong: false,
+  }
+}
+
+/** Returns true if the later entries need `pass`, to be rebased past a void. No decision can then take effect alone. */
+export const isRebasing = ({ reasons, parked }: Decisions): boolean => reasons.length + parked.length > 0
+
+/**
+ * Returns the decisions with which a later step continues, or undefined if others have decided about the same entries.
+ *
+ * Without a void, the earlier ones are committed, and the rest starts from the current state. Otherwise all stay parked
+ * on their old state, and are checked again if that has changed by the end.
+ */
+export function resumedDecisions(inbound: Inbound, earlier: Decisions): Decisions | undefined {
+  const { context, settings, of } = inbound
+  const { entries, lengths, count, search, base, ready } = earlier
+  if (!isRebasing(earlier)) return { ...startDecisions(inbound, entries, false, lengths), count, search }
+  const ledger = ledgerIn(context, of)
+  const { seen } = syncedOf(context, of)
+  const isSame = seen === base.replica.seen && ledger === base.ledger
+  const dots = isSame ? emptyContext() : dotsOfAll(entries)
+  const isUntouched =
+    contextLeq(commonDots(dots, seen), base.replica.seen) &&
+    contextLeq(commonDots(dots, ledger.voids), base.ledger.voids) &&
+    ledger.missing === base.ledger.missing &&
+    ledger.missingElsewhere === base.ledger.missingElsewhere
+  if (!isUntouched || hasEqualServers(context, settings)) return undefined
+  const removing = ready.filter(({ delta, isVoid }) => !isVoid && hasDots(delta.ahead))
+  return {
+    ...earlier,
+    ready: [],
+    replica: base.replica,
+    parked: [...ready, ...earlier.parked],
+    removals: removing.reduce((all, { delta }) => merge(typeOf(inbound), all, delta), earlier.removals),
+    reasons: [...earlier.reasons],
+    voided: [...earlier.voided],
+    isLong: true,
   }
 }
 
@@ -124,6 +187,7 @@ export function decideNext(inbound: Inbound, decisions: Decisions): Verdict {
     // The merge adds nothing, but it detects a forked writer.
     merge(type, now, entry.delta)
     decisions.known = joinContexts(decisions.known, dots)
+    decisions.search = undefined
     decisions.count++
     return { kind: 'decided' }
   }
@@ -145,12 +209,16 @@ export function isAcceptable(
 
 const nextEntry = ({ entries, count }: Decisions): Entry => entries[count] as Entry
 
+/** A step may check only a few entries of a long run, so it rebases at most this many at a time. */
+const singlesMax = 64
+
 /** Accepts a run of new entries, and rejects the one that ends it early. */
 function decideNew(inbound: Inbound, decisions: Decisions): Verdict {
-  const { entries, lengths, count: start } = decisions
+  const { entries, lengths, search, count: start } = decisions
   // A blank asks for its void.
   if (nextEntry(decisions).isVoid) return reject(inbound, decisions, { reason: needsVoid, data: [] })
-  const run = entries.slice(start, lengths.endOf(start))
+  const end = search?.end ?? lengths.endOf(start)
+  const run = entries.slice(start, search?.isSingly ? Math.min(end, start + singlesMax) : end)
   const rebase = rebaseRun(inbound, decisions, run)
   switch (rebase.kind) {
     case 'contested':
@@ -158,8 +226,9 @@ function decideNew(inbound: Inbound, decisions: Decisions): Verdict {
     case 'failed':
       return reject(inbound, decisions, { reason: rebase.reason, data: [] })
     case 'rebased': {
+      const last = rebase.steps.length < run.length ? start + rebase.steps.length : end
+      decisions.search = { end: last, upTo: Math.min(search?.upTo ?? last, last), isSingly: search?.isSingly ?? false }
       const problem = acceptAllowed(inbound, decisions, rebase.steps)
-      lengths.accepted(start, decisions.count)
       return problem === undefined ? { kind: 'decided' } : reject(inbound, decisions, problem)
     }
   }
@@ -170,6 +239,7 @@ function reject(inbound: Inbound, decisions: Decisions, problem: Problem): Verdi
   const { context, settings, of } = inbound
   const escalations: Escalations = settings.deciding()
   const entry = nextEntry(decisions)
+  decisions.search = undefined
   if (escalations.mustAwaitAuthor(inbound, problem)) return { kind: 'author' }
   if (!decisions.isExclusive) return { kind: 'holds' }
   // A parked removal can still fail. The author's next one must not be rebased to nothing before that is known.
@@ -229,16 +299,16 @@ function rebaseRun(inbound: Inbound, decisions: Decisions, entries: readonly Ent
 
 /**
  * Accepts rebased entries up to the first forbidden one, and returns its problem. They are checked together, and
- * bisected on failure. If a rule reads a field that they change, each is checked alone.
+ * bisected on failure. If a rule reads a field that they change, each is checked alone. It may end early, and leave
+ * the rest in `decisions.search`.
  */
 function acceptAllowed(inbound: Inbound, decisions: Decisions, steps: readonly Step[]): Problem | undefined {
   const type = typeOf(inbound)
-  let start = 0
-  let end = steps.length
-  let upTo = end
-  let isSingly = false
-  while (start < end) {
-    const run = steps.slice(start, upTo)
+  const first = decisions.count
+  while (decisions.search !== undefined && decisions.count < first + steps.length) {
+    if (decisions.mayDefer && decisions.count > first && isSliceOver(inbound)) break
+    let { end, upTo, isSingly } = decisions.search
+    const run = steps.slice(decisions.count - first, upTo - first)
     const { pass } = run.at(-1) as Step
     const delta = joinOf(
       type,
@@ -252,12 +322,14 @@ function acceptAllowed(inbound: Inbound, decisions: Decisions, steps: readonly S
       addChecked(decisions, pass, { delta, isVoid: false, isRewritten, isJoined }, false)
       if (decisions.parked.length > 0 && hasDots(delta.ahead))
         decisions.removals = merge(type, decisions.removals, delta)
-      decisions.count += run.length
-      start = upTo
+      decisions.lengths.accepted(decisions.count, upTo)
+      decisions.count = upTo
     } else if (!isJoined) return problem
     else if (problem.reason === checkSinglyReason) isSingly = true
     else end = upTo
-    upTo = isSingly ? start + 1 : Math.ceil((start + end) / 2)
+    const { count } = decisions
+    upTo = isSingly ? count + 1 : Math.ceil((count + end) / 2)
+    decisions.search = count < end ? { end, upTo, isSingly } : undefined
   }
   return undefined
 }
