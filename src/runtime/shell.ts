@@ -19,6 +19,7 @@ import type { Slicer } from '../protocol/kernel/slicer'
 import type { NodeMachine } from '../protocol/node'
 import type { NodeState } from '../protocol/state/node-state'
 import type { NodeMessage } from '../protocol/wire/node-message'
+import type { RowsToCheck } from './access/rule-check'
 import type { StoreHost } from './host'
 import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
@@ -64,6 +65,17 @@ export type OutsideEvent =
   | { readonly kind: 'message'; readonly from: string; readonly message: NodeMessage }
   | PeerEvent
 
+/** Spreads long checks over several turns (`store/guards/sliced-checks.ts`). */
+export interface Slices {
+  /** Calls `step`, or returns false if it keeps the event for later. */
+  take(event: OutsideEvent, step: () => void): boolean
+  /** Returns true if the current step has used up its time. */
+  isOver(): boolean
+  defer(peer: string, message: NodeMessage): void
+  /** Returns the function that runs row rules, if the current step can be repeated. */
+  rowChecker(): ((rows: RowsToCheck) => unknown) | undefined
+}
+
 /** An event, or a function that decodes it when its turn has come. */
 type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
 
@@ -87,6 +99,8 @@ export class Shell {
   readonly inbound: InboundQueue<Inbound>
   /** The steps that wait for lazy code. Created on first use. */
   suspended: Suspended | undefined
+  /** Set if the node checks the changes of peers. */
+  declare slices?: Slices
   #node!: NodeMachine
   #peers!: ShellPeers
   #disk!: Disk
@@ -261,7 +275,7 @@ export class Shell {
     let event: OutsideEvent | undefined
     try {
       event = typeof inbound === 'function' ? inbound() : inbound
-      if (event !== undefined && !this.#isSkipped(event)) this.#stepNow(event)
+      if (event !== undefined && !this.#tryNow(event)) return
     } catch (error) {
       if (error instanceof NotLoadedError || event?.kind === 'disconnected' || event === undefined) {
         this.#pause(error)
@@ -272,6 +286,14 @@ export class Shell {
     if (event?.kind === 'connected') this.#peers.met(event.peer)
     if (event?.kind === 'disconnected' && !event.isRenewed) this.#skipped?.delete(event.peer)
     this.#drain()
+  }
+
+  /** Returns false if the event must wait for a long check. */
+  #tryNow(event: OutsideEvent): boolean {
+    const step = (): void => void (this.#isSkipped(event) || this.#stepNow(event))
+    if (this.slices !== undefined) return this.slices.take(event, step)
+    step()
+    return true
   }
 
   /** The node's messages to itself are all alike. A failing step may send the next one, which must not run at once. */
@@ -383,6 +405,9 @@ export class Shell {
         break
       case 'warning':
         logWarning(effect.text)
+        break
+      case 'defer':
+        this.slices?.defer(effect.peer, effect.message)
         break
       case 'error':
         host.onError(new Error(effect.text))

@@ -7,7 +7,7 @@ import { valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { OtherVersions } from '../guarantees/strong/register/field-data'
-import type { ChangeFilter, FilteredChange, IncomingChange } from '../protocol/base/change-filter'
+import { type ChangeFilter, type FilteredChange, type IncomingChange, LongCheck } from '../protocol/base/change-filter'
 import { markersFor } from '../protocol/base/row-markers'
 import type { ReadRule } from '../protocol/selection/rights'
 import type { Indexes } from '../protocol/selection/search'
@@ -35,6 +35,7 @@ import type { StoreOptions } from '../runtime/options'
 import type { Disk } from '../runtime/persistence/disk'
 import { type Field, fieldByLabel, type Plan } from '../runtime/plan'
 import type { Clock } from '../runtime/platform'
+import type { Slices } from '../runtime/shell'
 import { type Guard, hasRule, ruleProblem, validatorProblem } from './guards/content-checks'
 import { checkedGrant, checkedRefusal, serversOwn } from './guards/permissions'
 import { type Report, type RuleOf, type RuleSource, readRulesOf, reporterOf } from './guards/read-rules'
@@ -52,6 +53,8 @@ import {
   withheldProblem,
 } from './guards/withheld-maps'
 import { commitTogether } from './row-rule-shapes'
+
+export { SlicedChecks } from './guards/sliced-checks'
 
 export interface AccessParts {
   readonly plan: Plan
@@ -73,6 +76,7 @@ export interface AccessPeers {
 
 interface RunningNode {
   readonly state: NodeState
+  readonly slices?: Slices
 }
 
 interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
@@ -227,6 +231,7 @@ export class RuledAccess implements Access {
       },
       isWhole: field => this.#node !== undefined && holdsWhole(this.#node.state, plan, field),
       indexesOf: map => this.#indexesOf(map),
+      rowChecker: this.#node?.slices?.rowChecker(),
     }
   }
 
@@ -347,6 +352,7 @@ export class RuledAccess implements Access {
         (rules && ruleProblem(change, this.#guardFor(rules, peer?.given ?? everything)))
       )
     } catch (error) {
+      if (error instanceof LongCheck) throw error
       if (error instanceof UnavailableField) this.#report(error)
       else onError(error)
       return 'A rule has failed on the server.'

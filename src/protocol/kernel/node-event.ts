@@ -55,6 +55,8 @@ export type NodeEffect<Message = NodeMessage> =
     }
   /** Sends changes to many peers. Only used on reliable connections, see `SyncOptions`. */
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
+  /** Work for a later step. The host delivers it as the next message from the peer. See `Traffic.isSliceOver`. */
+  | { readonly kind: 'defer'; readonly peer: string; readonly message: NodeMessage }
   /** A line for the console. */
   | { readonly kind: 'warning'; readonly text: string }
   /** A problem for `onError`. */

@@ -166,6 +166,10 @@ export class Peers implements LinkEvents, ShellPeers {
     return link?.framing.hasDatagrams === true && knowsTransfers(link)
   }
 
+  isSliceOver(): boolean {
+    return this.#shell.slices?.isOver() === true
+  }
+
   local(): LocalEnd {
     const { options, ownership, rights } = this.#host
     return {

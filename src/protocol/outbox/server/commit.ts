@@ -31,12 +31,13 @@ import type { Checked, Parked } from '../../state/link'
 import { joinOf } from '../../state/pages'
 import { markedDots, markersOf } from '../common/agreement'
 import { refuseForged, requestResend, typeOf } from '../common/incoming'
-import { released } from '../common/link-receiving'
+import { parked as parkedAgain, released } from '../common/link-receiving'
 import { guarded } from '../common/rollback'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { addAndPublishVoids, publishVoids } from './answer-follow'
 import { safeBlank, withValidStamps } from './checks'
 import { addAwaited } from './saved-reports'
+import { defer, withinSlice } from './slices'
 import { type Decisions, isAcceptable } from './verdicts'
 
 type Version = Replica<AnyCrdt>
@@ -94,24 +95,37 @@ function mergeChecked(inbound: Inbound, changes: readonly Checked[], after: Vers
   addAwaited(inbound, dotsOf(delta))
 }
 
-/** Merges a link's parked changes, if all voids among them are saved. */
-function mergeParked(inbound: Inbound): void {
+/**
+ * Merges a link's parked changes, if all voids among them are saved.
+ *
+ * @param isSlice true in a step of its own, which may leave some for the next one.
+ */
+export function mergeParked(inbound: Inbound, isSlice = false): void {
   const { context, from, of } = inbound
   const { receiving } = contactOf(context, from)[of]
   const { unsavedVoids } = context.outbox[of]
   if (receiving.state !== 'parked') return
   if (receiving.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), unsavedVoids))) return
+  const continueLater = (): void => defer(inbound, later => mergeParked(later, true))
+  if (receiving.isLong && !isSlice && syncedOf(context, of) !== receiving.before) {
+    continueLater()
+    return
+  }
   moveLink(context, from, of, released)
-  const { changes, after } = stillAllowed(inbound, receiving)
+  const { changes, after, isCut } = stillAllowed(inbound, receiving, isSlice)
   mergeChecked(inbound, changes, after)
-  if (receiving.isResendDue || changes.length < receiving.changes.length) requestResend(inbound)
+  const rest = receiving.changes.slice(changes.length)
+  if (isCut) {
+    moveLink(context, from, of, parkedAgain, { ...receiving, changes: rest }, receiving.isResendDue)
+    continueLater()
+  } else if (receiving.isResendDue || rest.length > 0) requestResend(inbound)
 }
 
 /**
  * Returns the leading parked changes that are still allowed, and the replica with them. The sender must resubmit the
- * rest.
+ * rest, unless `isCut` shows that the step had no time for it.
  */
-function stillAllowed(inbound: Inbound, parked: Parked): Omit<Parked, 'before'> {
+function stillAllowed(inbound: Inbound, parked: Parked, isSlice: boolean): Omit<Parked, 'before'> & { isCut?: true } {
   const { context, of } = inbound
   const type = typeOf(inbound)
   const { voids } = ledgerIn(context, of)
@@ -119,13 +133,17 @@ function stillAllowed(inbound: Inbound, parked: Parked): Omit<Parked, 'before'> 
   let version = syncedOf(context, of)
   if (version === parked.before && !parked.changes.some(isVoided)) return parked
   const changes: Checked[] = []
+  const mayStop = (): boolean => isSlice && changes.length > 0
   for (const change of parked.changes) {
     if (isVoided(change) || !contextsDisjoint(dotsOf(change.delta), version.seen)) break
     const { after, ...form } = change.isVoid
       ? safeBlank(inbound, version, withValidStamps(inbound, version, change.delta))
       : { delta: change.delta, after: merge(type, version, change.delta) }
     refuseForged(type, version, after, form.delta)
-    if (!change.isVoid && !isAcceptable(inbound, version, after, form.delta, change.isJoined)) break
+    const check = (): boolean => change.isVoid || isAcceptable(inbound, version, after, form.delta, change.isJoined)
+    const isAllowed = withinSlice(inbound, mayStop, check)
+    if (isAllowed === undefined) return { changes, after: version, isCut: true }
+    if (!isAllowed) break
     changes.push({ ...change, ...form })
     version = after
   }
