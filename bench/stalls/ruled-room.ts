@@ -10,14 +10,15 @@ import type { Served, Side } from './scenario'
 
 const schema = { notes: eventual(lwwMap<string>()) }
 
-export async function serveRuled(): Promise<Served> {
+/** With `readsMap`, the rule reads the map that it guards. */
+export async function serveRuled(readsMap = false): Promise<Served> {
   let calls = 0
   const rules = rulesOf(schema, {
     notes: {
-      write({ after }) {
+      write(change) {
         calls++
         for (const endMs = performance.now() + 1; performance.now() < endMs; );
-        return after !== 'forbidden'
+        return change.after !== 'forbidden' && (!readsMap || change.value.notes.size < 1e6)
       },
     },
   })

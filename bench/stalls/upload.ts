@@ -7,7 +7,7 @@ export const upload: Scenario = {
   about:
     '**Upload.** A client adds one row per change while it is offline, and reconnects. A write rule takes 1 ms per row.',
   size: 3000,
-  serve: serveRuled,
+  serve: () => serveRuled(),
   connect: (url, size) =>
     afterOffline(url, size, ({ notes }) => {
       for (let at = 0; at < size; at++) notes.change(edit => edit.set(`note ${at}`, `text ${at}`))
