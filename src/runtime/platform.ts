@@ -177,7 +177,7 @@ function afterMessage({ port1, port2 }: Channel, run: () => void): void {
 }
 
 /** The fake timers of Vitest, Jest and Sinon have a `clock`. Jest's legacy timers, and spies on fakes, are mocks. */
-function hasFakeTimers(): boolean {
+export function hasFakeTimers(): boolean {
   const timer = here.setImmediate ?? setTimeout
   return 'clock' in timer || '_isMockFunction' in timer
 }

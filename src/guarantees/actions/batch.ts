@@ -45,7 +45,7 @@ import {
   userBytesIn,
   valueBytesMax,
 } from './messages'
-import { admitCalls, isCalm } from './overload'
+import { batchFilter, isBatchOver, isCalm, startBatch } from './overload'
 import type { KeptResult } from './result-records'
 import {
   findResult,
@@ -73,6 +73,7 @@ import {
   type Staged,
   takeCalls,
   updateActions,
+  type Waiting,
 } from './state'
 
 // The eventual and causal edits of actions are saved before the node applies them. Ordinary changes are broadcast
@@ -135,6 +136,9 @@ interface Batch {
   readonly results: Mutable<Results>
   readonly followUps: Mutable<FollowUps>
   readonly pause: string | undefined
+  /** The number of actions that have run, and their time. */
+  runs: number
+  runMs: number
 }
 
 /** Returns why this store cannot run actions now. */
@@ -149,17 +153,18 @@ export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' |
 /** Runs one batch. The caller must first lock all strong registers with `claimRegisters`, unless actions are paused. */
 export function runBatch(context: ActionsContext, settings: ActionsSettings): void {
   const { token, moment } = context
-  const { count, allowedMs } = admitCalls(context, settings)
-  if (!hasDueWork(context, moment.wallMs)) return
+  const limits = startBatch(context, settings)
+  if (limits === undefined || !hasDueWork(context, moment.wallMs)) return
+  const { count, allowedMs } = limits
   const state: Mutable<ActionsState> = { ...context.actions }
   const results = { ...state.results }
   const followUps = { ...state.followUps }
   const pause = pauseOf(context)
-  const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
+  const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause, runs: 0, runMs: 0 }
   const ended = pause === undefined ? runFollowUps(batch, state) : []
   const replies = new Map<string, Reply>()
   const hasStopped = context.voting.stopped !== undefined
-  takeCalls(state, pause !== undefined || hasStopped, count, ({ from, ask }) => {
+  function end({ from, ask }: Waiting): boolean {
     const rights = settings.rightsOf(from)
     // The caller sends it again on its next connection.
     if (rights === undefined || (ask.mode !== 'look' && !settings.admit(from))) return true
@@ -173,7 +178,9 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     reply.answers.push({ operation: ask.operation, ...result })
     replies.set(from, reply)
     return true
-  })
+  }
+  takeCalls(state, pause !== undefined || hasStopped, count, end, batchFilter(context, settings))
+  if (batch.runs > 0) settings.times?.batchEnded(batch.runMs, batch.runs)
   forgetExpired(results, context.moment.wallMs)
   forgetReceived(results, moment.wallMs, Math.min(spareBytesMax, settings.replicated.limits.storeBytesMax / 16))
   if (isCalm(context)) includeDeferred(results, deferredMax)
@@ -187,7 +194,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   const staged: Staged = { token: context.token, deltas, replies, ended, before }
   const load = before.waiting.size - state.waiting.size
   if (load > 0 && context.token > token)
-    state.round = { token: context.token, startMs: moment.monotonicMs, load, allowedMs }
+    state.round = { token: context.token, startMs: moment.monotonicMs, load, allowedMs, runMs: batch.runMs }
   context.actions = { ...state, staged }
   if (staged.token <= context.saved) publish(context, settings, staged)
 }
@@ -207,7 +214,12 @@ function run(
   reply?: Reply,
 ): Result {
   const { context, settings, draft, followUps } = batch
+  const startMs = settings.times?.nowMs() ?? 0
   const { result, planned, hasEdits } = runAction(context, settings, draft, invocation, user, isLimited)
+  const tookMs = (settings.times?.nowMs() ?? 0) - startMs
+  settings.times?.actionEnded(invocation.action, tookMs)
+  batch.runs++
+  batch.runMs += tookMs
   if (planned.length > 0) {
     const nextId = childIds(parentOf(batch, invocation.operation, reply !== undefined))
     for (const each of planned) addFollowUp(context, followUps, nextId(each), each)
@@ -227,9 +239,9 @@ function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly Foll
   })
   state.answered = emptyChamp()
   // Follow-ups that this batch schedules wait for the next one, so no other room receives them before they are saved.
-  const due: FollowUp[] = []
+  const due: { readonly item: FollowUp; readonly atMs: number }[] = []
   while (due.length < batchMax && followUps.scheduled && followUps.scheduled.atMs <= context.moment.wallMs) {
-    due.push(followUps.scheduled.item)
+    due.push(followUps.scheduled)
     followUps.scheduled = withoutFirst(followUps.scheduled)
   }
   const ended: FollowUp[] = []
@@ -240,8 +252,10 @@ function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly Foll
     else ended.push(followUp)
   }
   state.answeredBlocked = state.answered.size
-  for (const followUp of due)
-    if (followUp.room === undefined) runHere(batch, followUp)
+  for (const { item: followUp, atMs } of due)
+    if (batch.runs > 0 && isBatchOver(context, batch.settings))
+      followUps.scheduled = withItem(followUps.scheduled, followUp, atMs, followUp.order)
+    else if (followUp.room === undefined) runHere(batch, followUp)
     else followUps.outgoing = champSet(followUps.outgoing, followUp.operation, followUp)
   return ended
 }
@@ -363,5 +377,11 @@ export function publish(context: ActionsContext, settings: ActionsSettings, { de
   }
   const followUps = { ...context.actions.followUps }
   for (const { operation } of ended) followUps.outgoing = champDelete(followUps.outgoing, operation)
-  updateActions(context, { staged: undefined, followUps })
+  // Only a slow batch blocks for long enough to make the next call look old.
+  const answers = settings.times?.isSlow() ? [...replies.values()].flatMap(reply => reply.answers) : undefined
+  const lastAnswers = answers && {
+    operations: new Set<string>(answers.map(({ operation }) => operation)),
+    atMs: settings.times?.nowMs() ?? 0,
+  }
+  updateActions(context, { staged: undefined, followUps, lastAnswers })
 }

@@ -15,6 +15,7 @@ import { logWarning, soon } from '../../runtime/platform'
 import { withProofs } from '../recovery/proofs'
 import { callsCode } from '../runtimes'
 import { digestOf } from '../strong/register/results'
+import { RoomRunTimes } from './handle-run-times'
 import { actionsPart, type RunMessage } from './part'
 import { withPauseNotices } from './pause-notices'
 import type { ActionsHost, CallerRights, Turn, WithActions } from './state'
@@ -131,7 +132,18 @@ function serve(
   const link = options.peers && roomLinks.get(options.peers)
   checkSoleServer(context, name)
   let isNotified = false
-  const run = { to: 'actions', isRun: true } satisfies RunMessage
+  const times = new RoomRunTimes(context.clock, definitions)
+  /** Behind a slow batch, the next one waits for a turn of the event loop, so that sockets and timers are served. */
+  function queueRun(hasTurn: boolean): void {
+    shell.inbound.push(() => {
+      const isRun = hasTurn || !times.isSlow()
+      if (isRun) isNotified = false
+      else void times.awaitTurn().then(() => queueRun(true))
+      link?.changed()
+      const message: RunMessage = { to: 'actions', isRun }
+      return { kind: 'message', from: name, message }
+    })
+  }
   const host: ActionsHost = {
     definitions,
     fields: shownFields(plan.fields),
@@ -155,16 +167,13 @@ function serve(
       // The effects of a step run in a microtask that is queued after this one.
       if (uncork) soon(() => soon(uncork))
     },
+    times,
     turn: link?.turn,
     report: options.observer && reporterOf(context),
     notify() {
       if (isNotified) return
       isNotified = true
-      shell.inbound.push(() => {
-        isNotified = false
-        link?.changed()
-        return { kind: 'message', from: name, message: run }
-      })
+      queueRun(false)
     },
   }
   const part: OwnPart = settings => withPauseNotices(actionsPart(host, settings)) as Part

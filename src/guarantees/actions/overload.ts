@@ -11,7 +11,7 @@ import { setTimer } from '../../protocol/kernel/effects'
 import type { Mutable } from '../../protocol/kernel/part'
 import { sendAnswers, unsavedRefusal } from './messages'
 import { findResult, keepRefusal } from './results'
-import { batchMax, limitFor, noDeadline, overloadedResult, paceFor, withRound } from './rounds'
+import { batchMax, limitFor, noDeadline, overloadedResult, paceFor, slowActionMs, withRound } from './rounds'
 import { withoutFirst } from './schedule'
 import {
   type ActionsContext,
@@ -67,12 +67,23 @@ export function holdCalls(context: ActionsContext): void {
   setTimer(context, ['actions', 'expiry'], Math.max(0, expiries.atMs - context.moment.monotonicMs))
 }
 
-function* timingsOf({ actions, voting, moment }: ActionsContext): Generator<Timing & { readonly position: number }> {
+/** A call that was never held counts as having waited after this time, which it has spent in a socket or a queue. */
+const promptMs = 25
+
+/** @param hopeless receives the positions of the calls that have waited until their own action takes too long. */
+function* timingsOf(
+  { actions, voting, moment }: ActionsContext,
+  { times }: ActionsSettings,
+  hopeless: number[],
+): Generator<Timing & { readonly position: number }> {
+  const nowMs = moment.monotonicMs
   for (let position = voting.stopped ? actions.unseen : actions.first; position < actions.end; position++) {
     const waiting = champGet(actions.waiting, position)
     if (waiting === undefined) continue
     const { sinceMs, deadlineAtMs } = waiting.timing ?? noDeadline
-    yield { position, deadlineAtMs, sinceMs: position < actions.heldEnd ? sinceMs : moment.monotonicMs }
+    const hasWaited = position < actions.heldEnd ? nowMs > sinceMs : nowMs - sinceMs > promptMs
+    if (hasWaited && deadlineAtMs - nowMs < 1.25 * (times?.expectedMs(waiting.ask.action) ?? 0)) hopeless.push(position)
+    else yield { position, deadlineAtMs, sinceMs: hasWaited ? sinceMs : nowMs }
   }
 }
 
@@ -92,18 +103,56 @@ export interface BatchLimits {
 }
 
 /** Refuses the calls that the next batch cannot finish in time. */
-export function admitCalls(context: ActionsContext, settings: ActionsSettings): BatchLimits {
+function admitCalls(context: ActionsContext, settings: ActionsSettings): BatchLimits {
   const { rounds, latest, waiting } = context.actions
   if (latest === undefined) return { count: batchMax, allowedMs: allowedMs([]) }
   const count = limitFor(rounds, latest)
   const shared = settings.turn?.sharedPace()
   const expected = shared ?? paceFor(rounds, Math.min(count, waiting.size))
   const pace = shared === undefined && isCalm(context) ? expected : withMargin(expected)
-  const { started, refused } = admit(pace, timingsOf(context), count, context.moment.monotonicMs)
-  const positions = refused.map(({ position }) => position)
-  refuse(context, settings, positions)
+  const hopeless: number[] = []
+  const { started, refused } = admit(pace, timingsOf(context, settings, hopeless), count, context.moment.monotonicMs)
+  refuse(context, settings, [...hopeless, ...refused.map(({ position }) => position)])
   // A call may have spent most of its time in its client, so the shortest deadline would make batches too small.
   return { count, allowedMs: started.reduce((ms, call) => Math.max(ms, allowedMs([call])), 0) || allowedMs([latest]) }
+}
+
+/**
+ * Refuses calls like `admitCalls`. Returns undefined if the batch should wait for the next step, because its slow
+ * actions would delay those refusals.
+ */
+export function startBatch(context: ActionsContext, settings: ActionsSettings): BatchLimits | undefined {
+  if (!settings.times?.isSlow()) return admitCalls(context, settings)
+  const { waiting, hasYielded } = context.actions
+  refuseExpired(context, settings)
+  const limits = admitCalls(context, settings)
+  const mustYield = !hasYielded && context.actions.waiting.size < waiting.size
+  updateActions(context, { hasYielded: mustYield })
+  return mustYield ? undefined : limits
+}
+
+/** The actions of a batch may take ten times as long as a write, within these limits. */
+const runMsMin = 50
+const runMsMax = 250
+
+/** Returns true if the actions of this step have blocked the process for long enough. */
+export function isBatchOver({ actions, moment }: ActionsContext, { times }: ActionsSettings): boolean {
+  const allowedMs = Math.min(runMsMax, Math.max(runMsMin, 10 * actions.writeMs))
+  return times !== undefined && times.nowMs() - moment.monotonicMs >= allowedMs
+}
+
+/** Returns a test for each call of a batch in turn. A slow action must not make an earlier result late, or its own. */
+export function batchFilter(context: ActionsContext, settings: ActionsSettings): (call: Waiting) => boolean {
+  const { times } = settings
+  let earliestMs: number | undefined
+  return ({ ask, timing = noDeadline }) => {
+    const isFirst = earliestMs === undefined
+    earliestMs = Math.min(earliestMs ?? Infinity, timing.deadlineAtMs)
+    if (isFirst || times === undefined) return true
+    const expectedMs = times.expectedMs(ask.action)
+    const isLate = expectedMs >= slowActionMs && times.nowMs() + 2 * (expectedMs + context.actions.writeMs) > earliestMs
+    return !isLate && !isBatchOver(context, settings)
+  }
 }
 
 /** Returns the times of the work that can wait longest. */
@@ -124,5 +173,10 @@ export function endRound(context: ActionsContext, token: number): void {
   const { round, rounds, waiting } = context.actions
   if (round === undefined || round.token > token) return
   const measured = { ...round, tookMs: context.moment.monotonicMs - round.startMs }
-  updateActions(context, { round: undefined, rounds: withRound(rounds, measured, waiting.size > rounds.pace.limit) })
+  const writeMs = Math.max(0, measured.tookMs - (round.runMs ?? 0))
+  updateActions(context, {
+    round: undefined,
+    writeMs,
+    rounds: withRound(rounds, measured, waiting.size > rounds.pace.limit),
+  })
 }

@@ -35,7 +35,8 @@ import {
  */
 export interface RunMessage {
   readonly to: 'actions'
-  readonly isRun: true
+  /** False if the batch must still wait for other rooms. */
+  readonly isRun: boolean
 }
 
 /** `answered` delivers the result of a follow-up (an action scheduled with `later`) that ran in another room. */
@@ -72,7 +73,7 @@ export function actionsPart(
     },
     message(context: ActionsContext, from, message) {
       if (!('isRun' in message)) receive(context, settings, from, message)
-      else if (isReady(context, settings) && hasTurn(settings)) runBatch(context, settings)
+      else if (message.isRun && isReady(context, settings) && hasTurn(settings)) runBatch(context, settings)
     },
     timer(context: ActionsContext, [, name]) {
       if (name === 'expiry') refuseExpired(context, settings)
@@ -127,6 +128,9 @@ function emptyState(): ActionsState {
     timedMs: undefined,
     rounds: noRounds(),
     round: undefined,
+    writeMs: 0,
+    hasYielded: false,
+    lastAnswers: undefined,
     timedCount: 0,
     latest: undefined,
     expiries: undefined,
@@ -153,8 +157,9 @@ function scheduleBatch(context: ActionsContext, settings: ActionsSettings): void
   const isWanted = isReady(context, settings)
   if (isWanted) turn?.request(timingOfRoom(context), notify)
   else if (context.actions.staged === undefined) turn?.end('unused')
-  if (isWanted && hasTurn(settings)) notify()
-  else holdCalls(context)
+  const mayRun = isWanted && hasTurn(settings)
+  if (mayRun) notify()
+  if (!mayRun || settings.times?.isBehindRivals()) holdCalls(context)
 }
 
 function receive(context: ActionsContext, settings: ActionsSettings, from: string, message: ActionsMessage): void {
@@ -169,13 +174,19 @@ function receive(context: ActionsContext, settings: ActionsSettings, from: strin
     draft.results = results
   }
   if (ask !== undefined && !settings.isStopped())
-    addCall(draft, from, ask, timingOf(message, context.moment.monotonicMs))
+    addCall(draft, from, ask, timingOf(context, message), message.arrival?.stallMs)
   context.actions = draft
 }
 
-function timingOf({ ask, leftMs }: ActionsMessage, nowMs: number): Timing | undefined {
+function timingOf(
+  { actions, moment }: ActionsContext,
+  { ask, acks, leftMs, arrival }: ActionsMessage,
+): Timing | undefined {
   if (leftMs === undefined || ask?.mode !== 'run' || ask.isQueued || isFollowUp(ask.operation)) return undefined
-  return { sinceMs: nowMs, deadlineAtMs: nowMs + leftMs }
+  const { operations, atMs = -Infinity } = actions.lastAnswers ?? {}
+  const earliestMs = acks.some(operation => operations?.has(operation)) ? atMs : -Infinity
+  const sinceMs = Math.max(arrival?.sinceMs ?? moment.monotonicMs, earliestMs)
+  return { sinceMs, deadlineAtMs: sinceMs + leftMs }
 }
 
 function forget(context: WithActions, peer: string): void {

@@ -26,6 +26,8 @@ export interface Rounds {
 
 /** The maximum number of calls in a batch, and of follow-ups. It bounds how long a batch blocks the process. */
 export const batchMax = 500
+/** An action that takes this long is slow. Batches are then planned by the clock. */
+export const slowActionMs = 2
 const firstLimit = 16
 
 export const overloadedReason: string = /* @__PURE__ */ overloaded('The server')

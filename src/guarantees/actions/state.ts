@@ -78,6 +78,19 @@ export interface Turn {
   readonly end: (how: TurnEnd) => void
 }
 
+/** The processor time of actions (`handle-run-times.ts`). */
+export interface RunTimes {
+  /** Unlike the time of a step, it advances while actions run. */
+  nowMs(): number
+  expectedMs(action: string): number
+  actionEnded(action: string, tookMs: number): void
+  batchEnded(tookMs: number, count: number): void
+  /** Returns true if the last batch of the process was slow. */
+  isSlow(): boolean
+  /** Returns true while the next batch waits for the slow ones of other rooms. */
+  isBehindRivals(): boolean
+}
+
 /** The store that runs actions. */
 export interface ActionsHost {
   readonly definitions: ReadonlyMap<string, Definition>
@@ -100,6 +113,8 @@ export interface ActionsHost {
   readonly notify: () => void
   /** Joins the messages of this step to a peer into one write of its socket. */
   readonly cork: (peer: string) => void
+  /** Without it, actions count as taking no time. */
+  readonly times?: RunTimes | undefined
   /** Set if batches take turns with those of other rooms. */
   readonly turn?: Turn | undefined
   /** Schedules a report of `heldCount` and `refusedCount` to the observer, if there is one. */
@@ -152,6 +167,8 @@ interface Round {
   readonly startMs: number
   readonly load: number
   readonly allowedMs: number
+  /** The time that its actions took. */
+  readonly runMs?: number
 }
 
 export interface ActionsState {
@@ -175,6 +192,12 @@ export interface ActionsState {
   readonly timedMs: number | undefined
   readonly rounds: Rounds
   readonly round: Round | undefined
+  /** The time of the last write, without its actions. */
+  readonly writeMs: number
+  /** True if the last attempt at a batch has only sent refusals. */
+  readonly hasYielded: boolean
+  /** The calls that the last batch has answered, and when. A request that acknowledges one is no older. */
+  readonly lastAnswers: { readonly operations: ReadonlySet<string>; readonly atMs: number } | undefined
   /** The number of waiting calls with a deadline. */
   readonly timedCount: number
   /** The times of the call with the latest deadline. Undefined while no call with a deadline waits. */
@@ -216,13 +239,13 @@ const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?
  * Queues a call, unless it is a duplicate or its caller exceeds twice the flow control window. The caller resends
  * dropped calls.
  */
-export function addCall(draft: Draft, from: string, ask: ReceivedRequest, timing?: Timing): void {
+export function addCall(draft: Draft, from: string, ask: ReceivedRequest, timing?: Timing, stallMs = 0): void {
   const { positions, weight: before } = loadOf(draft, from)
   const waiting = { from, ask, weight: weightOf(ask), timing }
   if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return
   const load = { positions: champSet(positions, ask.operation as string, draft.end), weight: before + waiting.weight }
   draft.loads = champSet(draft.loads, from, load)
-  if (timing !== undefined) addDeadline(draft, timing)
+  if (timing !== undefined) addDeadline(draft, timing, stallMs)
   draft.waiting = champSet(draft.waiting, draft.end++, waiting)
   draft.waitingBytes += bytesOf(waiting)
 }
@@ -230,9 +253,11 @@ export function addCall(draft: Draft, from: string, ask: ReceivedRequest, timing
 /** A call stops waiting this share of its time early, so that its refusal arrives before the deadline. */
 const reserveShare = 0.05
 
-function addDeadline(draft: Draft, timing: Timing): void {
+/** @param stallMs by how much a block of the process may delay the refusal. */
+function addDeadline(draft: Draft, timing: Timing, stallMs: number): void {
   const { sinceMs, deadlineAtMs } = timing
-  const atMs = Math.floor(deadlineAtMs - reserveShare * (deadlineAtMs - sinceMs))
+  const totalMs = deadlineAtMs - sinceMs
+  const atMs = Math.floor(deadlineAtMs - reserveShare * totalMs - Math.min(stallMs, totalMs / 2))
   draft.expiries = withItem(draft.expiries, draft.end, atMs, draft.end)
   draft.timedCount++
   if (draft.latest === undefined || deadlineAtMs > draft.latest.deadlineAtMs) draft.latest = timing
@@ -252,13 +277,20 @@ export function removeCall(draft: Draft, position: number): void {
 
 /**
  * Passes up to `count` calls to `end`, oldest first. During a pause, those for which it returns false keep their
- * position.
+ * position. It stops before the first call for which `fits` returns false.
  */
-export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (waiting: Waiting) => boolean): void {
+export function takeCalls(
+  draft: Draft,
+  isPaused: boolean,
+  count: number,
+  end: (waiting: Waiting) => boolean,
+  fits?: (waiting: Waiting) => boolean,
+): void {
   let position = isPaused ? draft.unseen : draft.first
   for (let left = count; left > 0 && position < draft.end; position++) {
     const waiting = champGet(draft.waiting, position)
     if (waiting === undefined) continue
+    if (fits?.(waiting) === false) break
     if (end(waiting)) removeCall(draft, position)
     left--
   }

@@ -27,7 +27,7 @@ import { routeMessage } from './clients/clients'
 import { checkRelays } from './clients/forward'
 import { denyHiddenData, hasHiddenData, isRepeatedChange } from './clients/permissions'
 import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
-import { isBehindStorage, refuseOverloaded } from './consensus/deadlines'
+import { isTooLate, refuseOverloaded } from './consensus/deadlines'
 import {
   cancelStrong,
   memberConnected,
@@ -183,7 +183,7 @@ function receive(
     receiveForCall(context, settings, from, received)
     return
   }
-  if ('key' in received && isBehindStorage(received)) {
+  if ('key' in received && isTooLate(context, received)) {
     refuseOverloaded(context, from, received.key, received.name)
     return
   }

@@ -51,6 +51,15 @@ export type MembersMessage =
 export interface QueuedAtStorage {
   /** How long an operation would wait for the writes of other rooms. */
   queueMs?: number | undefined
+  arrival?: Arrival | undefined
+}
+
+/** The local times of a request, from `runtime/stalls.ts`. */
+export interface Arrival {
+  /** The earliest monotonic time at which it may have reached its socket. */
+  readonly sinceMs: number
+  /** The longest recent block of the process. Another one would delay a refusal by as much. */
+  readonly stallMs: number
 }
 
 /** The messages of one part as bytes. */

@@ -28,11 +28,12 @@ export function withDeadline<Request extends StrongMessage>(
   return { ...request, leftMs: knowsDeadlines(context, member) ? leftMs : undefined }
 }
 
-/** Returns the deadline of a request that has just arrived. */
-export const deadlineOf = (
-  context: StepContext,
-  { leftMs = Infinity }: { readonly leftMs?: number | undefined },
-): number => nowMs(context) + leftMs
+type TimedRequest = QueuedAtStorage & { readonly leftMs?: number | undefined }
+
+/** Returns the time until which a request that has just arrived may wait. It leaves time for a stall of the process. */
+export function deadlineOf(context: StepContext, { leftMs = Infinity, arrival }: TimedRequest): number {
+  return (arrival?.sinceMs ?? nowMs(context)) + leftMs - Math.min(arrival?.stallMs ?? 0, leftMs / 3)
+}
 
 /** How often a member looks for waiting requests that are about to expire. */
 export const sweepMs = 50
@@ -43,10 +44,11 @@ export function isExpiring(context: StepContext, { sinceMs, deadlineAtMs }: Timi
   return leftMs <= Math.min(sweepMs, nowMs(context) - sinceMs)
 }
 
-/** Returns true if a client's new operation would miss its deadline behind the writes of other rooms. */
-export function isBehindStorage(message: StrongMessage & QueuedAtStorage): boolean {
-  const leftMs = 'leftMs' in message ? message.leftMs : undefined
-  return message.name.call === 1 && leftMs !== undefined && leftMs < (message.queueMs ?? 0)
+/** Returns true if a client's new operation has missed its deadline, or would behind the writes of other rooms. */
+export function isTooLate(context: StepContext, message: StrongMessage & TimedRequest): boolean {
+  const { name, leftMs = Infinity, queueMs = 0, arrival } = message
+  const waitedMs = arrival === undefined ? 0 : nowMs(context) - arrival.sinceMs
+  return name.call === 1 && leftMs < waitedMs + queueMs
 }
 
 export function refuseOverloaded(context: StepContext, peer: string, key: string, name: AskName): void {
