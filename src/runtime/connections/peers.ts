@@ -20,6 +20,7 @@ import { NotLoadedError } from '../lazy'
 import type { StoreLimits } from '../options'
 import { quietly } from '../platform'
 import type { OutsideEvent, Shell, ShellPeers } from '../shell'
+import { arrivalAt, noteRequestSent } from '../stalls'
 import { faultReason } from '../waiters'
 import { includes } from './handshake'
 import type { Link } from './link'
@@ -201,6 +202,7 @@ export class Peers implements LinkEvents, ShellPeers {
     } else {
       observer?.transferred?.('sent', bytes.length)
       observer?.sending?.(message)
+      if (isTimed(message)) noteRequestSent()
       if ('isDatagram' in message) sendDatagram(link, bytes)
       else link.send(bytes, message)
     }
@@ -341,7 +343,10 @@ export class Peers implements LinkEvents, ShellPeers {
   #decode(bytes: Uint8Array, codec: ConnectionCodec): NodeMessage | undefined {
     try {
       const message: NodeMessage & QueuedAtStorage = codec.decode(bytes, limitsOf(this.#limits))
-      if ('leftMs' in message) message.queueMs = this.#host.options.storage?.queueMs?.()
+      if (isTimed(message)) {
+        message.queueMs = this.#host.options.storage?.queueMs?.()
+        message.arrival = arrivalAt(this.#host.clock, this.#shell.inbound)
+      }
       return message
     } catch (error) {
       if (error instanceof DecodeError && error.code === 'upgrade') return undefined
@@ -413,6 +418,8 @@ export class Peers implements LinkEvents, ShellPeers {
     })
   }
 }
+
+const isTimed = (message: NodeMessage): boolean => 'leftMs' in message && message.leftMs !== undefined
 
 const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
   explained(
