@@ -58,9 +58,10 @@ function tick(own: Watch): void {
 export function arrivalAt(clock: Clock, reader: Reader): Arrival {
   const nowMs = clock.monotonicMs()
   // Other clocks may jump, and pages delay their timers. Neither is a block.
-  if (clock !== systemClock || !('setImmediate' in globalThis) || hasFakeTimers()) return { sinceMs: nowMs, stallMs: 0 }
+  if (clock !== systemClock || !('setImmediate' in globalThis) || hasFakeTimers())
+    return { sinceMs: nowMs, readMs: nowMs, stallMs: 0 }
   let { watch } = running
-  if (watch === undefined || watch.reader.isStopped()) {
+  if (watch === undefined || watch.reader.isStopped() || nowMs < watch.tickedMs) {
     watch?.cancel()
     const times = { tickedMs: nowMs, blockedMs: undefined, stallMs: 0, stalledMs: 0, receivedMs: nowMs, sentMs: 0 }
     watch = { ...times, reader, cancel() {} }
@@ -69,7 +70,8 @@ export function arrivalAt(clock: Clock, reader: Reader): Arrival {
   }
   const own = Object.assign(watch, { reader, receivedMs: nowMs })
   if (nowMs - own.tickedMs > 2 * tickMs) tick(own)
-  return { sinceMs: Math.max(own.blockedMs ?? nowMs, Math.min(own.sentMs, nowMs)), stallMs: own.stallMs }
+  const sinceMs = Math.max(own.blockedMs ?? nowMs, Math.min(own.sentMs, nowMs))
+  return { sinceMs, readMs: nowMs, stallMs: own.stallMs }
 }
 
 /** A client in this process cannot send during a block, so its request is not dated back past this call. */

@@ -12,6 +12,7 @@ import {
   subtractContexts,
 } from '../clocks/causal-context'
 import { explained, invariant, show } from '../core/base/error'
+import type { ChangeFilter } from '../protocol/base/change-filter'
 import { classes } from '../protocol/base/data-class'
 import type { NodeRequest } from '../protocol/kernel/node-event'
 import { byClass, savedOf, shownOf } from '../protocol/kernel/outbox-context'
@@ -135,12 +136,15 @@ export function startInstance(
   const peers = new Peers(host, shell)
   const disk = new Disk(session, shell, supervisor)
   const earlier = replaced?.peers.access
+  let changeFilter: ChangeFilter | undefined
   if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0) {
     const { RuledAccess, SlicedChecks } = features.rules.get()
-    shell.slices = new SlicedChecks(host.clock, shell)
+    const slices = new SlicedChecks(host.clock, shell)
+    shell.slices = slices
     peers.access = new RuledAccess(host, peers, versionsOf(plan), shell)
+    changeFilter = slices.timed(peers.access.changeFilter)
   }
-  const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
+  const { node, codecs } = nodeMaker(plan, options, session === undefined, changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)
   const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined

@@ -52,12 +52,16 @@ export interface QueuedAtStorage {
   /** How long an operation would wait for the writes of other rooms. */
   queueMs?: number | undefined
   arrival?: Arrival | undefined
+  /** How long the rules take for one change, if they are slow. */
+  checkMs?: number | undefined
 }
 
 /** The local times of a request, from `runtime/stalls.ts`. */
 export interface Arrival {
   /** The earliest monotonic time at which it may have reached its socket. */
   readonly sinceMs: number
+  /** The time at which it was read from there. */
+  readonly readMs: number
   /** The longest recent block of the process. Another one would delay a refusal by as much. */
   readonly stallMs: number
 }

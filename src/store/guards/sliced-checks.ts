@@ -7,13 +7,14 @@
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
 import type { Steps } from '../../core/base/steps'
-import { LongCheck } from '../../protocol/base/change-filter'
+import { type ChangeFilter, LongCheck } from '../../protocol/base/change-filter'
 import type { NodeMessage } from '../../protocol/wire/node-message'
 import type { RowsToCheck } from '../../runtime/access/rule-check'
 import type { Clock } from '../../runtime/platform'
 import type { OutsideEvent, Shell, Slices } from '../../runtime/shell'
 import { inSlices, nextTurn } from '../../runtime/slices'
 import { RowAnswers } from './row-answers'
+import { slowRequestsOf } from './slow-requests'
 
 /** A step stops deciding about further changes after this time. */
 const sliceMs = 20
@@ -66,6 +67,11 @@ export class SlicedChecks implements Slices {
       step()
       return true
     }
+    const turn = slowRequestsOf(this.#clock).turnOf(event.message)
+    if (turn !== undefined) {
+      this.#hold(event.from, event, false, turn)
+      return false
+    }
     this.#startMs = this.#clock.monotonicMs()
     this.#attempts = interrupted.get(event)
     try {
@@ -78,6 +84,13 @@ export class SlicedChecks implements Slices {
     } finally {
       this.#startMs = this.#attempts = undefined
     }
+  }
+
+  /** Returns the same filter, which also times the checks of strong changes. */
+  timed(filter: ChangeFilter): ChangeFilter {
+    const requests = slowRequestsOf(this.#clock)
+    return (change, isOfRights) =>
+      change.of === 'strong' && !isOfRights ? requests.timed(() => filter(change)) : filter(change, isOfRights)
   }
 
   isOver(): boolean {

@@ -35,6 +35,15 @@ export function deadlineOf(context: StepContext, { leftMs = Infinity, arrival }:
   return (arrival?.sinceMs ?? nowMs(context)) + leftMs - Math.min(arrival?.stallMs ?? 0, leftMs / 3)
 }
 
+export const checkMsOf = ({ checkMs }: TimedRequest): number | undefined => checkMs
+
+/** The rules of one round may block the process for this long. */
+const checksMsMax = 100
+
+/** Returns how many writes a round may have under the rules that the latest of some requests has met. */
+export const writesPerStep = (requests: readonly TimedRequest[]): number =>
+  Math.ceil(checksMsMax / (requests.at(-1)?.checkMs ?? 0))
+
 /** How often a member looks for waiting requests that are about to expire. */
 export const sweepMs = 50
 
@@ -47,8 +56,11 @@ export function isExpiring(context: StepContext, { sinceMs, deadlineAtMs }: Timi
 /** Returns true if a client's new operation has missed its deadline, or would behind the writes of other rooms. */
 export function isTooLate(context: StepContext, message: StrongMessage & TimedRequest): boolean {
   const { name, leftMs = Infinity, queueMs = 0, arrival } = message
-  const waitedMs = arrival === undefined ? 0 : nowMs(context) - arrival.sinceMs
-  return name.call === 1 && leftMs < waitedMs + queueMs
+  const now = nowMs(context)
+  const { sinceMs = now, readMs = now, stallMs = 0 } = arrival ?? {}
+  // While the process keeps stalling, the work that was ahead of this request will also be ahead of its answer.
+  const aheadMs = Math.min(stallMs, now - readMs)
+  return name.call === 1 && leftMs < now - sinceMs + aheadMs + queueMs
 }
 
 export function refuseOverloaded(context: StepContext, peer: string, key: string, name: AskName): void {

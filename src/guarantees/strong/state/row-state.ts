@@ -25,6 +25,8 @@ import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from '../wire/mess
 
 /** A request, with the client that waits for its answer. */
 export interface RowRequest extends RowsAsk, Timing {
+  /** The time of the rules for one write, if they are slow. */
+  readonly checkMs?: number | undefined
   readonly from: string
   /** Set if its answer needs work outside of rounds. It joins no round until that is done, or until this time. */
   readonly pausedUntilMs?: number | undefined
