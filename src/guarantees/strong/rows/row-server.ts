@@ -18,7 +18,7 @@ import { deny, hasVote } from '../../membership/operations'
 import { sendMembers } from '../../membership/part'
 import { reachedAmong } from '../../membership/round-trips'
 import { isReadOnly } from '../clients/permissions'
-import { deadlineOf, isExpiring, refuseOverloaded, sweepMs } from '../consensus/deadlines'
+import { checkMsOf, deadlineOf, isExpiring, refuseOverloaded, sweepMs, writesPerStep } from '../consensus/deadlines'
 import { enqueueOwn } from '../consensus/proposer'
 import { slowTurnMsMax } from '../consensus/proxies'
 import { fieldOfEntry, mapOf, type RegisterValue } from '../register/register-value'
@@ -117,6 +117,7 @@ function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: 
     from,
     sinceMs: nowMs(context),
     deadlineAtMs: deadlineOf(context, ask),
+    checkMs: checkMsOf(ask),
   }
   const isCopy = (each: RowRequest): boolean => repeats(from, name, each)
   if (waiting.some(isCopy) || batch.some(isCopy)) return
@@ -158,7 +159,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   const first = ready.filter(hasTurn)
   const turns = queue.turns.filter(turn => isLasting(context, turn) && !first.some(each => each.from === turn.from))
   const others = ready.filter(each => !hasTurn(each) && !mustWait(each, turns))
-  const free = Math.min(writesMax, Math.max(writesMin, queue.pace.limit)) - first.length
+  const free = Math.min(writesMax, Math.max(writesMin, queue.pace.limit), writesPerStep(ready)) - first.length
   const { started, refused } = admit(
     queue.pace,
     others.filter(each => each.write),
