@@ -13,6 +13,8 @@ export interface VirtualTime {
   readonly stopwatch: () => () => number
   /** Runs the timers that are due within `ms`, and what follows from each. */
   readonly pass: (ms: number) => Promise<void>
+  /** Passes time at once, as code does that blocks the process. The timers that were due run late. */
+  readonly block: (ms: number) => void
   /** Passes time until the promise settles. Throws after ten virtual minutes. */
   readonly wait: <T>(promise: Promise<T>) => Promise<T>
   /** Waits for real sockets, while virtual time stands still. */
@@ -50,7 +52,7 @@ function install(isOurs: () => boolean): VirtualTime {
   const real = { setTimeout, clearTimeout, setImmediate }
   const [realNow, realTimeout] = [performance.now, AbortSignal.timeout]
   const timers = new Set<Timer>()
-  let [nowMs, immediates] = [0, 0]
+  let [nowMs, immediates, blockedUntilMs] = [0, 0, 0]
 
   function add(run: () => void, ms = 0): Timer {
     const timer = new Timer(run, ms, nowMs + Math.max(1, Math.ceil(ms)))
@@ -81,21 +83,33 @@ function install(isOurs: () => boolean): VirtualTime {
     performance.now = realNow
   })
 
+  /** As in a real event loop, overdue timers run in the next turn, even if more work waits. */
+  async function runOverdue(): Promise<void> {
+    const overdue = [...timers].filter(({ atMs }) => atMs <= blockedUntilMs).sort((a, b) => a.atMs - b.atMs)
+    blockedUntilMs = 0
+    immediates++
+    for (const timer of overdue) {
+      if (timers.delete(timer)) timer.run()
+      await undefined
+    }
+  }
+
   /** Work that needs no timer takes no time. */
   async function runUntil(endMs: number, isDone: () => boolean): Promise<void> {
     for (;;) {
       do {
         immediates = 0
         await new Promise(resolve => real.setImmediate(resolve))
+        if (blockedUntilMs > 0) await runOverdue()
       } while (immediates > 0)
       if (isDone()) return
       const [next] = [...timers].sort((a, b) => a.atMs - b.atMs)
       if (next === undefined || next.atMs > endMs) break
       timers.delete(next)
-      nowMs = next.atMs
+      nowMs = Math.max(nowMs, next.atMs)
       next.run()
     }
-    nowMs = endMs
+    nowMs = Math.max(nowMs, endMs)
   }
 
   return {
@@ -113,6 +127,10 @@ function install(isOurs: () => boolean): VirtualTime {
       return () => nowMs - fromMs
     },
     pass: ms => runUntil(nowMs + ms, () => false),
+    block(ms) {
+      nowMs += ms
+      blockedUntilMs = nowMs
+    },
     async wait(promise) {
       let isSettled = false
       void Promise.allSettled([promise]).then(() => {
