@@ -81,9 +81,10 @@ function* timingsOf(
     const waiting = champGet(actions.waiting, position)
     if (waiting === undefined) continue
     const { sinceMs, deadlineAtMs } = waiting.timing ?? noDeadline
-    const hasWaited = position < actions.heldEnd ? nowMs > sinceMs : nowMs - sinceMs > promptMs
+    const isHeld = position < actions.heldEnd
+    const hasWaited = nowMs - sinceMs > (isHeld ? 0 : promptMs)
     if (hasWaited && deadlineAtMs - nowMs < 1.25 * (times?.expectedMs(waiting.ask.action) ?? 0)) hopeless.push(position)
-    else yield { position, deadlineAtMs, sinceMs: hasWaited ? sinceMs : nowMs }
+    else yield { position, deadlineAtMs, sinceMs: isHeld ? sinceMs : nowMs }
   }
 }
 
@@ -103,7 +104,7 @@ export interface BatchLimits {
 }
 
 /** Refuses the calls that the next batch cannot finish in time. */
-function admitCalls(context: ActionsContext, settings: ActionsSettings): BatchLimits {
+export function admitCalls(context: ActionsContext, settings: ActionsSettings): BatchLimits {
   const { rounds, latest, waiting } = context.actions
   if (latest === undefined) return { count: batchMax, allowedMs: allowedMs([]) }
   const count = limitFor(rounds, latest)

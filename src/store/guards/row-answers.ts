@@ -33,60 +33,58 @@ const longMs = 50
 /** Stands for a field whose getter has thrown. */
 const unavailable = Symbol('unavailable')
 
-export class RowAnswers {
+export interface RowAnswers {
   /** True if this attempt has run a rule again, because its arguments have changed. */
-  hasRepeated = false
+  hasRepeated: boolean
   /** False if a long check must finish within its step. */
-  mayInterrupt = true
-  /** The answers of earlier attempts, by key. */
-  readonly #earlier = new Map<string, Answer[]>()
-  #latest: Answer[] = []
-  #spentMs = 0
-  readonly #clock: Clock
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
+  mayInterrupt: boolean
   /**
    * Returns the first answer that is not `true`.
    *
    * @throws LongCheck with the remaining rows, if they take too long.
    */
-  check(rows: RowsToCheck): unknown {
-    const clock = this.#clock
-    const answerOf = this.#answersFor(rows)
+  check(rows: RowsToCheck): unknown
+}
+
+export function rowAnswers(clock: Clock): RowAnswers {
+  const answers = { hasRepeated: false, mayInterrupt: true, check }
+  /** The answers of earlier attempts, by key. */
+  const earlier = new Map<string, Answer[]>()
+  let latest: Answer[] = []
+  let spentMs = 0
+
+  function check(rows: RowsToCheck): unknown {
+    const answerOf = answersFor(rows)
     const keys = [...rows.keys]
     const startMs = clock.monotonicMs()
-    const spentBefore = this.#spentMs
+    const spentBefore = spentMs
     for (const [at, key] of keys.entries()) {
-      const countBefore = this.#latest.length
+      const countBefore = latest.length
       const { result, isError } = answerOf(key)
       const tookMs = clock.monotonicMs() - startMs
-      this.#spentMs = spentBefore + tookMs
+      spentMs = spentBefore + tookMs
       if (isError) throw result
       if (result !== true || rows.isMoot()) return result
       const isLong = tookMs >= shortMs && spentBefore + (tookMs * keys.length) / (at + 1) >= longMs
       // An interruption must gain an answer, or slow comparisons would repeat the step again and again.
-      const isWorthIt = this.#latest.length > countBefore && at + 1 < keys.length
-      if (isLong && isWorthIt && this.mayInterrupt)
-        throw new LongCheck(this.#finish(keys.slice(at + 1), rows, answerOf))
+      const isWorthIt = latest.length > countBefore && at + 1 < keys.length
+      if (isLong && isWorthIt && answers.mayInterrupt) throw new LongCheck(finish(keys.slice(at + 1), rows, answerOf))
     }
     return true
   }
 
-  *#finish(keys: readonly string[], rows: RowsToCheck, answerOf: AnswerOf): Steps<void> {
+  function* finish(keys: readonly string[], rows: RowsToCheck, answerOf: AnswerOf): Steps<void> {
     for (const key of keys) {
       const { result, isError } = answerOf(key)
       if (isError || result !== true || rows.isMoot()) break
       yield checkCost
     }
-    for (const answer of this.#latest) getOrAdd(this.#earlier, answer.key, () => []).push(answer)
-    this.#latest = []
-    this.#spentMs = 0
+    for (const answer of latest) getOrAdd(earlier, answer.key, () => []).push(answer)
+    latest = []
+    spentMs = 0
   }
 
-  #answersFor(rows: RowsToCheck): AnswerOf {
+  function answersFor(rows: RowsToCheck): AnswerOf {
     const { label, user } = rows
     const isCurrent = readComparer(rows.value)
     let running: Answer | undefined
@@ -95,10 +93,10 @@ export class RowAnswers {
     })
     return key => {
       const input = rows.inputOf(key)
-      const earlier = this.#earlier.get(key)?.filter(each => each.label === label)
-      const known = earlier?.find(each => looksSame([each.user, each.input], [user, input]) && isCurrent(each.reads))
+      const same = earlier.get(key)?.filter(each => each.label === label)
+      const known = same?.find(each => looksSame([each.user, each.input], [user, input]) && isCurrent(each.reads))
       if (known !== undefined) return known
-      if (earlier?.length) this.hasRepeated = true
+      if (same?.length) answers.hasRepeated = true
       const answer: Answer = { label, key, user, input, reads: undefined, result: undefined, isError: false }
       running = answer
       try {
@@ -109,10 +107,12 @@ export class RowAnswers {
         answer.result = error
         answer.isError = true
       }
-      this.#latest.push(answer)
+      latest.push(answer)
       return answer
     }
   }
+
+  return answers
 }
 
 type AnswerOf = (key: string) => Answer

@@ -13,7 +13,7 @@ import type { RowsToCheck } from '../../runtime/access/rule-check'
 import type { Clock } from '../../runtime/platform'
 import type { OutsideEvent, Shell, Slices } from '../../runtime/shell'
 import { inSlices, nextTurn } from '../../runtime/slices'
-import { RowAnswers } from './row-answers'
+import { type RowAnswers, rowAnswers } from './row-answers'
 import { slowRequestsOf } from './slow-requests'
 
 /** A step stops deciding about further changes after this time. */
@@ -38,8 +38,6 @@ interface Attempts {
 interface Hold {
   readonly events: OutsideEvent[]
   bytes: number
-  /** True if all peers wait, because their changes have outdated this check before. */
-  readonly isExclusive: boolean
 }
 
 const interrupted = /* @__PURE__ */ new WeakMap<OutsideEvent, Attempts>()
@@ -50,6 +48,9 @@ const bytesOf = /* @__PURE__ */ memoByIdentity((event: OutsideEvent) =>
 export class SlicedChecks implements Slices {
   /** By peer. A hold ends with its slice or its check. */
   #holds: Map<string, Hold> | undefined
+  #heldBytes = 0
+  /** The holds for which all peers wait, because their changes have outdated that check before. */
+  #exclusiveHolds = 0
   /** Set during the step of a peer's message. */
   #startMs: number | undefined
   #attempts: Attempts | undefined
@@ -107,20 +108,20 @@ export class SlicedChecks implements Slices {
   rowChecker(): ((rows: RowsToCheck) => unknown) | undefined {
     if (this.#startMs === undefined) return undefined
     return rows => {
-      this.#attempts ??= { answers: new RowAnswers(this.#clock), count: 0, outdated: 0, data: [] }
+      this.#attempts ??= { answers: rowAnswers(this.#clock), count: 0, outdated: 0, data: [] }
       return this.#attempts.answers.check(rows)
     }
   }
 
   #keepsBack(holds: ReadonlyMap<string, Hold>, event: OutsideEvent): boolean {
-    const all = [...holds.values()]
     const hold = holds.get(event.kind === 'message' ? event.from : event.peer)
-    const isFull = hold !== undefined && all.reduce((sum, { bytes }) => sum + bytes, 0) > heldBytesMax
-    if (isFull || all.some(({ isExclusive }) => isExclusive)) this.#shell.inbound.pause()
+    const isFull = hold !== undefined && this.#heldBytes > heldBytesMax
+    if (isFull || this.#exclusiveHolds > 0) this.#shell.inbound.pause()
     else if (hold === undefined) return false
     else {
       hold.events.push(event)
       hold.bytes += bytesOf(event)
+      this.#heldBytes += bytesOf(event)
     }
     return true
   }
@@ -150,12 +151,15 @@ export class SlicedChecks implements Slices {
   }
 
   #hold(peer: string, first: OutsideEvent, isExclusive: boolean, until: Promise<void>): void {
-    const hold: Hold = { events: [first], bytes: 0, isExclusive }
+    const hold: Hold = { events: [first], bytes: 0 }
     const holds = (this.#holds ?? new Map()).set(peer, hold)
     this.#holds = holds
+    if (isExclusive) this.#exclusiveHolds++
     // After an exception, the repeated step meets it again, and handles it.
     const release = (): void => {
       holds.delete(peer)
+      this.#heldBytes -= hold.bytes
+      if (isExclusive) this.#exclusiveHolds--
       if (holds.size === 0) this.#holds = undefined
       this.#shell.inbound.putBack(hold.events)
     }

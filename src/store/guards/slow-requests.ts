@@ -17,73 +17,72 @@ const lastingMs = 100
 const checksNeeded = 3
 const spareMs = 50
 
-class SlowRequests {
-  #isServing = false
-  #lastMs = Infinity
-  #checkMs = 0
-  #checkedAtMs = -Infinity
-  /** In their order, with the function that lets each go on. A peer has at most one here. */
-  readonly #waiting = new Map<Request, () => void>()
-  readonly #passed = new WeakSet<Request>()
-  readonly #clock: Clock
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
+interface SlowRequests {
   /** Runs the check of a strong change, and records its time. */
-  timed<Result>(check: () => Result): Result {
-    const startMs = this.#clock.monotonicMs()
+  timed<Result>(check: () => Result): Result
+  /** Returns undefined if a message needs no turn. Otherwise resolves once it may be checked, or must be refused. */
+  turnOf(message: NodeMessage): Promise<void> | undefined
+}
+
+function slowRequests(clock: Clock): SlowRequests {
+  let isServing = false
+  let lastMs = Infinity
+  let checkMs = 0
+  let checkedAtMs = -Infinity
+  /** In their order, with the function that lets each go on. A peer has at most one here. */
+  const waiting = new Map<Request, () => void>()
+  const passed = new WeakSet<Request>()
+
+  function timed<Result>(check: () => Result): Result {
+    const startMs = clock.monotonicMs()
     const result = check()
-    const endMs = this.#clock.monotonicMs()
-    this.#checkMs = Math.min(this.#lastMs, endMs - startMs)
-    this.#lastMs = endMs - startMs
-    this.#checkedAtMs = endMs
+    const endMs = clock.monotonicMs()
+    checkMs = Math.min(lastMs, endMs - startMs)
+    lastMs = endMs - startMs
+    checkedAtMs = endMs
     return result
   }
 
-  /** Returns undefined if a message needs no turn. Otherwise resolves once it may be checked, or must be refused. */
-  turnOf(message: NodeMessage): Promise<void> | undefined {
+  function turnOf(message: NodeMessage): Promise<void> | undefined {
     const request = message as Request
     const isNew = request.arrival !== undefined && request.name?.call === 1
-    if (isNew && this.#checkMs >= slowMs) request.checkMs = this.#checkMs
-    if (!isNew || !this.#isSlow() || this.#passed.has(request)) return undefined
-    const turn = new Promise<void>(resolve => this.#waiting.set(request, resolve))
-    if (!this.#isServing) void this.#serve()
+    if (isNew && checkMs >= slowMs) request.checkMs = checkMs
+    if (!isNew || !isSlow() || passed.has(request)) return undefined
+    const turn = new Promise<void>(resolve => waiting.set(request, resolve))
+    if (!isServing) void serve()
     return turn
   }
 
-  #isSlow(): boolean {
-    return this.#checkMs >= slowMs && this.#clock.monotonicMs() - this.#checkedAtMs < lastingMs
+  function isSlow(): boolean {
+    return checkMs >= slowMs && clock.monotonicMs() - checkedAtMs < lastingMs
   }
 
-  async #serve(): Promise<void> {
-    const clock = this.#clock
-    this.#isServing = true
-    while (this.#waiting.size > 0) {
+  async function serve(): Promise<void> {
+    isServing = true
+    while (waiting.size > 0) {
       await nextTurn(clock)
-      const isSlow = this.#isSlow()
-      const neededMs = this.#waiting.size > 1 ? checksNeeded * this.#checkMs + spareMs : this.#checkMs
+      const isPaced = isSlow()
+      const neededMs = waiting.size > 1 ? checksNeeded * checkMs + spareMs : checkMs
       const limitMs = clock.monotonicMs() + neededMs
       const isLate = ({ arrival, leftMs = 0 }: Request): boolean => (arrival?.sinceMs ?? 0) + leftMs < limitMs
-      const late = isSlow ? [...this.#waiting.keys()].filter(isLate) : []
-      for (const request of late) this.#pass(Object.assign(request, { queueMs: Infinity }))
+      const late = isPaced ? [...waiting.keys()].filter(isLate) : []
+      for (const request of late) pass(Object.assign(request, { queueMs: Infinity }))
       // The refusals leave before the next check blocks the process.
       if (late.length > 0) await nextTurn(clock)
-      for (const request of [...this.#waiting.keys()].slice(0, isSlow ? 1 : Infinity)) this.#pass(request)
+      for (const request of [...waiting.keys()].slice(0, isPaced ? 1 : Infinity)) pass(request)
       await nextTurn(clock)
     }
-    this.#isServing = false
+    isServing = false
   }
 
-  #pass(request: Request): void {
-    this.#passed.add(request)
-    this.#waiting.get(request)?.()
-    this.#waiting.delete(request)
+  function pass(request: Request): void {
+    passed.add(request)
+    waiting.get(request)?.()
+    waiting.delete(request)
   }
+
+  return { timed, turnOf }
 }
 
 /** All stores on one clock share the event loop, and so this queue. */
-export const slowRequestsOf: (clock: Clock) => Pick<SlowRequests, 'timed' | 'turnOf'> = /* @__PURE__ */ memoByIdentity(
-  (clock: Clock) => new SlowRequests(clock),
-)
+export const slowRequestsOf: (clock: Clock) => SlowRequests = /* @__PURE__ */ memoByIdentity(slowRequests)

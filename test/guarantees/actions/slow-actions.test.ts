@@ -75,6 +75,9 @@ describe('at ten times the load, the server spends its time on calls that can fi
     'for %s of %i ms, in %i rooms with %i clients',
     inVirtualTime(async (time, name, ms, rooms, clients) => {
       const shop = await shopOf(time, ms, rooms, clients)
+      // The process learns the speed of its rules from their first runs.
+      if (name === 'seat') for (let id = 0; id < clients; id++) await time.wait(shop.seat(id, 10_000))
+      shop.seen.endsMs.clear()
       const deadline = Math.max(2000, 15 * ms)
       const deadlinesMs: number[] = []
       const lengthMs = 2 * deadline

@@ -23,7 +23,7 @@ import {
   isReadOnly,
   isRepeatedChange,
 } from '../../../../src/guarantees/strong/clients/permissions'
-import { isBehindStorage, isExpiring, withDeadline } from '../../../../src/guarantees/strong/consensus/deadlines'
+import { isExpiring, isTooLate, withDeadline } from '../../../../src/guarantees/strong/consensus/deadlines'
 import {
   type ClientQueue,
   type Ended,
@@ -458,7 +458,16 @@ describe('a deadline', () => {
       { ...late, name: requestName('ann', 2) },
       { ...ask('ann'), queueMs: 10 },
     ]
-    expect([late, ...others].map(isBehindStorage)).toEqual([true, false, false, false])
+    expect([late, ...others].map(each => isTooLate(member().context, each))).toEqual([true, false, false, false])
+  })
+
+  test.each([
+    ['in the socket', { sinceMs: startMs - 101, readMs: startMs, stallMs: 101 }, true],
+    ['a shorter time in the socket', { sinceMs: startMs - 99, readMs: startMs, stallMs: 99 }, false],
+    ['in the queue of a stalling process', { sinceMs: startMs - 60, readMs: startMs - 60, stallMs: 60 }, true],
+    ['in the queue of a healthy process', { sinceMs: startMs - 60, readMs: startMs - 60, stallMs: 0 }, false],
+  ])('of 100 ms, after waiting %s', (_, arrival, expected) => {
+    expect(isTooLate(member().context, { ...ask('ann'), leftMs: 100, arrival })).toBe(expected)
   })
 })
 
