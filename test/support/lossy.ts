@@ -4,11 +4,11 @@
  */
 export function lossy<E extends { readonly kind: string }>(
   effects: readonly E[],
-): readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' }>[] {
+): readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' | 'defer' }>[] {
   if (effects.some(({ kind }) => kind === 'broadcast'))
     throw new Error('A machine sent one message to many peers although its network may lose it.')
   for (const effect of effects)
     if (effect.kind === 'error') throw new Error(`A machine reported an error: ${Reflect.get(effect, 'text')}`)
   // The simulator has no console, and skips warnings.
-  return effects as readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' }>[]
+  return effects as readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' | 'defer' }>[]
 }

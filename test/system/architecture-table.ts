@@ -61,7 +61,7 @@ const protocolFolders: Stack = {
     holds: 'verdicts on submitted changes',
     offers: [
       // The handlers of events.
-      ...['receive-submit', 'commit', 'answer-follow', 'saved-reports'],
+      ...['receive-submit', 'commit', 'answer-follow', 'saved-reports', 'slices'],
       // The checks that also apply to repairs, equal servers and edges.
       'checks',
     ],
@@ -250,12 +250,13 @@ export const folders: Readonly<Record<string, Folder>> = {
     also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,
     mayImport: [...toGuarantees, 'development', 'runtime'],
     impure: true,
+    classes: ['handle-run-times'],
   },
   store: {
     holds: 'the assembly of a store from the shell and the guarantees',
     mayImport: [...toStore, 'development', 'types/settle/structure'],
     impure: true,
-    classes: ['open-store', 'ownership', 'rules', 'status-report', 'supervisor', 'weak-rules'],
+    classes: ['open-store', 'ownership', 'rules', 'sliced-checks', 'status-report', 'supervisor', 'weak-rules'],
   },
   'adapters/transport': {
     holds: 'adapters to networks',

@@ -230,7 +230,8 @@ function permissionNode(
           else if (effect.kind === 'reply') answer(effect)
           else if (effect.kind === 'disconnect') refused.push(effect.peer)
           else if (effect.kind === 'error') throw new Error(effect.text)
-          else if (effect.kind !== 'rejected' && effect.kind !== 'warning') effects.push(effect)
+          else if (effect.kind !== 'rejected' && effect.kind !== 'warning' && effect.kind !== 'defer')
+            effects.push(effect)
         }
       }
 
