@@ -4,8 +4,7 @@ import type { Scenario } from './scenario'
 export const upload: Scenario = {
   name: 'upload',
   title: size => `Upload of ${size} changes`,
-  about:
-    '**Upload.** A client adds one row per change while it is offline, and reconnects. A write rule takes 1 ms per row.',
+  about: '**Upload.** An offline client adds one row per change, and reconnects. A write rule takes 1 ms per row.',
   size: 3000,
   serve: () => serveRuled(),
   connect: (url, size) =>

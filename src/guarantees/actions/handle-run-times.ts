@@ -1,6 +1,6 @@
 /**
- * Measures actions, and lets rooms with slow ones take turns (docs/internals/actions.md#slow-actions). All rooms with the
- * same actions share these times, as they share the event loop.
+ * Measures actions, and lets rooms with slow ones take turns (docs/internals/actions.md#slow-actions). All rooms with
+ * the same actions share these times, as they share the event loop.
  */
 
 import { memoByIdentity } from '../../core/base/memo'

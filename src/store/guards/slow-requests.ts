@@ -1,6 +1,6 @@
 /**
  * The queue of strong requests with a deadline, while the rules of a process are slow
- * (docs/internals/admission.md#time-in-the-socket). In the inbound queues of its nodes, nothing would refuse them in time.
+ * (docs/internals/admission.md#time-in-the-socket). An inbound queue would not refuse them in time.
  */
 
 import { memoByIdentity } from '../../core/base/memo'

@@ -136,7 +136,7 @@ export function startDecisions(
 export const isRebasing = ({ reasons, parked }: Decisions): boolean => reasons.length + parked.length > 0
 
 /**
- * Returns the decisions with which a later step continues, or undefined if others have decided about the same entries.
+ * Returns the decisions with which a later step continues, or undefined if its entries were decided meanwhile.
  *
  * Without a void, the earlier ones are committed, and the rest starts from the current state. Otherwise all stay parked
  * on their old state, and are checked again if that has changed by the end.
