@@ -62,7 +62,7 @@ async function shopOf(time: VirtualTime, ms: number, roomCount = 1, clientCount 
   }
 }
 
-// The clients share the blocked process, which delays their answers. So these tests judge the server's work.
+// The clients share the blocked process, which delays their answers. So these tests check the server's work.
 describe('at ten times the load, the server spends its time on calls that can finish', slow, () => {
   test.each([
     ['buy', 25, 1, 1],
