@@ -230,7 +230,12 @@ function permissionNode(
           else if (effect.kind === 'reply') answer(effect)
           else if (effect.kind === 'disconnect') refused.push(effect.peer)
           else if (effect.kind === 'error') throw new Error(effect.text)
-          else if (effect.kind !== 'rejected' && effect.kind !== 'rejectedWrite' && effect.kind !== 'warning')
+          else if (
+            effect.kind !== 'rejected' &&
+            effect.kind !== 'rejectedWrite' &&
+            effect.kind !== 'warning' &&
+            effect.kind !== 'defer'
+          )
             effects.push(effect)
         }
       }
