@@ -76,6 +76,8 @@ export interface ConnectionHandlers {
   readonly isAccepted?: () => boolean
   /** Reports that the connection may be dead. The store closes it within a second unless the peer responds. */
   readonly doubt?: () => void
+  /** Returns true after `closed` if the connection has advanced a transfer that is not finished. @internal */
+  readonly hasAdvanced?: () => boolean
   /** Passes on a datagram of the peer. Set if the connection has `sendDatagram`. */
   readonly datagram?: (datagram: Uint8Array) => void
   /** Reports whether datagrams reach the peer. Set if the connection has `sendDatagram`. */

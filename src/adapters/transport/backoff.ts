@@ -15,7 +15,10 @@ export interface Backoff {
   readonly firstMs?: number
   /** The longest delay, in milliseconds. Default: 30,000. */
   readonly mostMs?: number
-  /** The time in milliseconds that a connection must last to reset the delay to `firstMs`. Default: 5,000. */
+  /**
+   * The time in milliseconds that a connection must last to reset the delay to `firstMs`. A WebSocket that breaks after
+   * it has advanced a large transfer resets it too. Default: 5,000.
+   */
   readonly stableMs?: number
 }
 

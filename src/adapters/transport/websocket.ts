@@ -248,7 +248,7 @@ interface FollowedSocket {
   readonly doubt: (event: NetworkEvent) => void
 }
 
-/** Handles the events of one socket. `ended` receives how long it was open. */
+/** Handles the events of one socket. `ended` receives how long it was open, or Infinity if it counts as stable. */
 function followSocket(
   socket: WebSocketLike,
   label: string,
@@ -269,8 +269,11 @@ function followSocket(
     closeSocket(socket, number, reason)
     // A server that ignores the close frame would keep the process alive for 30 seconds.
     if (socket.terminate !== undefined) later(() => socket.terminate?.(), 1000)
-    handlers?.closed(reason, codeOf(number))
-    ended(openedAt === undefined ? 0 : performance.now() - openedAt, codeOf(number))
+    const code = codeOf(number)
+    handlers?.closed(reason, code)
+    // Growing delays would starve a transfer on a line that breaks every few seconds. A server's close has a code.
+    if (code === undefined && handlers?.hasAdvanced?.()) ended(Infinity, code)
+    else ended(openedAt === undefined ? 0 : performance.now() - openedAt, code)
   }
 
   socket.onopen = () => {

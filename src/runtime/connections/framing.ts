@@ -92,7 +92,7 @@ export class Framing {
     const { outbound, stage } = link
     const { outboundBytesMax } = link.setup.limits
     if (stage === 'closed' || outbound.waitingBytes() <= this.#slowBytes) return
-    if (stage === 'open' && !outbound.isSlow) outbound.setSlow(true)
+    if (stage === 'open' && !outbound.isSlow && outbound.blockingBytes() > this.#slowBytes) outbound.setSlow(true)
     if (outbound.isOver(outboundBytesMax))
       link.stop(`more than ${outboundBytesMax} bytes wait for a peer that does not read them`)
   }

@@ -153,7 +153,9 @@ export class Link {
       doubt: () => this.heartbeat.test(),
       isAccepted: () => this.isAccepted(),
     }
-    if (!isIncoming) this.#sendHello(() => this.#resume('hello'))
+    if (isIncoming) return
+    this.handlers = { ...this.handlers, hasAdvanced: () => this.framing.transfers?.hasAdvanced === true }
+    this.#sendHello(() => this.#resume('hello'))
   }
 
   isAccepted(): boolean {

@@ -177,8 +177,9 @@ export class NodeLinks implements LinkOwner {
     this.open.set(name, same.concat(link))
     const peer = this.peerOf(name)
     events.opened?.(link.connection)
-    events.connected(peer)
+    // The offer must precede the node's requests, and its long messages must wait for the peer's offer.
     if (loadedTransfers()?.isResumable(link)) link.framing.withTransfers(transfers => transfers?.resume())
+    events.connected(peer)
     if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')
   }
 

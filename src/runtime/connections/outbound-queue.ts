@@ -31,6 +31,8 @@ export class OutboundQueue {
   #bytes = 0
   #longest = 0
   #heldBytes = 0
+  /** The part of `#heldBytes` that changes can pass. */
+  #passableBytes = 0
   #cancelPoll: (() => void) | undefined
   #cancelLook: (() => void) | undefined
   readonly #connection: Connection
@@ -66,15 +68,25 @@ export class OutboundQueue {
     return this.waitingBytes()
   }
 
-  /** Counts a message that waits to be framed. A negative number takes bytes back. */
-  hold(bytes: number): void {
+  /**
+   * Counts a message that waits to be framed. A negative number takes bytes back.
+   *
+   * @param isPassable is true if changes do not wait behind the message, so that it causes no backpressure.
+   */
+  hold(bytes: number, isPassable = false): void {
     this.#heldBytes += bytes
+    if (isPassable) this.#passableBytes += bytes
     this.#longest = Math.max(this.#longest, bytes)
   }
 
   /** Returns the bytes that have not left yet, including those in the connection's own buffer. */
   waitingBytes(): number {
     return this.#heldBytes + this.#bytes + this.#connection.bufferedBytes()
+  }
+
+  /** Returns the waiting bytes that would delay a change. */
+  blockingBytes(): number {
+    return this.waitingBytes() - this.#passableBytes
   }
 
   /**
@@ -110,7 +122,7 @@ export class OutboundQueue {
   /** Ends backpressure if enough has left. */
   checkSlow(): void {
     this.#cancelLook?.()
-    this.setSlow(this.waitingBytes() > slowBytes / 2)
+    this.setSlow(this.blockingBytes() > slowBytes / 2)
   }
 
   clear(): void {

@@ -133,6 +133,27 @@ test.each<readonly [string, Pair]>([...tabs, ['a WebSocket', sockets]])(
   }),
 )
 
+test.each([
+  ['breaks', 1006, [1024, 1024, 1024]],
+  ['is closed by its server', 4000, [1024, 1280, 1600]],
+] as const)(
+  'a WebSocket that advances a transfer, and then %s',
+  inVirtualTime(async (time, _, code, pausesMs) => {
+    const { WebSocket, all } = fakeSockets('open')
+    const handlers = { frame() {}, closed() {}, hasAdvanced: () => true }
+    const { host } = recordingHost('a', { random: () => 0xffffffff, connected: () => handlers })
+    const stop = await webSocket('ws://fake', { ...backoff, WebSocket }).start(host)
+    for (const ms of pausesMs) {
+      await time.pass(10)
+      const closedMs = performance.now()
+      all.at(-1)!.onclose!({ reason: '', code } as never)
+      await time.pass(2000)
+      expect(all.at(-1)!.madeMs - closedMs).toBe(ms)
+    }
+    await time.wait(Promise.resolve(stop()))
+  }),
+)
+
 test.each<readonly [string, Pair]>([...tabs, ['in-process', inProcess]])(
   '%s: bytes count as buffered until they are received, and a refusal keeps its close code',
   inVirtualTime(async (time, _, make) => {

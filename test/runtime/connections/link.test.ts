@@ -397,7 +397,7 @@ describe('pacing', () => {
   test('resumes an interrupted download on the next link, and frees its bytes when the node closes', () => {
     const own = host()
     const { join, links } = node({ host: own })
-    for (const kinds of [[], ['kept']]) {
+    for (const kinds of [[], ['kept', 'progress']]) {
       const end = join(toServer)
       expect(end.kinds().slice(2)).toEqual(kinds)
       end.send('progress', report(9))

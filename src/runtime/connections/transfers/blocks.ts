@@ -14,6 +14,11 @@ export const offerHeaderBytes: number = hashBytes + 4
 const headBytes = 192
 const headSizes = { least: 32, most: 256, zeroBits: 5 }
 const bodySizes = { least: 1024, most: 8192, zeroBits: 11 }
+/**
+ * The last block of a message is also offered in slices of this size. A break may have cut it short, and a call ends
+ * with its remaining time. Otherwise a line that breaks within each attempt at that block would never pass it.
+ */
+export const sliceBytes = 512
 /** The rolling hash depends on this many bytes. */
 const rollingBytes = 32
 const byteHashes = /* @__PURE__ */ Int32Array.from({ length: 256 }, (_, byte) => mix(byte + 1))

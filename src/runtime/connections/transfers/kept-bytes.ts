@@ -4,7 +4,7 @@ import { concatBytes } from '../../../codec/byte-values'
 import { putUint32, uint32At } from '../../../codec/checksum'
 import { memoByIdentity } from '../../../core/base/memo'
 import { type FramedLink, type FramingSetup, longBytesOf, type TransferHost } from '../framed-link'
-import { blockEnd, blockHash, hashBytes, offerHeaderBytes } from './blocks'
+import { blockEnd, blockHash, hashBytes, offerHeaderBytes, sliceBytes } from './blocks'
 import { budgetOf, type Holder, overheadBytes } from './resume-budget'
 
 /** Bytes are dropped this long after their connection has ended. */
@@ -13,11 +13,16 @@ export const keepMs = 600_000
 const slowBytesPerMs = 1000
 /** The messages of a slow transfer are kept this long after its end. */
 const lingerMs = 5000
+/** The last block of so many of the latest messages is also offered in slices. */
+const slicedMax = 8
+/** With each break, the starts and ends of messages leave scraps that none has again. They are offered this often. */
+const scrapOffersMax = 3
 
 interface Block {
   readonly bytes: Uint8Array
   readonly hash: Uint8Array
   readonly firstOfferMs: number
+  offersLeft: number
 }
 
 /** The kept bytes of a node, by `resumeKey`. */
@@ -39,6 +44,8 @@ export class KeptBytes implements Holder {
   link: FramedLink | undefined
   /** The messages of the last connection. They are cut and hashed only if another one follows. */
   #messages: Uint8Array[] = []
+  /** The messages that the last break has cut short. Empty while `link` is set. */
+  #unfinished: Uint8Array[] = []
   /** The blocks that were offered, by their number. A used one is part of a message again. */
   #blocks: (Block | undefined)[] = []
   #salt: Uint8Array | undefined
@@ -70,18 +77,29 @@ export class KeptBytes implements Holder {
   /**
    * Frees the messages of a transfer that is complete. Those of a slow or resumed one stay a moment, because they may
    * have no effect before the next break: a server still decides about them, or a new handshake repeats them.
+   *
+   * @param isAnswering returns true while a long answer travels the other way. The messages stay that long too, because
+   *   a break would make the peer repeat its request.
    */
-  finish(): void {
+  finish(isAnswering: () => boolean = () => false): void {
     const { clock } = this.#host
     if (this.#cancelFinish) return
     const isFast = sizeOf(this.#messages) >= slowBytesPerMs * (clock.monotonicMs() - this.#sinceMs)
     if (isFast && this.#salt === undefined) this.drop()
     else {
-      // Only the latest complete transfer stays.
-      this.#count(-sizeOf(this.#messages.splice(0, this.#finished)))
+      // Only one complete transfer stays: the latest, or a longer one that is being answered.
+      const [earlier, latest] = [this.#messages.slice(0, this.#finished), this.#messages.slice(this.#finished)]
+      const keepsEarlier = isAnswering() && sizeOf(earlier) > sizeOf(latest)
+      this.#messages = keepsEarlier ? earlier : latest
       this.#finished = this.#messages.length
-      this.#cancelFinish = clock.after(lingerMs, () => this.#dropMessages(), false)
+      this.#linger(isAnswering)
+      this.#count(-sizeOf(keepsEarlier ? latest : earlier))
     }
+  }
+
+  #linger(isAnswering: () => boolean): void {
+    const next = (): void => (isAnswering() ? this.#linger(isAnswering) : this.#dropMessages())
+    this.#cancelFinish = this.#host.clock.after(lingerMs, next, false)
   }
 
   /** Keeps the messages, because the peer has announced more. */
@@ -96,12 +114,11 @@ export class KeptBytes implements Holder {
     if (link === undefined) return
     this.cancelFinish()
     this.#finished = 0
-    const unfinished = link.framing.reader.unfinished.flatMap(parts => (parts ? concatBytes(parts) : []))
+    this.#unfinished = link.framing.reader.unfinished.flatMap(parts => (parts ? concatBytes(parts) : []))
     this.link = undefined
-    this.#messages.push(...unfinished)
     this.#cancelExpiry?.()
     this.#cancelExpiry = this.#host.clock.after(keepMs, () => this.drop(), false)
-    if (resumeKey(link) === this.#key) this.#count(sizeOf(unfinished))
+    if (resumeKey(link) === this.#key) this.#count(sizeOf(this.#unfinished))
     else this.drop()
   }
 
@@ -110,18 +127,26 @@ export class KeptBytes implements Holder {
     this.#salt ??= Uint8Array.from({ length: hashBytes }, () => this.#host.random())
     const salt = this.#salt
     const messages = this.#messages.splice(0)
+    const unfinished = this.#unfinished.splice(0)
     const nowMs = this.#host.clock.monotonicMs()
-    const added = messages.flatMap(message => blocksOf(message, salt, nowMs))
+    const cut = [...messages, ...unfinished].map(blocksOf)
+    const ends = cut.slice(-slicedMax).flatMap(blocks => blocks.slice(-1))
+    const parts = [...cut.flat(), ...ends.flatMap(slicesOf)]
+    const added = parts.map(bytes => {
+      const offersLeft = bytes.length <= sliceBytes || ends.includes(bytes) ? scrapOffersMax : Infinity
+      return { bytes, hash: blockHash(bytes, salt), firstOfferMs: nowMs, offersLeft }
+    })
     const unused = this.#blocks.filter(block => block !== undefined)
     // Otherwise the offers on a line that keeps breaking would grow with each transfer.
-    const isExpired = ({ firstOfferMs }: Block): boolean => nowMs - firstOfferMs >= keepMs
+    const isExpired = (block: Block): boolean => block.offersLeft === 0 || nowMs - block.firstOfferMs >= keepMs
     const expiredBytes = sizeOf(unused.filter(isExpired).map(({ bytes }) => bytes))
     const blocks = unused.filter(block => !isExpired(block)).concat(added)
+    for (const block of blocks) block.offersLeft--
     this.link = link
     this.#blocks = blocks
     this.#cancelExpiry?.()
     this.#cancelExpiry = this.#host.clock.after(keepMs, () => this.#dropBlocks(), false)
-    this.#count((added.length - messages.length) * overheadBytes - expiredBytes)
+    this.#count(sizeOf(parts) - sizeOf(messages) - sizeOf(unfinished) - expiredBytes)
     const perFrame = Math.ceil(longBytesOf(link) / hashBytes)
     for (let first = 0; first < this.#blocks.length; first += perFrame) {
       const header = new Uint8Array(offerHeaderBytes)
@@ -153,6 +178,7 @@ export class KeptBytes implements Holder {
   drop(): void {
     this.link = undefined
     this.#messages = []
+    this.#unfinished = []
     this.#blocks = []
     this.#cancelExpiry?.()
     this.cancelFinish()
@@ -178,12 +204,17 @@ export class KeptBytes implements Holder {
 }
 
 /** Copies the bytes, or one unused block would keep its whole message in memory. */
-function blocksOf(message: Uint8Array, salt: Uint8Array, firstOfferMs: number): Block[] {
-  const blocks: Block[] = []
+function blocksOf(message: Uint8Array): Uint8Array[] {
+  const blocks: Uint8Array[] = []
   for (let start = 0; start < message.length; ) {
     const bytes = message.slice(start, blockEnd(message, start))
-    blocks.push({ bytes, hash: blockHash(bytes, salt), firstOfferMs })
+    blocks.push(bytes)
     start += bytes.length
   }
   return blocks
+}
+
+function slicesOf(block: Uint8Array): Uint8Array[] {
+  const length = Math.floor(block.length / sliceBytes)
+  return Array.from({ length }, (_, at) => block.slice(at * sliceBytes, (at + 1) * sliceBytes))
 }

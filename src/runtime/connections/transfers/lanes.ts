@@ -7,7 +7,7 @@ import type { NodeMessage } from '../../../protocol/wire/node-message'
 import { Queue } from '../../collections'
 import { frameHeaderBytes, isKeptPiece, isLastPiece } from '../frame'
 import { type FramedLink, longBytesOf } from '../framed-link'
-import { estimateIn, laneOf, mayRepeat } from './message-lanes'
+import { estimateIn, laneOf, mayRepeat, requestLanes } from './message-lanes'
 import type { Cursor, OfferedBlocks } from './offered-blocks'
 import { BusyTime, encodeReport, laneNames, type Report } from './report'
 import { ByteWindow } from './window'
@@ -43,6 +43,8 @@ export class Lanes {
   /** True if the last report has announced more. */
   #hasAnnounced = false
   #isSending = false
+  /** True from `resume` until the peer's next answer. Long messages do not begin meanwhile. */
+  #awaitsOffer = false
 
   /** @param onReport is called when the peer has received everything before a report. */
   constructor(link: FramedLink, offered: OfferedBlocks, onReport: (report: Report) => void) {
@@ -70,8 +72,23 @@ export class Lanes {
     }
   }
 
+  /**
+   * Prepares a new link for a transfer that was interrupted. A long message that left before the peer's offer would
+   * repeat its start on every connection. The peer offers as its link opens, so its first answer follows the offer.
+   */
+  resume(): void {
+    this.startSmall()
+    this.#awaitsOffer = true
+    this.#report()
+  }
+
+  startSmall(): void {
+    this.#window.startSmall()
+  }
+
   /** Writes everything, regardless of the window. */
   flush(): void {
+    this.#awaitsOffer = false
     this.#sendWhile(() => true)
   }
 
@@ -81,6 +98,7 @@ export class Lanes {
     const report = body.length < 4 ? undefined : this.#window.answer(setup.timers.nowMs(), uint32At(body, 0))
     if (report === undefined) throw new DecodeError('malformed', 0, 'the answer to a progress report', 'another frame')
     this.#answers++
+    this.#awaitsOffer = false
     this.#sendMore()
     if (outbound.isSlow && this.#link.stage === 'open') outbound.checkSlow()
     this.#onReport(report)
@@ -118,7 +136,7 @@ export class Lanes {
 
   #queue(lane: LaneQueue, bytes: Uint8Array, message: NodeMessage): void {
     const { outbound, framing } = this.#link
-    outbound.hold(bytes.length)
+    outbound.hold(bytes.length, requestLanes.includes(lane.name))
     if (lane.name !== 'weak') this.#waitingBytes += bytes.length
     const isFirst = !hasWaiting(lane)
     lane.messages.push({ bytes, offset: 0, newUpTo: 0, mayRepeat: mayRepeat(message) })
@@ -160,7 +178,8 @@ export class Lanes {
     const heads = lanes.map(lane => lane.messages.first())
     const begunBytes = heads.reduce((sum, head) => sum + (head?.offset ? head.bytes.length : 0), 0)
     const freeBytes = begunBytes === 0 ? Infinity : this.#link.setup.limits.messageBytesMax - begunBytes
-    const at = heads.findIndex(head => head !== undefined && (head.offset > 0 || head.bytes.length <= freeBytes))
+    const newBytesMax = this.#awaitsOffer ? Math.min(freeBytes, longBytesOf(this.#link)) : freeBytes
+    const at = heads.findIndex(head => head !== undefined && (head.offset > 0 || head.bytes.length <= newBytesMax))
     if (at < 0) return undefined
     lanes.push(...lanes.splice(at, 1))
     return lanes.at(-1)
@@ -176,7 +195,7 @@ export class Lanes {
     const isLast = message.offset === message.bytes.length
     if (isLast) lane.messages.shift()
     if (lane.name !== 'weak') this.#waitingBytes -= covered
-    outbound.hold(-covered)
+    outbound.hold(-covered, requestLanes.includes(lane.name))
     const flags = lane.number | (isLast ? isLastPiece : 0) | (message.mayRepeat ? isKeptPiece : 0)
     this.#write(lane, kind, bytes, covered, flags)
   }

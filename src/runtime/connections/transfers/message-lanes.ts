@@ -4,14 +4,18 @@ import type { Lane, PartOfTransfer } from '../../../protocol/base/traffic'
 import type { ClassMessage, NodeMessage } from '../../../protocol/wire/node-message'
 import type { OutboxMessage } from '../../../protocol/wire/outbox-messages'
 
+type LaneHints = NodeMessage & { readonly kind?: unknown; readonly notice?: unknown }
+
 /** Returns undefined for a message that passes all lanes, so that no later message arrives before it. */
-export function laneOf({ to, notice }: NodeMessage & { readonly notice?: unknown }, isLong: boolean): Lane | undefined {
+export function laneOf({ to, kind, notice }: LaneHints, isLong: boolean): Lane | undefined {
   switch (to) {
     case 'schema':
     case 'members':
     case 'recovery':
-    case 'strong rows':
       return undefined
+    case 'strong rows':
+      // The comparison of rows is part of one read. No later message depends on it.
+      return isLong && (kind === 'compare' || kind === 'held') ? 'votes' : undefined
     case 'strong':
     case 'quorum':
     case 'live':
@@ -27,6 +31,9 @@ export function laneOf({ to, notice }: NodeMessage & { readonly notice?: unknown
       return 'data'
   }
 }
+
+/** The lanes of requests and their answers. Backpressure cannot shorten them, and a break repeats them. */
+export const requestLanes: readonly Lane[] = ['calls', 'votes']
 
 type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'sync'> & Pick<OutboxMessage, 'body'>>
 

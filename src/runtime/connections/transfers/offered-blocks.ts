@@ -2,7 +2,7 @@
 
 import { putUint32, uint32At } from '../../../codec/checksum'
 import { DecodeError } from '../../../codec/format'
-import { blockEnd, blockHash, hashBytes, offerHeaderBytes } from './blocks'
+import { blockEnd, blockHash, hashBytes, offerHeaderBytes, sliceBytes } from './blocks'
 import { type Holder, overheadBytes, type ResumeBudget } from './resume-budget'
 
 /** A message that is being sent. */
@@ -70,14 +70,20 @@ export class OfferedBlocks implements Holder {
     const found: number[] = []
     // The offer may have arrived after the first pieces had left.
     while (cursor.newUpTo < cursor.offset) cursor.newUpTo = blockEnd(bytes, cursor.newUpTo)
-    while (cursor.offset === cursor.newUpTo && cursor.offset < bytes.length && found.length < countMax) {
-      cursor.newUpTo = blockEnd(bytes, cursor.offset)
-      const key = keyAt(blockHash(bytes.subarray(cursor.offset, cursor.newUpTo), this.#salt), 0)
+    const takeUpTo = (end: number): boolean => {
+      if (end > cursor.newUpTo || found.length >= countMax) return false
+      const key = keyAt(blockHash(bytes.subarray(cursor.offset, end), this.#salt), 0)
       const same = this.#numbers?.get(key)
-      if (same === undefined) break
+      if (same === undefined) return false
       found.push(same.pop() as number)
       if (same.length === 0) this.#numbers?.delete(key)
-      cursor.offset = cursor.newUpTo
+      cursor.offset = end
+      return true
+    }
+    while (cursor.offset === cursor.newUpTo && cursor.offset < bytes.length && found.length < countMax) {
+      cursor.newUpTo = blockEnd(bytes, cursor.offset)
+      let isKnown = takeUpTo(cursor.newUpTo) || takeUpTo(cursor.offset + sliceBytes)
+      while (isKnown) isKnown = takeUpTo(cursor.offset + sliceBytes)
     }
     const encoded = new Uint8Array(4 * found.length)
     for (const [i, number] of found.entries()) putUint32(encoded, 4 * i, number)

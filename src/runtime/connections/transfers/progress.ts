@@ -11,6 +11,8 @@ export class ProgressBar {
   #link: FramedLink | undefined
   /** The bytes of earlier links that this one does not repeat. */
   #earlierBytes = 0
+  /** The bytes that were done when this link took over. */
+  #startBytes = 0
 
   /** Returns true if the value has changed. */
   update(link: FramedLink, { sentBytes, leftBytes }: Report): boolean {
@@ -18,7 +20,7 @@ export class ProgressBar {
     if (link !== this.#link) {
       if (this.#link !== undefined || leftBytes === 0) return false
       this.#link = link
-      this.#earlierBytes = doneBytes
+      this.#earlierBytes = this.#startBytes = doneBytes
     }
     this.#earlierBytes = Math.max(0, Math.min(this.#earlierBytes, totalBytes - sentBytes - leftBytes))
     const reached = this.#earlierBytes + sentBytes
@@ -28,9 +30,11 @@ export class ProgressBar {
     return true
   }
 
-  /** Keeps the value for the next link. */
-  leave(link: FramedLink): void {
-    if (link === this.#link) this.#link = undefined
+  /** Keeps the value for the next link. Returns true if this one has brought it further than any before. */
+  leave(link: FramedLink): boolean {
+    if (link !== this.#link) return false
+    this.#link = undefined
+    return (this.value?.doneBytes ?? 0) > this.#startBytes
   }
 
   /** Removes the value of a transfer that no link has continued. */

@@ -5,8 +5,10 @@ import type { StoreStatus } from '../../status'
 import type { Received } from '../frame'
 import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
 import { isTabLabel } from '../link-options'
+import { interruptedPeers, markInterrupted } from './interrupted-peers'
 import { KeptBytes, keepMs, keptBy, resumeKey } from './kept-bytes'
 import { Lanes } from './lanes'
+import { requestLanes } from './message-lanes'
 import { OfferedBlocks } from './offered-blocks'
 import { barsOf, type ProgressBars } from './progress'
 import { BusyTime, decodeReport, laneNames, type Report } from './report'
@@ -26,6 +28,8 @@ const interruptedMs = /* @__PURE__ */ new WeakMap<FramingSetup, number>()
 
 export class Transfers {
   readonly lanes: Lanes
+  /** True if the link has closed in the middle of a transfer that it had advanced. */
+  hasAdvanced = false
   readonly #offered: OfferedBlocks
   #kept: KeptBytes | undefined
   /** The peer's lanes, by their number. */
@@ -44,6 +48,7 @@ export class Transfers {
     this.#bars = link.isIncoming || isTabLabel(link.connection.label) ? undefined : barsOf(link.setup)
     this.#offered = new OfferedBlocks(budgetOf(host.clock))
     this.lanes = new Lanes(link, this.#offered, report => {
+      interruptedPeers(link.setup).get(link.name)?.drop()
       if (report.leftBytes > 0) this.#watchIdle()
       if (this.#bars?.upload.update(link, report)) host.settled()
     })
@@ -66,6 +71,8 @@ export class Transfers {
     else if (kind === 'progress') this.#takeReport(decodeReport(body))
     else if (kind === 'kept') {
       this.#offered.add(body)
+      // This end may not have noticed the break.
+      this.lanes.startSmall()
       this.#cancelOffer ??= this.#host.clock.after(offerMs, () => this.#offered.drop(), false)
     } else {
       if (isKept) this.#ownKept()?.add(body)
@@ -82,6 +89,7 @@ export class Transfers {
     find()?.suspend()
     this.#kept = find()
     this.#kept?.offerTo(link)
+    this.lanes.resume()
     this.#watchIdle()
   }
 
@@ -94,10 +102,16 @@ export class Transfers {
     this.#cancelOffer?.()
     this.#offered.drop()
     this.#ownKept()?.suspend()
-    this.#bars?.upload.leave(this.#link)
-    this.#bars?.download.leave(this.#link)
+    // A request is repeated as a link opens. Other data first exchanges short messages, which follow the offer.
+    if (this.#isSendingCallsOrVotes()) markInterrupted(this.#link, this.#host.clock)
+    for (const bar of Object.values(this.#bars ?? {})) if (bar.leave(this.#link)) this.hasAdvanced = true
     // Only a server is expected back.
     if (this.#link.connection.isIncoming === undefined) this.#dropLeftBars()
+  }
+
+  #isSendingCallsOrVotes(): boolean {
+    const nowMs = this.#host.clock.monotonicMs()
+    return requestLanes.some(lane => this.lanes.isBusy(lane, nowMs))
   }
 
   /** Returns undefined if the bytes were dropped, or a newer link has them. */
@@ -111,7 +125,7 @@ export class Transfers {
     this.#incoming ??= laneNames.map(() => new BusyTime())
     for (const [number, lane] of this.#incoming.entries())
       lane.set((report.waiting & (1 << number)) !== 0, host.clock.monotonicMs())
-    if (report.leftBytes === 0) this.#ownKept()?.finish()
+    if (report.leftBytes === 0) this.#ownKept()?.finish(() => this.#isSendingCallsOrVotes())
     else if (this.#kept?.link === undefined) this.#kept = new KeptBytes(link, host)
     else this.#ownKept()?.cancelFinish()
     if (this.#bars?.download.update(link, report)) host.settled()
@@ -147,7 +161,9 @@ export class Transfers {
 /** Returns true if an earlier link has left a transfer that a new one may continue. */
 export function isResumable(link: FramedLink): boolean {
   const { setup } = link
-  return used.has(setup) && (keptBy(setup).has(resumeKey(link)) || Object.keys(progressOf(setup)).length > 0)
+  if (!used.has(setup)) return false
+  const hasRecord = keptBy(setup).has(resumeKey(link)) || interruptedPeers(setup).has(link.name)
+  return hasRecord || Object.keys(progressOf(setup)).length > 0
 }
 
 /** Returns true if a peer may still return to a slow transfer, whose progress would end with the node. */
@@ -157,7 +173,7 @@ export function awaitsPeer(setup: FramingSetup, nowMs: number): boolean {
 
 /** Frees what a node has kept, once its links are closed for good. */
 export function dropKept(setup: FramingSetup): void {
-  if (used.has(setup)) for (const kept of keptBy(setup).values()) kept.drop()
+  if (used.has(setup)) for (const held of [...keptBy(setup).values(), ...interruptedPeers(setup).values()]) held.drop()
 }
 
 export function progressOf(setup: FramingSetup): Pick<StoreStatus, 'upload' | 'download'> {

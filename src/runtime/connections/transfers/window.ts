@@ -66,6 +66,11 @@ export class ByteWindow<Report> {
     this.openBytes += bytes
   }
 
+  /** On a line that breaks every few seconds, the usual first window would hold up short messages until the break. */
+  startSmall(): void {
+    if (this.#peak === 0) this.size = this.#unit / 2
+  }
+
   shrinkIfUnused(clock: { readonly nowMs: () => number }): void {
     const isIdle = this.#groups.first() === undefined
     if (this.size <= 4 * this.#unit || !isIdle || clock.nowMs() - this.#answeredMs < unusedMs) return

@@ -46,13 +46,14 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
       timers: { ...timers, soon: run => void timers.after(0, run) },
       ...(name === 'server' && { authorize: () => access.granted }),
       events: {
-        connected() {},
+        connected: () => end.onConnected(),
         message: (_, bytes) => received.push(bytes),
         disconnected: (_, reason) => closes.push(reason),
       },
     })
     const links = new NodeLinks({ ...setup, host: { clock, random, settled() {} } })
-    return {
+    const end = {
+      onConnected(): void {},
       links,
       received,
       closes,
@@ -61,6 +62,7 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
       send: (to: string, bytes: Uint8Array, more = {}) => links.to(peer)!.send(bytes, { to, ...more } as NodeMessage),
       progress: () => progressOf(links.setup),
     }
+    return end
   }
 
   /** Returns the milliseconds until the condition holds. */

@@ -120,6 +120,28 @@ describe('lanes', () => {
     expect(lengths(client.received)).toEqual([1, 2, 20_000, 3, 50_000, 200_000, 4])
   })
 
+  test.each([
+    ['eventual', true],
+    ['strong', false],
+    ['calls', false],
+  ])('a long %s message causes backpressure: %s', (to, isSlow) => {
+    const { server, timers } = linkPair()
+    server.send(to, noise(500_000))
+    timers.pass(100)
+    expect(server.link().outbound.isSlow).toBe(isSlow)
+  })
+
+  test('a long comparison of rows lets edits pass, and a long list of filters does not', () => {
+    const orders = ['held', 'compare', 'watch'].map(kind => {
+      const { server, client, until } = linkPair()
+      client.send('strong rows', noise(50_000), { kind })
+      client.send('eventual', noise(1))
+      until(() => server.received.length === 2)
+      return server.received[0]!.length
+    })
+    expect(orders).toEqual([1, 1, 50_000])
+  })
+
   test('new permissions arrive after the messages before them', () => {
     const { server, client, until } = linkPair()
     server.send('eventual', noise(100_000))
@@ -257,6 +279,70 @@ describe('resuming', () => {
         timers.pass(ms)
       }
     }
+  })
+
+  test.each(['client', 'server'] as const)('the %s finishes a request that it repeats as each link opens', from => {
+    const pair = linkPair({ up: 4, down: 4 })
+    const [sender, receiver] = from === 'client' ? [pair.client, pair.server] : [pair.server, pair.client]
+    const request = value.subarray(0, 60_000)
+    sender.onConnected = () => sender.send('strong', request)
+    sender.onConnected()
+    // A connection carries less than the longest block.
+    for (let connection = 0; receiver.received.length === 0; connection++) {
+      expect(connection).toBeLessThan(30)
+      pair.timers.pass(1000)
+      pair.cut()
+      pair.connect()
+    }
+    expect(sameBytes(receiver.received[0]!, request)).toBe(true)
+    pair.cut()
+    pair.timers.pass(keepMs)
+    expect(pair.budget.bytes).toBe(0)
+  })
+
+  test('a request stays while its answer travels, also behind a shorter one, and goes afterwards', () => {
+    const { server, client, timers, cut, connect, until, budget } = linkPair()
+    for (const request of [value, noise(10_000, 2)]) {
+      client.send('actions', request)
+      until(() => server.received.at(-1)?.length === request.length)
+      server.send('calls', noise(600_000, 3))
+      timers.pass(100)
+    }
+    timers.pass(20_000)
+    cut()
+    connect()
+    client.sentBytes = 0
+    client.send('actions', value)
+    until(() => server.received.length === 3)
+    expect(client.sentBytes).toBeLessThan(2000)
+    timers.pass(keepMs)
+    expect(budget.bytes).toBe(0)
+  })
+
+  test('the scraps of many breaks do not lengthen the offers', () => {
+    const { server, client, timers, cut, connect } = linkPair()
+    const offers = Array.from({ length: 20 }, (_, connection) => {
+      client.send('strong', concatBytes([noise(150, connection), value.subarray(0, 5000)]))
+      timers.pass(300)
+      cut()
+      server.sentBytes = 0
+      connect()
+      return server.sentBytes
+    })
+    expect(offers[19]).toBeLessThan(offers[4]! + 50)
+  })
+
+  test('a link has advanced a transfer only if it has brought it further than those before', () => {
+    const { client, timers, cut, connect } = linkPair()
+    const advances = [value, value, noise(value.length, 2)].map(bytes => {
+      const { handlers } = client.link()
+      client.send('rows', bytes)
+      timers.pass(1000)
+      cut()
+      connect()
+      return handlers.hasAdvanced?.()
+    })
+    expect(advances).toEqual([true, true, false])
   })
 
   test('unused blocks expire on a line that keeps breaking', () => {
