@@ -151,3 +151,12 @@ scene('a result waits for its edits while the client is offline', 1.3, async gro
   hub.heal('kim', 'a')
   expect(await wait(seen)).toEqual(['ok', 'mine'])
 })
+
+// The timer that watches for a stalled sync starts with the connection, and fires 8 s into this scene.
+scene('a result travels once, although an edit is pending 10 s after connecting', 0.8, async group => {
+  const { client, text, wait, pass } = group
+  const call = callsOf<typeof actions>(client).echo(text(dataBytes / 3))
+  await pass(7900)
+  client.notes.change(notes => notes.set('short', 'note'))
+  expect(await wait(call)).toMatchObject(isOk)
+})

@@ -39,7 +39,7 @@ function progressOf(context: StepContext): string {
   const isDelivering = ({ event, source, isSlow, upload }: Contact): boolean =>
     source !== undefined && (isSlow || context.traffic.isBusy(event.peer, 'data') || nowMs < (upload?.dueMs ?? nowMs))
   const isBusy = isResetting(context) || context.outbox.fence?.awaitsResult || allContacts(context).some(isDelivering)
-  return `${decided} ${upstream?.queue.length} ${isBusy ? nowMs : ''}`
+  return `${isAsking} ${decided} ${upstream?.queue.length} ${isBusy ? nowMs : ''}`
 }
 
 /** Starts the stall timer if the follower waits for something. */
