@@ -182,9 +182,26 @@ export function sendWaitingReads(context: QuorumContext, data: QuorumFields, mem
   }
 }
 
+/**
+ * Repeats the open requests to a member that has just connected, and gives it time to answer. Its connection may not
+ * last until the next retry.
+ */
+export function repeatRequestsTo(context: QuorumContext, member: string): void {
+  for (const run of context.quorum.running) {
+    if (!run.state.slots.some(slot => slot.at === member && slot.state === 'open')) continue
+    postponeEnd(context, run)
+    // Not in this step: the connection takes messages only after it.
+    setTimer(context, ['quorum', 'run', run.attempt, 'again'], 0)
+  }
+}
+
 /** Postpones the end of a round that waits for a transfer. The store ends a call at its own deadline. */
-export function extendRound(context: QuorumContext, { key, attempt, work, state }: QuorumRun): void {
-  if (!state.slots.some(slot => slot.state === 'open' && awaitsTransfer(context, slot.at, key))) return
+export function extendRound(context: QuorumContext, run: QuorumRun): void {
+  if (run.state.slots.some(slot => slot.state === 'open' && awaitsTransfer(context, slot.at, run.key)))
+    postponeEnd(context, run)
+}
+
+function postponeEnd(context: QuorumContext, { attempt, work, state }: QuorumRun): void {
   const now = nowMs(context)
   const endMs = giveUpAtMs(
     context,
