@@ -43,6 +43,7 @@ import {
   extendRound,
   finish,
   removeRun,
+  repeatRequestsTo,
   requestQuorum,
   sendWaitingReads,
   step,
@@ -120,6 +121,7 @@ export function quorumPart(
     connected(context, { peer }) {
       forgetAnswers(context, peer)
       forgetTiming(context, peer)
+      repeatRequestsTo(context, peer)
     },
     disconnected(context, peer) {
       forgetAnswers(context, peer)
