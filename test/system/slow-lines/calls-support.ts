@@ -30,7 +30,7 @@ export const rowCount = 600
 export const dataBytes = 150_000
 const bytesPerMs = 10
 
-export async function slowGroup(time: VirtualTime, members = ['a']) {
+export async function slowGroup(time: VirtualTime, members = ['a'], latencyMs = 0) {
   const group = virtualGroup(time)
   const { hub, random, openStore } = group
   const frames: Uint8Array[] = []
@@ -47,7 +47,7 @@ export async function slowGroup(time: VirtualTime, members = ['a']) {
             const copy = frame.slice()
             frames.push(copy)
             freeAtMs = Math.max(freeAtMs, time.now()) + copy.length / bytesPerMs
-            setTimeout(() => connection.send(copy), freeAtMs - time.now())
+            setTimeout(() => connection.send(copy), freeAtMs + latencyMs - time.now())
           }
           return host.connected({ ...connection, send })
         },

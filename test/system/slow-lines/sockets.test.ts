@@ -9,6 +9,8 @@ import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { two } from '../../rooms/members'
+import { connect } from '../../rooms/support'
 import { type ProxyLine, throttlingProxy } from '../processes/support/throttling-proxy'
 
 const schema = { files: eventual(lwwMap<Uint8Array>()) }
@@ -50,4 +52,19 @@ describe.each(['up', 'down'] as const)('in the direction %s', { timeout: 60_000 
     expect(connections).toBeGreaterThanOrEqual(3)
     expect(connections).toBeLessThanOrEqual(6)
   })
+})
+
+test('a long vote continues through a process that forwards it', { timeout: 60_000 }, async () => {
+  const [owner, forwarder] = await two()
+  const reader = await owner.join('a')
+  // Each connection carries less than a link's first window.
+  const line = { bytesPerSecond: 100_000, breakBytes: 12_000 }
+  const proxy = await throttlingProxy(Number(new URL(forwarder.url).port), line)
+  onTestFinished(proxy.close)
+  const client = await connect(`${proxy.url}/rooms/a`)
+  const value = randomBytes(75_000).toString('base64')
+  expect(await client.motd.write(value, deadline)).toMatchObject({ kind: 'ok' })
+  expect(await client.motd.read(deadline)).toMatchObject({ value })
+  expect(await reader.motd.read(deadline)).toMatchObject({ value })
+  expect(owner.forwarded.length).toBeGreaterThan(16)
 })
