@@ -88,7 +88,8 @@ export class KeptBytes implements Holder {
     if (isFast && this.#salt === undefined) this.drop()
     else {
       // Only one complete transfer stays: the latest, or a longer one that is being answered.
-      const [earlier, latest] = [this.#messages.slice(0, this.#finished), this.#messages.slice(this.#finished)]
+      const earlier = this.#messages.slice(0, this.#finished)
+      const latest = this.#messages.slice(this.#finished)
       const keepsEarlier = isAnswering() && sizeOf(earlier) > sizeOf(latest)
       this.#messages = keepsEarlier ? earlier : latest
       this.#finished = this.#messages.length
