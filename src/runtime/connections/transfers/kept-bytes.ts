@@ -78,7 +78,7 @@ export class KeptBytes implements Holder {
    * Frees the messages of a transfer that is complete. Those of a slow or resumed one stay a moment, because they may
    * have no effect before the next break: a server still decides about them, or a new handshake repeats them.
    *
-   * @param isAnswering returns true while a long answer travels the other way. The messages stay that long too, because
+   * @param isAnswering returns true while a long answer travels to the peer. The messages stay that long too, because
    *   a break would make the peer repeat its request.
    */
   finish(isAnswering: () => boolean = () => false): void {
