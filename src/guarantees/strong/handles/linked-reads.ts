@@ -37,7 +37,12 @@ export async function readLinked(
   const alone = await readAlone()
   if (alone.kind !== 'ok') return alone
   // Either the connection has returned, or the member refuses one of the other values.
-  return (await joinRead(context, field, options, each => each.isUntried())) ?? alone
+  let newest: Outcome<RegisterValue> = alone
+  // Another value's read may deliver newer rows meanwhile. A later failure must not bring the older ones back.
+  const onServed = (outcome: Outcome<RegisterValue>): void => {
+    newest = outcome
+  }
+  return (await joinRead(context, field, options, each => each.isUntried(), onServed)) ?? newest
 }
 
 /** Resolves to undefined after a failure that another value may have caused. */
@@ -46,6 +51,7 @@ async function joinRead(
   { key, name }: Field,
   options: AskOptions,
   joins: Joins,
+  onServed?: (outcome: Outcome<RegisterValue>) => void,
 ): Promise<Outcome<RegisterValue> | undefined> {
   const running = runningIn(context)
   const own = [...followedIn(context)].find(({ field }) => field.name === name)
@@ -55,9 +61,10 @@ async function joinRead(
     running.set(key, read)
     const { outcome, served } = await read
     if (outcome.kind !== 'ok') return other === undefined && served.length === 1 ? outcome : undefined
+    const entries = mapOutcome(outcome, data => entriesOf(data, each => each === name))
     // A read that began before this call counts only if no notice has arrived since.
-    if (other === undefined || (served.includes(own) && !own.isOutdated()))
-      return mapOutcome(outcome, data => entriesOf(data, each => each === name))
+    if (other === undefined || (served.includes(own) && !own.isOutdated())) return entries
+    if (entryIn(outcome.value, name) !== undefined) onServed?.(entries)
   }
   return undefined
 }
