@@ -192,6 +192,17 @@ describe('a read of a map with a parent rule', () => {
     expect([received, answers]).toEqual([[{ boards: 1 }, { cards: 2 }], []])
   })
 
+  test('that fails keeps the rows that another read has delivered after its own', async () => {
+    const { context, read } = store([down, agreed, down], [])
+    const values = [...followedIn(context)]
+    for (const value of values) Object.assign(value, { isOutdated: () => true, isUntried: () => true })
+    const outcome = await readLinked(context, values[0]!.field, {}, async () => {
+      void read(1)
+      return ok({ boards: 0 } as never)
+    })
+    expect(outcome).toMatchObject({ value: { boards: 1 } })
+  })
+
   test('that fails is repeated alone only if another value may be the cause', async () => {
     expect(await store([down], []).read()).toEqual(down)
     expect(await store([down], ['cards']).read()).toEqual(failed('Alone.'))
