@@ -294,7 +294,10 @@ describe('receiving', () => {
     decode.mockReturnValueOnce({ leftMs: 50 })
     receive()
     receive()
-    expect(events).toEqual([{ ...event, message: { leftMs: 50, queueMs: 7 } }, event])
+    expect(events).toEqual([
+      { ...event, message: { leftMs: 50, queueMs: 7, arrival: { readMs: 0, sinceMs: 0, stallMs: 0 } } },
+      event,
+    ])
     expect(decode.mock.lastCall?.[1]).toMatchObject({ sizeMax: 10 + 2 ** 20 })
   })
 
