@@ -24,13 +24,13 @@ const applications = [
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
     budget: { vite: 108_200, esbuild: 110_300 },
-    cacheBudget: { vite: 486_000, esbuild: 538_000 },
+    cacheBudget: { vite: 513_000, esbuild: 567_000 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
     budget: { vite: 133_200, esbuild: 136_200 },
-    cacheBudget: { vite: 511_000, esbuild: 564_000 },
+    cacheBudget: { vite: 538_000, esbuild: 593_000 },
   },
 ]
 

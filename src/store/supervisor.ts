@@ -171,7 +171,7 @@ export class Supervisor implements OwnRoom {
     return this.#enqueue(() => this.#connect(this.instance, retryMsMin))
   }
 
-  /** Runs `work`, which may stop the instance and rewrite its records. Then it starts a new one, even after an error. */
+  /** Runs `work`, which may stop the instance and rewrite its records. Then it restarts, even after an error. */
   restartAfter(work: (instance: NodeInstance) => Promise<void>): Promise<void> {
     const done = this.#changing.then(() => work(this.instance))
     this.#changing = done.catch(nothing)

@@ -41,8 +41,8 @@ export function buildingBlock<State>(
 }
 
 /**
- * Declares that the codec, join and compaction of a type only combine those of its parts, so that a large state can be handled
- * part by part. `keys` is a map without values.
+ * Declares that the codec, join and compaction of a type only combine those of its parts, so that a large state can
+ * be handled part by part. `keys` is a map without values.
  */
 export interface Composite {
   readonly kind: 'tuple' | 'struct' | 'map' | 'keys'

@@ -74,8 +74,8 @@ function checkedOptions(options: PurgeOptions): PurgeOptions {
 }
 
 /**
- * Runs `work` while no store uses the records. Without an engine, `server.open` returns the room's own store, so an open
- * room restarts instead of closing.
+ * Runs `work` while no store uses the records. Without an engine, `server.open` returns the room's own store, so an
+ * open room restarts instead of closing.
  */
 async function exclusively({ registry, options }: PurgeHost, name: string, work: () => Promise<void>): Promise<void> {
   const inPlace = async (room: Room | undefined): Promise<boolean> => {

@@ -1,4 +1,4 @@
-// What a purge does to stores, versions, feeds and calls, and what it refuses. `secrets.test.ts` covers the data types.
+// The effects of a purge on stores, versions, feeds and calls, and its errors. `secrets.test.ts` covers the data types.
 
 import { causal, eventual, lwwMap, lwwRegister, orMap, quorum, strong, struct, text } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -199,7 +199,7 @@ test.each(['open', 'closed'])('a feed that is behind loses the keys of deleted r
   expect([secretsIn(bytesIn(storage.records())), new Set(errors.map(String))]).toEqual([[], new Set(['Error: down'])])
 })
 
-test('the results of calls are erased, and a call whose result is gone does not run again', async () => {
+test('the results of calls are erased, and a call whose result was erased does not run again', async () => {
   let runs = 0
   const actions = actionsOf(schema)({
     echo: action(z.number(), (_, number) => {

@@ -10,7 +10,7 @@ import { expect } from 'vitest'
 import { table } from '../../support'
 import { type Draw, type Kind, type Library, type Loose, plain, secretOf, secretsIn } from './secrets'
 
-/** What a client needs of its release. */
+/** The exports that a client needs from its release. */
 export type Release = Library & { open: typeof open; undoOf: typeof undoOf; memoryStorage: typeof memoryStorage }
 export const current: Release = { ...meldkit, open, undoOf, memoryStorage }
 
