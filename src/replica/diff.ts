@@ -11,7 +11,7 @@ import {
 import { countReplicas, mapDifferentReplicas } from '../clocks/replica-map'
 import { aheadIn } from '../codec/hash-writer'
 import { InvariantError } from '../core/base/error'
-import type { AnyCrdt, State } from '../types/contract'
+import type { AnyCrdt, Gap, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
@@ -20,14 +20,20 @@ import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica 
 // join decompositions.
 /** Computes the smallest delta that has the same effect on `older` as merging `newer`. */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
-  const claimed = claim(newer.seen, older.seen)
-  if (countReplicas(claimed) === 0) return emptyDelta(type)
-  const resend = !contextsDisjoint(claimed, older.seen)
   const selects = newer.state === older.state && findsByDots(type, newer.state)
-  const gap = { claimed, resend, selects, seenByNewer: newer.seen, seenByOlder: older.seen }
+  const gap = gapBetween(newer, older, selects)
+  const { claimed } = gap
+  if (countReplicas(claimed) === 0) return emptyDelta(type)
   const state = type.since(newer.state, older.state, gap) as State<T>
   const chains = marksWithin(newer.chains, older.chains, claimed)
   return makeDelta<T>(false, claimed, aheadIn(type, state), chains, latestStamp(chains), state)
+}
+
+/** Returns the argument of a type's `since` for two versions. */
+export function gapBetween(newer: Delta<AnyCrdt>, older: Delta<AnyCrdt>, selects = false): Gap {
+  const claimed = claim(newer.seen, older.seen)
+  const resend = !contextsDisjoint(claimed, older.seen)
+  return { claimed, resend, selects, seenByNewer: newer.seen, seenByOlder: older.seen }
 }
 
 /** The result of `changesSince`: only the missing changes (`kind: 'delta'`) or a full snapshot (`kind: 'state'`). */

@@ -15,6 +15,7 @@ import type { Draft, Inbox, OutStream } from './stream'
 import type { SyncEffect, SyncEvent, SyncOptions } from './sync'
 import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
 import type { FragmentTransfer, Lacking, Peer, SyncState } from './sync-state'
+import type { Difference } from './transfer-state'
 
 export type EventOf<Kind extends SyncEvent<AnyCrdt>['kind']> = Extract<SyncEvent<AnyCrdt>, { readonly kind: Kind }>
 
@@ -101,7 +102,9 @@ export interface RangesExtension {
   /** Starts a comparison, or repeats the last query of a running one. */
   compare(step: Step, peer: Receiver): void
   readonly receive: Receive<'ask' | 'answer'>
-  /** Handles the `warm` timer, which computes fingerprints. */
+  /** Returns `diff(type, now, older)` from the rows that were compared in earlier steps. */
+  finishedDiff(type: AnyCrdt, done: Difference, now: Delta<AnyCrdt>, older: Delta<AnyCrdt>): Delta<AnyCrdt>
+  /** Handles the `warm` timer, which computes fingerprints and differences. */
   warm(step: Step): void
 }
 

@@ -11,7 +11,7 @@ import type { BufferEntry, DeltaBuffer } from './delta-buffer'
 import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
 import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
-import type { Assembly, Fragments, PartialFragment, PartProgress, RangeAsker } from './transfer-state'
+import type { Assembly, Difference, Fragments, PartialFragment, PartProgress, RangeAsker } from './transfer-state'
 
 /**
  * A transfer to a peer that the delta buffer cannot bring up to date. It belongs to one session of the peer. It may be
@@ -38,9 +38,14 @@ type Transfer =
       readonly sending: PartProgress | undefined
     }
   /** A range comparison is looking for the difference. */
-  | { readonly kind: 'ranges'; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
+  | {
+      readonly kind: 'ranges'
+      readonly begun: number
+      readonly asker: RangeAsker<AnyCrdt>
+      readonly difference?: Difference
+    }
   /** The comparison has found the peer's version, and the difference is being sent. */
-  | { readonly kind: 'found'; readonly theirs: Delta<AnyCrdt> }
+  | { readonly kind: 'found'; readonly theirs: Delta<AnyCrdt>; readonly difference?: Difference | undefined }
 
 /**
  * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted

@@ -1,5 +1,7 @@
 /** The progress of a transfer in fragments, and of a range comparison. The code for both loads on first use. */
 
+import type { CausalContext } from '../../../clocks/causal-context'
+import type { Scalar } from '../../../core/collections/key'
 import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import type { LeafField } from './leaf-fields'
@@ -47,6 +49,18 @@ export interface Assembly<T extends AnyCrdt> {
   readonly have: ReadonlySet<number>
   /** The total number of fragments, known once the last one has arrived. */
   readonly count: number | undefined
+}
+
+/** The progress of a `diff` that takes many steps. */
+export interface Difference {
+  /** The version that it has started from. */
+  readonly newer: Delta<AnyCrdt>
+  readonly maps: readonly LeafField[]
+  /** The keys that differ, in groups of one step each. */
+  readonly pending: readonly (readonly [map: LeafField, keys: readonly Scalar[]])[]
+  /** The rows of the result so far, and their tombstones. */
+  readonly state: unknown
+  readonly ahead: CausalContext
 }
 
 /** The progress of a comparison. */

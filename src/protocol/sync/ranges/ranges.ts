@@ -2,7 +2,8 @@
  * The extension for range comparison: it finds the difference to a peer when no log reaches back far enough.
  *
  * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts
- * first continues. The fingerprints of a large state are first computed over many timer steps.
+ * first continues. The fingerprints of a large state are first computed over many timer steps, and so is a
+ * large difference.
  */
 
 import { joinContexts, sharedContext, subtractContexts } from '../../../clocks/causal-context'
@@ -18,14 +19,17 @@ import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../core
 import { addFlight, flightOf, restartWait, rewind } from '../core/stream'
 import { sendsOnly } from '../core/sync'
 import type { MessageOf } from '../core/sync-message'
+import type { Difference } from '../core/transfer-state'
 import { encodeHead } from '../fragments/fragment'
 import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
+import { finishedDiff, nextDifference, startDifference } from './difference'
 import { warmFingerprints } from './fingerprint'
 import { answerRanges, askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-comparison'
 
 export const ranges: RangesExtension = {
   compare,
+  finishedDiff,
   warm,
   receive(step, name, message) {
     if (message.kind === 'answer') receiveAnswer(step, name, message)
@@ -76,7 +80,9 @@ function likelyVersion({ options, state: { replica } }: Step, peer: Receiver): D
 function sendQuery(step: Step, { name, transfer, out }: Receiver): void {
   if (transfer?.kind !== 'ranges') return
   const { begun, asker } = transfer
-  if (warmUp(step, asker.own, asker.isNamed))
+  // After the last answer, the `warm` timer continues.
+  if (!isAsking(asker)) warmLater(step)
+  else if (warmUp(step, asker.own, asker.isNamed))
     send(step, name, {
       kind: 'ask',
       session: step.state.session,
@@ -103,11 +109,15 @@ function sendAnswer(step: Step, peer: PeerDraft): void {
 }
 
 /** Computes some fingerprints of a version, and returns true if it has all. Otherwise it sets the `warm` timer. */
-function warmUp(step: Step, version: Delta<AnyCrdt>, isNamed: boolean): boolean {
-  if (warmFingerprints(step.options.type, version.state, warmEntries, isNamed)) return true
+function warmUp(step: Step, { state }: { readonly state: unknown }, isNamed: boolean): boolean {
+  if (warmFingerprints(step.options.type, state, warmEntries, isNamed)) return true
+  warmLater(step)
+  return false
+}
+
+function warmLater(step: Step): void {
   if (!step.state.isWarming) setTimer(step, 'warm', 1)
   step.state.isWarming = true
-  return false
 }
 
 /** Computes more fingerprints, and sends the queries and answers that waited for them. */
@@ -115,7 +125,9 @@ function warm(step: Step): void {
   const { state } = step
   state.isWarming = false
   for (const [name, peer] of state.peers) {
-    if (peer.transfer?.kind === 'ranges' && peer.transfer.asker.round === 0) sendQuery(step, peer as Receiver)
+    const { transfer } = peer
+    if (transfer?.kind === 'ranges' && !isAsking(transfer.asker)) finish(step, editPeer(step, name) as Receiver)
+    else if (transfer?.kind === 'ranges' && transfer.asker.round === 0) sendQuery(step, peer as Receiver)
     if (peer.query?.ask !== undefined) sendAnswer(step, editPeer(step, name))
     // Work on only one state per step.
     if (state.isWarming) return
@@ -150,31 +162,52 @@ function receiveAnswer(
   if (transfer?.kind !== 'ranges' || transfer.begun !== begun || transfer.asker.round !== round) return
   const peer = activePeer(step, name) as Receiver
   const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step)))
-  if (asker !== undefined && isAsking(asker)) {
-    peer.transfer = { ...transfer, asker }
-    restartWait(peer.out, step.nowMs)
-    sendQuery(step, peer)
+  if (asker === undefined) {
+    endComparison(step, peer, undefined)
     return
   }
-  // The comparison is over, so the window is free.
+  peer.transfer = { ...transfer, asker }
+  if (isAsking(asker)) {
+    restartWait(peer.out, step.nowMs)
+    sendQuery(step, peer)
+  } else finish(step, peer)
+}
+
+/** Checks the peer's version after the last answer, and finds what it lacks. Many rows take many steps. */
+function finish(step: Step, peer: Receiver): void {
+  const { transfer } = peer
+  if (transfer?.kind !== 'ranges') return
+  const { asker } = transfer
+  if (!asker.isLost && !warmUp(step, asker, asker.isNamed)) return
+  const theirs = reconciled(asker)
+  const started = theirs && (transfer.difference ?? startDifference(step.options.type, step.state.replica, theirs))
+  if (theirs === undefined || !started?.pending.length) {
+    endComparison(step, peer, theirs, started)
+    return
+  }
+  peer.transfer = { ...transfer, difference: nextDifference(started, theirs) }
+  warmLater(step)
+}
+
+function endComparison(step: Step, peer: Receiver, theirs: Delta<AnyCrdt> | undefined, difference?: Difference): void {
+  // The window is free again.
   peer.transfer = undefined
   rewind(peer.out)
-  const theirs = asker && reconciled(asker)
-  if (theirs !== undefined) exchangeDifference(step, peer, theirs)
+  if (theirs !== undefined) exchangeDifference(step, peer, theirs, difference)
   else if (!isRefused(step)) beginFragments(step, peer)
 }
 
 const isRefused = ({ effects }: Step): boolean => effects.at(-1)?.kind === 'refused'
 
 /** Joins what the peer has and we lack, and sends what it lacks. */
-function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>): void {
+function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>, difference?: Difference): void {
   const { replica } = step.state
   const { name, out } = peer
   peer.seen = sharedContext(joinContexts(peer.seen, theirs.seen), replica.seen)
   if (step.options.canApply !== sendsOnly)
     catchInvalid(step, peer, () => applyDelta(step, peer, out.life, diff(step.options.type, theirs, replica)))
   if (isRefused(step)) return
-  peer.transfer = { kind: 'found', theirs }
+  peer.transfer = { kind: 'found', theirs, difference }
   step.sending?.sendTo(step, name)
   // Report the new version, so that the peer need not start its own comparison.
   sendHandshake(step, name)

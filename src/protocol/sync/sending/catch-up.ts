@@ -80,8 +80,11 @@ export function catchUp(step: Step, peer: Receiver): void {
     if (mayUse(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
     else scheduleBatch(step)
   } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
-  else if (transfer !== undefined) sendLacking(step, peer, 'found', diff(options.type, state.replica, transfer.theirs))
-  else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
+  else if (transfer !== undefined) {
+    const { theirs, difference } = transfer
+    const prepared = difference && extensions.ranges().finishedDiff(options.type, difference, state.replica, theirs)
+    sendLacking(step, peer, 'found', prepared ?? diff(options.type, state.replica, theirs))
+  } else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
   else if (sendBegin(step, peer)) return
   // Check this before the delta log, which could return the whole large state as one delta.
   else if (lacksLargeState(step, peer)) startFragments(step, peer)
