@@ -17,12 +17,8 @@ const schema = {
 const limits = { fieldBytesMax: 2 ** 31, storeBytesMax: 2 ** 31 }
 const rowsPerChange = 500
 
-export const purge: Scenario = {
-  name: 'purge',
-  title: size => `Purge of ${size} rows`,
-  about:
-    '**Purge.** Each row has a title and a text, and every second row is deleted. The room is in memory, and the ' +
-    "server's own code changes it every 50 ms. The measurement ends when a connected client has caught up.",
+/** @param every one in so many rows is deleted. */
+const purgeOf = (every: number): Omit<Scenario, 'name' | 'title' | 'about'> => ({
   size: 50_000,
   async serve(size) {
     const server = await rooms(schema, { port: 0, host: '127.0.0.1', limits })
@@ -30,7 +26,7 @@ export const purge: Scenario = {
     for (const isDeleting of [false, true])
       for (let from = 0; from < size; from += rowsPerChange) {
         const receipt = room.cards.change(cards => {
-          for (let at = from; at < Math.min(size, from + rowsPerChange); at += isDeleting ? 2 : 1) {
+          for (let at = from; at < Math.min(size, from + rowsPerChange); at += isDeleting ? every : 1) {
             const key = `card ${at}`
             if (isDeleting) cards.delete(key)
             else {
@@ -59,8 +55,24 @@ export const purge: Scenario = {
         while (!store.isPurged.value) await sleep(20)
         await store.synced({ deadline: '10m' })
         const { size: left } = store.cards.value
-        if (left !== Math.floor(size / 2)) throw new Error(`Expected half of ${size} rows, got ${left}.`)
+        if (left !== size - Math.ceil(size / every)) throw new Error(`The client has ${left} of ${size} rows.`)
       },
     }
   },
+})
+
+export const purge: Scenario = {
+  name: 'purge',
+  title: size => `Purge of ${size} rows, half deleted`,
+  about:
+    "**Purge.** Each row has a title and a text. The room is in memory, and the server's own code changes it every " +
+    '50 ms. The measurement ends when a connected client has caught up.',
+  ...purgeOf(2),
+}
+
+export const purgeFew: Scenario = {
+  name: 'tenth',
+  title: size => `Purge of ${size} rows, a tenth deleted`,
+  about: '**A tenth deleted.** With 50,000 rows, the client then compares its rows instead of loading all again.',
+  ...purgeOf(10),
 }

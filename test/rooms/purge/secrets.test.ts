@@ -8,17 +8,17 @@ import { current, histories, type Release, runHistory } from './support/history'
 import { lastRelease } from './support/last-release'
 import { type Kind, kinds, withoutCompression } from './support/secrets'
 
-async function check(kind: Kind, releases: readonly Release[], numRuns: number): Promise<void> {
+async function check(kind: Kind, releases: readonly Release[], numRuns: number, isMutant = false): Promise<void> {
   withoutCompression()
   let erased = 0
   const property = fc.asyncProperty(histories, async steps => {
     erased += await runHistory(kind, releases, steps)
   })
-  await fc.assert(property, { numRuns, includeErrorInReport: true, endOnFailure: !process.env.SHRINK })
+  await fc.assert(property, { numRuns, includeErrorInReport: true, endOnFailure: isMutant })
   expect(erased).toBeGreaterThan(0)
 }
 
-const runs = Number(process.env.RUNS ?? byDepth(4, 30, 500))
+const runs = byDepth(4, 30, 500)
 
 test.each(Object.entries(kinds))('a purge erases every hidden secret: %s', (_, kind) =>
   check(kind, [current, current, current], isDeep ? runs : 2),
@@ -39,5 +39,7 @@ test.each(['removeWinsSet', 'richText', 'tree of structs'])('an ordinary compact
     const own = type(m)
     return { ...own, compact: (state: unknown, horizon: object) => own.compact(state, { ...horizon, isPurge: false }) }
   }
-  await expect(check({ ...rest, type: ordinary }, [current, current, current], 30)).rejects.toThrow('in the storage')
+  await expect(check({ ...rest, type: ordinary }, [current, current, current], 30, true)).rejects.toThrow(
+    'in the storage',
+  )
 })
