@@ -5,12 +5,13 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { action, actionsOf, callsOf, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { systemClock } from '../../../src/runtime/platform'
 import { virtualGroup } from '../../store/virtual-group'
 import { slow } from '../../support/depth'
 import { preload } from '../../support/lazy-code'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 
+/** Selects the default clock, which is another object in dist/. */
+const systemClock = undefined as never
 const schema = { sold: eventual(pnCounter()), seats: strong(lwwMap<number>()) }
 const refused = { kind: 'failed', reason: expect.stringContaining('overloaded') }
 
