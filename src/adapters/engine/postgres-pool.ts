@@ -1,6 +1,7 @@
 /** Sessions on a `pg` pool: their prepared statements, their transactions, and the settings of those. */
 
 import { messageOf } from '../../core/base/error'
+import { isError } from '../../core/base/realms'
 import { ignore, isOpenEnded, type Pool, stateOf, warningsOn } from '../postgres/driver'
 import { keepPool, type Lease, leaseFrom } from '../postgres/lease'
 import {
@@ -85,7 +86,7 @@ function sessionOf(pool: Pool, lease: Lease, commit: string | undefined, idleMs:
         await plain('COMMIT')
         return result
       } catch (error) {
-        const isLost = error instanceof Error && isOpenEnded(error)
+        const isLost = isError(error) && isOpenEnded(error)
         const isRolledBack = !isCommitting || stateOf(error) === idleTimeout
         if (isLost && isRolledBack && performance.now() - startMs >= idleMs)
           throw new ExpiredTransaction(messageOf(error))
