@@ -19,7 +19,7 @@ const rowsPerChange = 500
 
 /** @param every one in so many rows is deleted. */
 const purgeOf = (every: number): Omit<Scenario, 'name' | 'title' | 'about'> => ({
-  size: 50_000,
+  size: 5000,
   async serve(size) {
     const server = await rooms(schema, { port: 0, host: '127.0.0.1', limits })
     const room = await server.open('cards')
