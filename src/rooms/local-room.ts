@@ -41,7 +41,7 @@ import { turnToLoad } from './large-rooms'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
-import { changesSince } from './purge/hand-over'
+import { onlyUnsaved } from './purge/hand-over'
 import { identityIn, isTombstone } from './records'
 import type { Opener } from './registry'
 import type { Admitted, Holding, Room } from './room'
@@ -280,7 +280,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       disk.stop()
       await this.#rush(async () => disk.writing)
       checkStorage()
-      instance.handedOver = changesSince(plan, before)
+      instance.handedOver = onlyUnsaved(plan, before)
       this.feeds?.pause()
       await this.#disk.closeFor(work)
     })

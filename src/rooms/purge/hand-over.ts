@@ -8,7 +8,7 @@ import type { NodeInstance } from '../../runtime/context'
 import type { Plan } from '../../runtime/plan'
 
 /** An instance hands its whole state to the next one. Returns a filter that passes only the changes since `saved`. */
-export function changesSince(plan: Plan, saved: NodeState): NonNullable<NodeInstance['handedOver']> {
+export function onlyUnsaved(plan: Plan, saved: NodeState): NonNullable<NodeInstance['handedOver']> {
   return (request, next) => {
     if (request.kind !== 'join') return request
     const { of, delta } = request as Extract<ReplicatedRequest, { kind: 'join' }>

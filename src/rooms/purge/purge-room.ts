@@ -11,7 +11,7 @@ import type { Room } from '../room'
 import type { Loaded } from '../saved-storage'
 import type { PurgeOptions, PurgeReport } from '../server'
 import type { ServerStores } from '../server-stores'
-import type { Backend } from '../storages'
+import { type Backend, checkExists, exists } from '../storages'
 import { versionsSchema } from '../versions'
 import { purged } from './records'
 
@@ -27,7 +27,6 @@ export interface PurgeHost {
 /** The steps that a purge shares with other methods. */
 export interface PurgeSteps {
   readonly read: (name: string) => Promise<Loaded>
-  readonly exists: (loaded: Loaded) => boolean
   readonly deleteVersions: () => Promise<void>
 }
 
@@ -35,7 +34,7 @@ export async function purgeRoom(
   host: PurgeHost,
   room: string,
   options: PurgeOptions,
-  { read, exists, deleteVersions }: PurgeSteps,
+  { read, deleteVersions }: PurgeSteps,
 ): Promise<PurgeReport> {
   const { keepVersions } = checkedOptions(options)
   const skipped: string[] = []
@@ -43,7 +42,7 @@ export async function purgeRoom(
     exclusively(host, name, () =>
       host.backend.rewrite(name, async old => {
         // Another process may have deleted it by now.
-        checkExists(exists(old), room)
+        checkExists(room, old)
         const next = await purged(schema, old, host.clock)
         skipped.push(...next.skipped)
         return next.records
@@ -52,15 +51,11 @@ export async function purgeRoom(
   // In a cluster, the stores of `open` are clients. Their deletions may not have reached the room yet.
   if (host.options.engine && !(await host.stores.save(room)))
     throw storageFailure(`rooms: a store of ${room} has unsaved changes, so nothing was purged. Call purge again.`)
-  checkExists(exists(await read(room)), room)
+  checkExists(room, await read(room))
   await purge(room, host.schema)
   if (!keepVersions) await deleteVersions()
   else if (exists(await read(room + versionsSuffix))) await purge(room + versionsSuffix, versionsSchema())
   return { skipped: skipped.sort() }
-}
-
-function checkExists(exists: boolean, room: string): void {
-  checkArgument(exists, () => `there is no room ${show(room)}. Call list() for the names.`)
 }
 
 /** A misspelled option must not delete the versions. */
