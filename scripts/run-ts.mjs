@@ -38,12 +38,12 @@ function run(outfile, args, cwd, nodeArgs) {
   return status ?? 1
 }
 
-/** Resolves to the exports of `file` (relative to the project). */
-export function importTs(file) {
-  return bundled([file], ([outfile]) => import(pathToFileURL(outfile).href))
+/** Resolves to the exports of `file` (relative to the project). `plugins` are those of esbuild. */
+export function importTs(file, plugins = []) {
+  return bundled([file], ([outfile]) => import(pathToFileURL(outfile).href), [], plugins)
 }
 
-async function bundled(files, use, external = []) {
+async function bundled(files, use, external = [], plugins = []) {
   ensureInstall()
   // Below the project, so that packages left out of the bundle are found from there.
   const reports = join(root, '.generated')
@@ -66,6 +66,7 @@ async function bundled(files, use, external = []) {
       tsconfig: join(root, 'tsconfig.json'),
       packages: 'external',
       external,
+      plugins,
       sourcemap: 'inline',
       // Node can read the sources from disk. Inlined, they would slow down each start.
       sourcesContent: false,
