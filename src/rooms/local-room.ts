@@ -7,7 +7,7 @@
  * server action has scheduled.
  */
 
-import { roomLinks } from '../guarantees/actions/handle-host'
+import { roomHooks } from '../guarantees/actions/handle-host'
 import type { RecoveryRequest } from '../guarantees/recovery/part'
 import { shownOf } from '../protocol/kernel/outbox-context'
 import { keysChangedIn } from '../protocol/kernel/part'
@@ -163,7 +163,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const onError = (error: unknown): void => kind.onError(error, name)
     const peers = [this]
     if (followUps)
-      roomLinks.set(peers, {
+      roomHooks.set(peers, {
         checkRoom: checkRoomName,
         changed: () => this.followUps?.changed(),
         turn: session.batchTurn,

@@ -7,7 +7,7 @@ import { operationId } from '../../src/core/base/outcome'
 import { callerOf, rememberedMs } from '../../src/guarantees/actions/messages'
 import { findResult, forgetExpired, keepResult, noResults } from '../../src/guarantees/actions/results'
 import { emptyAge, withAnswer, withGrowth, withPoll } from '../../src/guarantees/bounded/age'
-import { assembly, cut, decodePart, encodePart, partOverhead } from '../../src/guarantees/eventual/engine-chunks'
+import { assembly, chunkOverhead, cut, decodeChunk, encodeChunk } from '../../src/guarantees/eventual/engine-chunks'
 import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-stream'
 import { isTokenLong, missingIn, tokenIn } from '../../src/guarantees/session/frontier'
 import { latestOf } from '../../src/guarantees/weak/state'
@@ -54,12 +54,12 @@ describe('a relay stream', () => {
     expect(dueAt(20)).toEqual([20])
   })
 
-  test('ignores duplicate and early parts, and refuses a part beyond the count', () => {
-    const parts = cut('ann', 1, Uint8Array.of(1, 2, 3), partOverhead + 1).map(decodePart)
+  test('ignores duplicate and early chunks, and refuses a chunk beyond the count', () => {
+    const chunks = cut('ann', 1, Uint8Array.of(1, 2, 3), chunkOverhead + 1).map(decodeChunk)
     const { take } = assembly()
-    for (const at of [1, 0, 0, 2, 1]) expect(take(parts[at]!)).toBeUndefined()
-    expect(take(parts[2]!)).toEqual(Uint8Array.of(1, 2, 3))
-    expect(() => decodePart(encodePart({ ...parts[0]!, at: 3 }))).toThrow(/a part before 3/)
+    for (const at of [1, 0, 0, 2, 1]) expect(take(chunks[at]!)).toBeUndefined()
+    expect(take(chunks[2]!)).toEqual(Uint8Array.of(1, 2, 3))
+    expect(() => decodeChunk(encodeChunk({ ...chunks[0]!, at: 3 }))).toThrow(/a chunk before 3/)
   })
 })
 

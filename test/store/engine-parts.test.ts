@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/outcome'
-import { assembly, cut, decodePart } from '../../src/guarantees/eventual/engine-chunks'
+import { assembly, cut, decodeChunk } from '../../src/guarantees/eventual/engine-chunks'
 import { bytesOfRegister, changed, registerOf, runUpdate } from '../../src/guarantees/strong/engine/operation'
 import { copyReader } from '../../src/guarantees/strong/engine/read-replicas'
 import { ok, unknown } from '../../src/index'
@@ -73,9 +73,9 @@ test('a copy that is read with a token also has what this store has seen', async
   expect(reads).toEqual([['ours', 'theirs']])
 })
 
-test.each(['complete', 'abandoned'])('snapshots carry the parts of a long message until it is %s', how => {
+test.each(['complete', 'abandoned'])('snapshots carry the chunks of a long message until it is %s', how => {
   const { take, write } = assembly()
-  const [first, second] = cut('ann', 1, new Uint8Array(2000), 1512).map(decodePart)
+  const [first, second] = cut('ann', 1, new Uint8Array(2000), 1512).map(decodeChunk)
   const empty = withBlobs(write)
   take(first!)
   expect(withBlobs(write)).not.toEqual(empty)

@@ -34,7 +34,7 @@ import { type CallRequest, isFollowUp, type Notice, type NoticeOf, sendNotice } 
 /** A tab that takes over the storage reconnects under another name, and sends its calls again within this time. */
 const absentMs = 3000
 /** Without a server of its own, a tab waits this long on an idle line for the edits of a result. */
-const relayedMs = 10_000
+const editsWaitMs = 10_000
 /** Bounds the calls of a tab that wait for their changes, and the results in a tab that makes no calls itself. */
 const sharedMax = 10_000
 
@@ -45,9 +45,9 @@ export function takeFromTabs(context: CallsContext): void {
     const waits = queue.findIndex(({ call }) => !hasEdits(context, { dots: call.after }))
     admit(context, tab, waits < 0 ? queue.length : Math.max(waits, queue.length - sharedMax))
   }
-  if (calls.relayed.length === 0) return
-  const waits = calls.relayed.findIndex(each => awaiting(context, each) !== undefined && !hasEdits(context, each))
-  takeRelayed(context, waits < 0 ? calls.relayed.length : waits)
+  if (calls.tabResults.length === 0) return
+  const waits = calls.tabResults.findIndex(each => awaiting(context, each) !== undefined && !hasEdits(context, each))
+  takeTabResults(context, waits < 0 ? calls.tabResults.length : waits)
 }
 
 export function receiveNotice(context: CallsContext, tab: string, notice: Notice): void {
@@ -146,23 +146,23 @@ function awaiting({ calls }: CallsContext, { answer }: NoticeOf<'result'>): Entr
   return entry && isNews(entry, answer) ? entry : undefined
 }
 
-export const relayedResult = ({ calls }: CallsContext, operation: OperationId): NoticeOf<'result'> | undefined =>
-  calls.relayed.find(({ answer }) => answer.operation === operation)
+export const tabResultOf = ({ calls }: CallsContext, operation: OperationId): NoticeOf<'result'> | undefined =>
+  calls.tabResults.find(({ answer }) => answer.operation === operation)
 
 /** The call stays open until the edits are here. This tab may never get their ids, so it also asks its own server. */
 function receiveResult(context: CallsContext, notice: NoticeOf<'result'>): void {
   const { calls } = context
   const entry = awaiting(context, notice)
-  if (entry === undefined || relayedResult(context, entry.ask.operation)?.answer.kind === notice.answer.kind) return
+  if (entry === undefined || tabResultOf(context, entry.ask.operation)?.answer.kind === notice.answer.kind) return
   if (entry.heldBy !== undefined) setEntry(context, { ...entry, heldBy: undefined })
-  calls.relayed = [...calls.relayed, notice]
-  if (!hasEdits(context, notice)) setTimer(context, ['calls', 'relayed'], relayedMs)
+  calls.tabResults = [...calls.tabResults, notice]
+  if (!hasEdits(context, notice)) setTimer(context, ['calls', 'tabResults'], editsWaitMs)
 }
 
-function takeRelayed(context: CallsContext, count: number): void {
-  const { relayed } = context.calls
-  if (count > 0) context.calls.relayed = relayed.slice(count)
-  for (const notice of relayed.slice(0, count)) {
+function takeTabResults(context: CallsContext, count: number): void {
+  const { tabResults } = context.calls
+  if (count > 0) context.calls.tabResults = tabResults.slice(count)
+  for (const notice of tabResults.slice(0, count)) {
     const entry = awaiting(context, notice)
     const { kind, value } = notice.answer
     if (entry !== undefined) finish(context, entry, { kind, value }, notice.dots)
@@ -170,11 +170,11 @@ function takeRelayed(context: CallsContext, count: number): void {
 }
 
 /** Stops waiting for edits if this tab cannot ask a server, and its source sends no more data. */
-export function checkRelayed(context: CallsContext): void {
-  const { length } = context.calls.relayed
+export function checkTabResults(context: CallsContext): void {
+  const { length } = context.calls.tabResults
   const upstream = upstreamOf(context)
-  if (upstream !== undefined && !isAuthorityPeer(upstream) && !isSyncing(context)) takeRelayed(context, length)
-  else if (length > 0) setTimer(context, ['calls', 'relayed'], relayedMs)
+  if (upstream !== undefined && !isAuthorityPeer(upstream) && !isSyncing(context)) takeTabResults(context, length)
+  else if (length > 0) setTimer(context, ['calls', 'tabResults'], editsWaitMs)
 }
 
 /**

@@ -18,15 +18,15 @@ import { isBehindChanges, moveFence } from './call-order'
 import { addCall, adoptCalls, finish, hasEdits, isNews, isSyncing, tabsOf, takesNotices } from './call-results'
 import {
   awaitAbsent,
-  checkRelayed,
+  checkTabResults,
   forgetTab,
   receiveHanded,
   receiveNotice,
-  relayedResult,
   release,
   releaseAbsent,
   sendPause,
   sendToTabs,
+  tabResultOf,
   takeFromTabs,
 } from './call-tabs'
 import {
@@ -104,7 +104,7 @@ export type CallsRequest = { readonly to?: 'calls' } & (
   | { readonly kind: 'flush' }
 )
 
-type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early' | 'absent' | 'relayed']
+type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early' | 'absent' | 'tabResults']
 
 /** Calls are sent again if the oldest has no result after this time, which doubles up to three times. */
 const resendMs = 4000
@@ -138,9 +138,9 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
     connected: (context, { peer }) => forget(draft(context), peer),
     disconnected: (context, peer) => forget(draft(context), peer),
     followUp(context) {
-      const { unfinished, end, acks, server, unstored, unstoredResults, arriving, relayed } = context.calls
+      const { unfinished, end, acks, server, unstored, unstoredResults, arriving, tabResults } = context.calls
       const isIdle =
-        unfinished === end && unstored === end && unstoredResults.size + arriving.size + relayed.length === 0
+        unfinished === end && unstored === end && unstoredResults.size + arriving.size + tabResults.length === 0
       if (isIdle && context.outbox.fence === undefined && (acks.size === 0 || server !== undefined)) return false
       const { length } = context.local
       advance(draft(context), options)
@@ -177,7 +177,7 @@ function takeAnswers(context: CallsContext, { answers, dots }: CallsMessage): vo
     const { operation } = answer
     const entry = entryOf(context.calls, operation)
     // The server forgets a result that another tab has acknowledged.
-    const { kind, value } = (answer.kind === 'unknown' && relayedResult(context, operation)?.answer) || answer
+    const { kind, value } = (answer.kind === 'unknown' && tabResultOf(context, operation)?.answer) || answer
     const result = { kind, value }
     if (operation.startsWith(probePrefix)) takeProbe(context, operation)
     if (entry === undefined || !isNews(entry, result)) continue
@@ -285,7 +285,7 @@ function onTimer(context: CallsContext, options: NodeOptions, name: CallsTimer[1
   if (name === 'ack') sendToServer(context, undefined)
   else if (name === 'early') checkEarly(context)
   else if (name === 'absent') releaseAbsent(context)
-  else if (name === 'relayed') checkRelayed(context)
+  else if (name === 'tabResults') checkTabResults(context)
   else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
   else {
     scheduleResend(context, (calls.resends ?? 0) + 1)

@@ -134,7 +134,7 @@ export interface Calls {
   /** The calls that each tab has placed here, and that are no entries yet. */
   readonly arriving: ReadonlyMap<string, readonly Arriving[]>
   /** The results from other tabs that wait for their edits. */
-  readonly relayed: readonly NoticeOf<'result'>[]
+  readonly tabResults: readonly NoticeOf<'result'>[]
   /** The entries with `isUnreported`, by position. They stay when `oldest` passes them. */
   readonly unreported: Champ<number, Entry>
   /** The server that the entries before `unsent` were sent to. */
@@ -186,7 +186,7 @@ export const noCalls = (): Calls => ({
   pause: undefined,
   prefix: undefined,
   arriving: new Map(),
-  relayed: [],
+  tabResults: [],
   unreported: emptyChamp(),
   server: undefined,
   sentWeight: 0,

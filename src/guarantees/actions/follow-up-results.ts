@@ -39,7 +39,7 @@ export interface Received {
   readonly forgottenMs: number
 }
 
-/** The part of the results that this module changes. */
+/** The properties of the results that this module changes. */
 interface Draft {
   received: Received
   unsaved: Champ<string, Uint8Array | null>

@@ -21,7 +21,7 @@ import { withPauseNotices } from './pause-notices'
 import type { ActionsHost, CallerRights, Turn, WithActions } from './state'
 
 /** The hooks through which a room server delivers follow-ups (actions scheduled with `later`) to other rooms. */
-export interface RoomLink {
+export interface RoomHooks {
   /** Throws for an invalid name. */
   readonly checkRoom: (room: unknown) => void
   /** Called after the follow-ups for other rooms may have changed. */
@@ -30,8 +30,8 @@ export interface RoomLink {
   readonly turn: Turn | undefined
 }
 
-/** The link of each room, by the `peers` option of its store, which the room sets before the store starts. */
-export const roomLinks: WeakMap<object, RoomLink> = /* @__PURE__ */ new WeakMap()
+/** The hooks of each room, by the `peers` option of its store, which the room sets before the store starts. */
+export const roomHooks: WeakMap<object, RoomHooks> = /* @__PURE__ */ new WeakMap()
 
 /** Resolves once the codecs of calls are loaded too. */
 export async function loaded(): Promise<{ readonly serve: typeof serve }> {
@@ -129,7 +129,7 @@ function serve(
   }: NodeInstance & { readonly host: StoreContext & { readonly supervisor: OwnRoom } },
 ): OwnPart {
   const { plan, options } = context
-  const link = options.peers && roomLinks.get(options.peers)
+  const hooks = options.peers && roomHooks.get(options.peers)
   checkSoleServer(context, name)
   let isNotified = false
   const times = new RoomRunTimes(context.clock, definitions)
@@ -139,7 +139,7 @@ function serve(
       const isRun = hasTurn || !times.isSlow()
       if (isRun) isNotified = false
       else void times.awaitTurn().then(() => queueRun(true))
-      link?.changed()
+      hooks?.changed()
       const message: RunMessage = { to: 'actions', isRun }
       return { kind: 'message', from: name, message }
     })
@@ -153,10 +153,10 @@ function serve(
       const grant = options.authorize === undefined ? everything : peers.links.to(peer)?.given
       return isMet && grant !== undefined ? rightsIn(grant) : undefined
     },
-    room: () => link && roomNameIn(context.supervisor.room as string),
+    room: () => hooks && roomNameIn(context.supervisor.room as string),
     checkRoom(room) {
-      invariant(link !== undefined, 'argument', () => 'later: a follow-up in another room needs a server of rooms.')
-      link.checkRoom(room)
+      invariant(hooks !== undefined, 'argument', () => 'later: a follow-up in another room needs a server of rooms.')
+      hooks.checkRoom(room)
     },
     warnOfFollowUp: followUpWarningOf(definitions),
     isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
@@ -168,7 +168,7 @@ function serve(
       if (uncork) soon(() => soon(uncork))
     },
     times,
-    turn: link?.turn,
+    turn: hooks?.turn,
     report: options.observer && reporterOf(context),
     notify() {
       if (isNotified) return
@@ -179,6 +179,6 @@ function serve(
   const part: OwnPart = settings => withPauseNotices(actionsPart(host, settings)) as Part
   if (disk.found === undefined || plan.agreed.length === 0) return part
   const fresh = Uint8Array.from({ length: 16 }, () => context.random() >>> 24)
-  const identity = JSON.stringify([name, options.store ?? 'meldkit', link && context.supervisor.room])
+  const identity = JSON.stringify([name, options.store ?? 'meldkit', hooks && context.supervisor.room])
   return settings => withProofs(part(settings), fresh, identity) as Part
 }

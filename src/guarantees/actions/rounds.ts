@@ -1,7 +1,7 @@
 /**
  * Applies `core/base/admission.ts` to calls that share storage writes.
  *
- * On most storages a write of 500 calls takes little longer than a write of one. If that time is a large part of the
+ * On most storages a write of 500 calls takes little longer than a write of one. If that time is a large share of the
  * deadline, a burst has no time for a slow start. So the limit then applies only once a round has been slow.
  */
 

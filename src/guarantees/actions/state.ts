@@ -221,8 +221,8 @@ export interface WithActions {
 /** It has `strong` only if the schema has strong fields. */
 export type ActionsContext = StrongContext & WithActions
 
-export function updateActions(context: WithActions, parts: Partial<ActionsState>): void {
-  context.actions = { ...context.actions, ...parts }
+export function updateActions(context: WithActions, changes: Partial<ActionsState>): void {
+  context.actions = { ...context.actions, ...changes }
 }
 
 type Draft = Mutable<ActionsState>

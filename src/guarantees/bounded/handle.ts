@@ -223,7 +223,7 @@ function missingCounter(context: StoreContext, of: DataClass): () => number {
   return () => {
     const { members, ages, [of]: data } = context.state<WithAges>()
     const now = [members, ages[of], data.sync.replica.seen, data.sync.peers]
-    if (now.some((part, i) => part !== last[i])) missing = missingWrites(context.state<WithAges>(), of)
+    if (now.some((input, i) => input !== last[i])) missing = missingWrites(context.state<WithAges>(), of)
     last = now
     return missing
   }

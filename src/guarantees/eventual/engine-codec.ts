@@ -28,12 +28,12 @@ import type { StructState } from '../../types/struct'
 import { schemasWith, type Translator } from '../../types/versions/version-reader'
 import {
   type Assembly,
-  encodePart,
+  type Chunk,
+  chunkOverhead,
+  chunksAgeMax,
+  encodeChunk,
   type Incomplete,
   joined,
-  type Part,
-  partOverhead,
-  partsAgeMax,
 } from './engine-chunks'
 import type { StreamContent } from './engine-stream'
 
@@ -63,12 +63,12 @@ interface StreamLayouts {
 
 const prefix = 'layout:'
 const privatePrefix = 'layout:private:'
-const renewalAge = partsAgeMax / 2
+const renewalAge = chunksAgeMax / 2
 /** How many layouts are remembered besides those that the stream has. */
 const earlierMax = 16
 
-/** Returns true for a piece of a layout. Its sender is `layout:<hash>:<size of a piece>/<index>`. */
-export function isLayoutPart({ from }: Part): boolean {
+/** Returns true for a chunk of a layout. Its sender is `layout:<hash>:<size of a chunk>/<index>`. */
+export function isLayoutChunk({ from }: Chunk): boolean {
   return from.startsWith(prefix)
 }
 
@@ -80,29 +80,29 @@ export function streamLayouts(
   access?: () => Access | undefined,
 ): StreamLayouts {
   const own: Layout = [recordOutline, (['causal', 'eventual'] as const).map(of => [of, layoutOf(plan[of])]), true]
-  const bySize = new Map<number, readonly Part[]>()
+  const bySize = new Map<number, readonly Chunk[]>()
   /** Splits this schema's layout to fit the engine's message size limit, which may change after it connects. */
-  function pieces(): readonly Part[] {
-    const size = engine.messageBytesMax - partOverhead
-    if (!bySize.has(size)) bySize.set(size, piecesOf(own, size))
-    return (bySize.get(size) as readonly Part[]).concat(access?.()?.privateMaps.map(privatePiece) ?? [])
+  function chunks(): readonly Chunk[] {
+    const size = engine.messageBytesMax - chunkOverhead
+    if (!bySize.has(size)) bySize.set(size, chunksOf(own, size))
+    return (bySize.get(size) as readonly Chunk[]).concat(access?.()?.privateMaps.map(privateChunk) ?? [])
   }
   const byName = new Map<string, Layout>()
   let recorded: readonly Layout[] = []
   let known: readonly Layout[] = []
 
   function read(name: string): Layout | undefined {
-    const parts: Part[] = []
+    const chunks: Chunk[] = []
     for (;;) {
-      const part = begun.pending.get(`${name}/${parts.length}`)?.parts[0]
-      if (part === undefined) return parseLayout(joined(parts))
-      parts.push(part)
+      const chunk = begun.pending.get(`${name}/${chunks.length}`)?.chunks[0]
+      if (chunk === undefined) return parseLayout(joined(chunks))
+      chunks.push(chunk)
     }
   }
 
   return {
     update() {
-      const maps = [...begun.pending].flatMap(([from, { parts }]) => (from.startsWith(privatePrefix) ? parts : []))
+      const maps = [...begun.pending].flatMap(([from, { chunks }]) => (from.startsWith(privatePrefix) ? chunks : []))
       access?.()?.addPrivateMaps(maps.flatMap(({ bytes }) => tryDecode(() => readBlobs(bytes, {}, readText)) ?? []))
       const names = [...begun.pending.keys()].flatMap(from =>
         from.startsWith(prefix) && from.endsWith('/0') ? [from.slice(0, -2)] : [],
@@ -123,23 +123,23 @@ export function streamLayouts(
     conflict: () => conflictOf(own, recorded),
     hasRival: () => recorded.some(layout => conflictOf(own, [layout]) !== undefined),
     renewal: () =>
-      pieces().flatMap(piece => {
-        const { age = renewalAge, parts = [] } = begun.pending.get(piece.from) ?? {}
+      chunks().flatMap(chunk => {
+        const { age = renewalAge, chunks = [] } = begun.pending.get(chunk.from) ?? {}
         // An incomplete message is replaced only by one with a different number.
-        return age < renewalAge ? [] : [encodePart({ ...piece, number: (parts[0]?.number ?? 0) + 1 })]
+        return age < renewalAge ? [] : [encodeChunk({ ...chunk, number: (chunks[0]?.number ?? 0) + 1 })]
       }),
     // Stores that follow the stream do not read the snapshot, so this copy is already due for renewal.
     forSnapshot: () =>
-      pieces().flatMap(part => (begun.pending.has(part.from) ? [] : { parts: [part], age: renewalAge })),
+      chunks().flatMap(chunk => (begun.pending.has(chunk.from) ? [] : { chunks: [chunk], age: renewalAge })),
   }
 }
 
-function privatePiece(map: string): Part {
+function privateChunk(map: string): Chunk {
   const from = `${privatePrefix}${hashKey(map, 0) >>> 0}-${hashKey(map, 1) >>> 0}`
   return { from, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeText(to, map)) }
 }
 
-function piecesOf(layout: Layout, size: number): readonly Part[] {
+function chunksOf(layout: Layout, size: number): readonly Chunk[] {
   const text = JSON.stringify(layout)
   const bytes = withBlobs(({ head }) => head.value(text))
   return Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) => {

@@ -2,7 +2,7 @@
  * Notices between servers that share a stream (`docs/internals/outbox.md`). A void is the id of a rejected change. A
  * hold announces that a server is about to accept or reject a change that another server may also have received.
  *
- * A notice is a message whose last part is never sent, so earlier releases skip it. Snapshots store voids in the same
+ * A notice is a message whose last chunk is never sent, so earlier releases skip it. Snapshots store voids in the same
  * form.
  */
 
@@ -23,7 +23,7 @@ import type { Notice } from '../../protocol/wire/outbox-messages'
 import { deltaOf } from '../../replica/replica'
 import type { StoreContext } from '../../runtime/context'
 import { byClass } from '../../schema/schema'
-import { type Assembly, cut, type Incomplete, type Part } from './engine-chunks'
+import { type Assembly, type Chunk, cut, type Incomplete } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
 import type { EngineStream, StreamContent, streamReceiver } from './engine-stream'
 import {
@@ -40,7 +40,7 @@ import {
 const prefix = 'notice:'
 const snapshotKey = `${prefix}voids`
 
-export const isNoticePart = ({ from }: Part): boolean => from.startsWith(prefix)
+export const isNoticeChunk = ({ from }: Chunk): boolean => from.startsWith(prefix)
 
 export interface StreamNotices {
   /** Returns true if the stream lacks a void or a hold of this server. */
@@ -51,7 +51,7 @@ export interface StreamNotices {
     messageBytesMax: number,
   ) => readonly [messages: readonly Uint8Array[], done: () => void]
   /** Throws `DecodeError`. */
-  readonly read: (part: Part, isCaughtUp: boolean) => void
+  readonly read: (chunk: Chunk, isCaughtUp: boolean) => void
   /** Returns the voids of the snapshot that was just read. */
   readonly fromSnapshot: () => ClassDots | undefined
   readonly forSnapshot: () => readonly Incomplete[]
@@ -60,7 +60,7 @@ export interface StreamNotices {
   readonly reportSaved: () => void
 }
 
-export interface NoticeParts {
+export interface NoticeInputs {
   readonly begun: Assembly
   readonly codec: StreamCodec
   readonly held: EngineStream
@@ -81,7 +81,7 @@ const readBoth = ({ head }: BlobReader): ClassDots => byClass(() => readContext(
 export function streamNotices(
   context: StoreContext,
   self: string,
-  { begun, codec, held, apply, isEnding }: NoticeParts,
+  { begun, codec, held, apply, isEnding }: NoticeInputs,
 ): StreamNotices {
   const { clock } = context
   const sender = prefix + self
@@ -150,9 +150,9 @@ export function streamNotices(
     } else turns = isCaughtUp ? withTurn(before, from, holds, nowMs)[0] : withOldHold(before, holds, nowMs)
   }
 
-  function read(part: Part, isCaughtUp: boolean): void {
-    begun.take(part)
-    const whole = part.at === part.count - 2 && begun.take({ ...part, at: part.count - 1, bytes: new Uint8Array() })
+  function read(chunk: Chunk, isCaughtUp: boolean): void {
+    begun.take(chunk)
+    const whole = chunk.at === chunk.count - 2 && begun.take({ ...chunk, at: chunk.count - 1, bytes: new Uint8Array() })
     if (!whole) return
     let news = voids
     let holds = voids
@@ -162,11 +162,11 @@ export function streamNotices(
       holds = readBoth(from)
       round = from.head.uint()
     })
-    if (part.from !== sender) {
+    if (chunk.from !== sender) {
       if (!isEnding()) apply(versions, news)
       for (const of of classes) if (hasDots(holds[of])) notify({ kind: 'hold', of, dots: holds[of] })
     }
-    if (hasAny(holds)) noteHold(part.from, holds, round, isCaughtUp)
+    if (hasAny(holds)) noteHold(chunk.from, holds, round, isCaughtUp)
     record(news, versions)
   }
 
@@ -177,7 +177,7 @@ export function streamNotices(
     fromSnapshot() {
       // A snapshot or a gap may hide another server's hold.
       turns = { ...turns, unused: [] }
-      const bytes = begun.pending.get(snapshotKey)?.parts[0]?.bytes
+      const bytes = begun.pending.get(snapshotKey)?.chunks[0]?.bytes
       voids = bytes ? readBlobs(bytes, {}, readBoth) : voids
       return bytes && voids
     },
@@ -185,7 +185,7 @@ export function streamNotices(
       if (!hasAny(voids)) return []
       return [
         {
-          parts: [{ from: snapshotKey, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeBoth(to, voids)) }],
+          chunks: [{ from: snapshotKey, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeBoth(to, voids)) }],
           age: 0,
         },
       ]

@@ -27,7 +27,7 @@ export interface Turns {
   /** The holds that were read live, and are not due yet. */
   readonly open: readonly (Turn & { readonly sender: string })[]
   /**
-   * The union of the holds read while catching up. Their age is unknown, so they cannot be part of the shared schedule.
+   * The union of the holds read while catching up. Their age is unknown, so the shared schedule cannot include them.
    */
   readonly old?: Turn | undefined
   /** This server's recent turns in which nothing was decided. */

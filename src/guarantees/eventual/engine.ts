@@ -18,9 +18,9 @@ import type { RelayStatus } from '../../runtime/status'
 import { alarm } from '../../runtime/timers'
 import type { Translator } from '../../types/versions/version-reader'
 import type { Now } from '../bounded/age'
-import { assembly, cut, decodePart, type Part } from './engine-chunks'
-import { isDamage, isLayoutPart, problemOf, streamCodec, streamLayouts } from './engine-codec'
-import { isNoticePart, streamNotices } from './engine-notices'
+import { assembly, type Chunk, cut, decodeChunk } from './engine-chunks'
+import { isDamage, isLayoutChunk, problemOf, streamCodec, streamLayouts } from './engine-codec'
+import { isNoticeChunk, streamNotices } from './engine-notices'
 import {
   countOf,
   type EngineStream,
@@ -157,7 +157,7 @@ export function engineRelay(
   /** Loads the snapshot, if there is one, and follows what comes after it. */
   async function join(): Promise<void> {
     unfollow()
-    // Otherwise changes in the unread part of the stream would be published again.
+    // Otherwise changes that are further on in the stream would be published again.
     if (status.isCaughtUp) setStatus({ isCaughtUp: false })
     for (let failures = 1; !isOver; failures++) {
       const loaded = await engine.loadSnapshot(stream, { deadlineMs: snapshotMs })
@@ -245,20 +245,20 @@ export function engineRelay(
   async function message(bytes: Uint8Array, position: EnginePosition): Promise<void> {
     if (isOver) return
     await attempt(async () => {
-      let part: Part | undefined
+      let chunk: Chunk | undefined
 
       try {
-        part = decodePart(bytes)
-        receive(part)
+        chunk = decodeChunk(bytes)
+        receive(chunk)
       } catch (error) {
-        if (error instanceof DecodeError && (isDamage(error) || isStray(error, part)))
+        if (error instanceof DecodeError && (isDamage(error) || isStray(error, chunk)))
           refused(`The stream holds an invalid message. ${error.message}`)
         else blockAt(error)
       }
       if (blocked !== undefined) return
       upTo = position
       // A closing store no longer applies what it reads, so its snapshot would lack that.
-      if (duty.read(bytes.length) && part?.from.startsWith(self) && !isEnding) void attempt(save)
+      if (duty.read(bytes.length) && chunk?.from.startsWith(self) && !isEnding) void attempt(save)
       look()
     })
     if (clock.monotonicMs() < sliceEndMs) return
@@ -270,36 +270,36 @@ export function engineRelay(
    * Release 4cafbd4, whose senders have no name, may write a second type to a field. Its readers skip that, so nothing
    * depends on it.
    */
-  function isStray({ code }: DecodeError, part: Part | undefined): boolean {
-    return code === 'type' && part?.from.includes(' ') === false && codec.failedAtFieldOf(held.versions())
+  function isStray({ code }: DecodeError, chunk: Chunk | undefined): boolean {
+    return code === 'type' && chunk?.from.includes(' ') === false && codec.failedAtFieldOf(held.versions())
   }
 
-  function receive(part: Part): void {
-    const isOwn = part.from.startsWith(self)
+  function receive(chunk: Chunk): void {
+    const isOwn = chunk.from.startsWith(self)
 
-    if (isNoticePart(part) && blocked === undefined) {
-      notices.read(part, status.isCaughtUp)
+    if (isNoticeChunk(chunk) && blocked === undefined) {
+      notices.read(chunk, status.isCaughtUp)
       return
     }
-    const whole = begun.take(part)
-    if (isLayoutPart(part)) {
+    const whole = begun.take(chunk)
+    if (isLayoutChunk(chunk)) {
       if (updateLayouts() && blocked !== undefined) gap()
       return
     }
     if (!isOwn) {
       if (held.writers.size >= writersMax) held.writers.clear()
-      held.writers.add(part.from.slice(part.from.indexOf(' ') + 1))
+      held.writers.add(chunk.from.slice(chunk.from.indexOf(' ') + 1))
     }
     if (whole === undefined) return
-    if (isOwn) readBack = part.number
+    if (isOwn) readBack = chunk.number
     if (blocked !== undefined) {
-      if (isOwn && part.number >= firstSince) reportBlocked(blocked)
+      if (isOwn && chunk.number >= firstSince) reportBlocked(blocked)
       return
     }
     if (isOwn) {
-      if (part.number === sent) provenAt = sentAt
+      if (chunk.number === sent) provenAt = sentAt
       // The first sent message was read back, so everything before it has been read.
-      if (!status.isCaughtUp && part.number >= firstSince) {
+      if (!status.isCaughtUp && chunk.number >= firstSince) {
         blockedProblem = undefined
         // Publishes this schema's layout at once, because the first recorded type of a field wins. If this is lost, the
         // first message with content repeats it.
@@ -307,7 +307,7 @@ export function engineRelay(
         setStatus({ isCaughtUp: true, isConnected: true, problem: undefined })
       } else if (boundsMs.length > 0) context.settled()
     }
-    const [content, hasSnapshot] = isOwn && own?.number === part.number ? own.read() : read(whole)
+    const [content, hasSnapshot] = isOwn && own?.number === chunk.number ? own.read() : read(whole)
     if (!isOwn && !isEnding) apply(content)
     // This includes the store's own messages. A snapshot up to here must have them, even before `publish` resolves.
     held.holds(content)
@@ -378,7 +378,7 @@ export function engineRelay(
       const outcome = await append(each)
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason
     }
-    // All readers drop a message whose parts are too far apart, so only reading it back confirms it.
+    // All readers drop a message whose chunks are too far apart, so only reading it back confirms it.
     const endMs = clock.monotonicMs() + snapshotMs
     while (messages.length > 1 && readBack < number && number >= firstSince && !isOver) {
       if (clock.monotonicMs() > endMs) return 'A large message did not appear in the stream in time.'

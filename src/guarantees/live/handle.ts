@@ -205,7 +205,7 @@ function follow<V>(
     value: shown,
     isOutdated: () => reads.readAt !== markOf(reads),
     isUntried: () => reads.triedAt !== markOf(reads),
-    beginRead: () => beginLinkedRead(reads, beginRead),
+    beginRead: () => beginJointRead(reads, beginRead),
   }
   followedIn(context).add(followed)
   startReads(reads, () => followedIn(context).delete(followed))
@@ -213,7 +213,7 @@ function follow<V>(
 }
 
 /** Lets a read of several fields count as a read of this one. */
-function beginLinkedRead<V>(reads: Reads<V>, beginRead: BeginRead<V>): (data: RegisterValue) => void {
+function beginJointRead<V>(reads: Reads<V>, beginRead: BeginRead<V>): (data: RegisterValue) => void {
   const at = markOf(reads)
   const receive = beginRead()
   return data => {

@@ -11,7 +11,7 @@ import { type Quorum, quorumLevel, sizeAmong } from '../../schema/fields/quorum'
 import type { Strong } from '../../schema/fields/strong'
 import type { AnyCrdt } from '../../types/contract'
 import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
-import { atOnce, deliveriesMs, localLosses, provenAgesMs, provenPart, stalenessOf } from './local-costs'
+import { atOnce, deliveriesMs, localLosses, provenAgesMs, provenChance, stalenessOf } from './local-costs'
 import { msText, percentText, rangeText } from './number-text'
 import { isPlanned } from './questions'
 import { quorumCosts, quorumStaleness, type Sampling, sizesOf, strongCosts } from './quorum-costs'
@@ -148,7 +148,7 @@ function localFacts(field: Local, deployment: Deployment, sampling: Sampling): E
     facts.read = { ...atOnce, latencyMs: staleness.freshAfterMs, availability: meanOf(reachable) }
   } else if (field.guarantee === 'bounded') {
     const ages = provenAgesMs(field, deployment, sampling)
-    facts.read = { ...atOnce, availability: field.otherwise === 'serve' ? 1 : provenPart(field, deployment, ages) }
+    facts.read = { ...atOnce, availability: field.otherwise === 'serve' ? 1 : provenChance(field, deployment, ages) }
     facts.staleness = { ...staleness, provenMs: quantilesOf(ages) }
   }
   return facts

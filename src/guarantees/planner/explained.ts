@@ -10,7 +10,7 @@ export interface Explained {
   // Gilbert & Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web
   // Services" (2002).
   /**
-   * The CAP class. `AP`: available in every part of a partitioned network. `CP`: linearizable, but not always
+   * The CAP class. `AP`: available on every side of a partitioned network. `CP`: linearizable, but not always
    * available. `neither`: not always available, and not linearizable.
    */
   readonly cap: 'AP' | 'CP' | 'neither'
@@ -83,7 +83,7 @@ export interface Split {
   readonly smaller: SplitSide
 }
 
-/** One part of a partitioned network. */
+/** One side of a partitioned network. */
 export interface SplitSide {
   readonly members: number
   readonly read: InSplit

@@ -2,8 +2,8 @@
  * Predicts replication delay, the staleness bound that a reader can prove, and crash losses for fields that are read
  * and written locally.
  *
- * It assumes that writes arrive at random and travel directly to each reader. Relays, lost messages and offline peers
- * are not modeled.
+ * It assumes that writes arrive at random and travel directly to each reader. Forwarding, lost messages and offline
+ * peers are not modeled.
  */
 
 import type { Bounded } from '../../schema/fields/bounded'
@@ -44,7 +44,7 @@ export function provenAgesMs(
 }
 
 /** Returns the probability of a fresh read. All members must be up, because any of them may have a newer write. */
-export function provenPart(
+export function provenChance(
   { stalenessMs }: Bounded<AnyCrdt>,
   { readers, members, upOf }: Deployment,
   ages: readonly number[],
@@ -79,8 +79,8 @@ export function deliveriesMs(
 ): readonly number[] {
   const pairs = pairsOf(deployment)
   const sampler = samplerOf(sampling.seed)
-  const links = pairs.map(pair => delaySampler(deployment, pair, gatherMs, sampler))
-  return sortedSamples(sampling.trials, at => (links[at % links.length] as () => number)())
+  const delays = pairs.map(pair => delaySampler(deployment, pair, gatherMs, sampler))
+  return sortedSamples(sampling.trials, at => (delays[at % delays.length] as () => number)())
 }
 
 export function stalenessOf(deliveries: readonly number[], { afterMs }: Sampling): Staleness {
@@ -91,8 +91,8 @@ export function stalenessOf(deliveries: readonly number[], { afterMs }: Sampling
 }
 
 /**
- * Returns a sampler of consecutive delays on one link. A change is sent at once if the link is idle. Otherwise it waits
- * for the acknowledgment, but at most `batchMostMs`. Weak fields are only throttled by `gatherMs`.
+ * Returns a sampler of consecutive delays on one connection. An idle one sends a change at once. Otherwise the change
+ * waits for the acknowledgment, but at most `batchMostMs`. Weak fields are only throttled by `gatherMs`.
  */
 function delaySampler(
   { between, gapMs }: Deployment,

@@ -17,13 +17,13 @@ export function rounded(value: number): string {
 }
 
 /** Adds digits as needed, so that only exact values appear as 0 % or 100 %. */
-export function percentText(part: number): string {
-  if (part <= 0) return '0 %'
-  if (part >= 1) return '100 %'
+export function percentText(fraction: number): string {
+  if (fraction <= 0) return '0 %'
+  if (fraction >= 1) return '100 %'
   for (let scale = 1; scale <= 1e6; scale *= 10) {
-    const shown = Math.round(part * 100 * scale)
+    const shown = Math.round(fraction * 100 * scale)
     // The distance to the nearer of 0 % and 100 % must be visible.
     if (Math.min(shown, 100 * scale - shown) >= (scale === 1 ? 10 : 1)) return `${shown / scale} %`
   }
-  return part > 0.5 ? 'nearly 100 %' : 'nearly 0 %'
+  return fraction > 0.5 ? 'nearly 100 %' : 'nearly 0 %'
 }

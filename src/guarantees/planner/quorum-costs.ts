@@ -51,19 +51,19 @@ export function quorumCosts(deployment: Deployment, { read, write }: ReadWrite, 
  */
 export function strongCosts(deployment: Deployment, sampling: Sampling) {
   const { readers, writers } = deployment
-  const takingPart = new Set([...readers, ...writers]).size
+  const participants = new Set([...readers, ...writers]).size
   const sampler = samplerOf(sampling.seed)
   const answers = answersOf(deployment, sampler)
   const needed = majorityOf(deployment.members.length)
   const costs = (callers: readonly string[]) => {
     const latenciesMs = sortedSamples(sampling.trials, at => {
       // Callers take turns. With n of them, one operation in n follows one of the same caller.
-      const isPromised = Math.floor(at / callers.length) % takingPart === 0
+      const isPromised = Math.floor(at / callers.length) % participants === 0
       const from = nameAt(callers, at)
       const round = () => answers(from, true)[needed - 1] as number
       return isPromised ? round() : refusedMs(answers(from, false), needed, sampler) + round() + round()
     })
-    const roundTrips = 3 - 2 / takingPart
+    const roundTrips = 3 - 2 / participants
     return costOf(deployment, callers, { roundTrips, latenciesMs, needed })
   }
   return { read: costs(readers), write: costs(writers) }

@@ -1,7 +1,7 @@
 /**
  * Describes and validates a deployment for `explain`.
  *
- * Asymmetric links and correlated failures are not modeled. Treat a region that fails together as one member.
+ * Asymmetric latencies and correlated failures are not modeled. Treat a region that fails together as one member.
  */
 import { show } from '../../core/base/error'
 import { checkLatency, type Latency } from '../../quorum/estimates/latency'

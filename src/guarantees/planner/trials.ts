@@ -70,9 +70,9 @@ export function answersOf({ members, between, disk }: Deployment, { ms }: Sample
     const name = `${isStored} ${from}`
     const before = known.get(name)
     if (before !== undefined) return before
-    const links = members.map(member => between(from, member))
-    const answers = Float64Array.from(links, link => ms(link) + ms(link) + (isStored ? ms(disk) : 0)).sort()
-    if ([disk, ...links].every(isFixed)) known.set(name, answers)
+    const delays = members.map(member => between(from, member))
+    const answers = Float64Array.from(delays, delay => ms(delay) + ms(delay) + (isStored ? ms(disk) : 0)).sort()
+    if ([disk, ...delays].every(isFixed)) known.set(name, answers)
     return answers
   }
 }

@@ -18,7 +18,7 @@ import type { AskName, DeniedMessage, MessageCodec } from '../../protocol/wire/n
 import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
 import { readChoice } from '../membership/operations'
 
-/** The forms of messages by number: a kind, followed by its optional parts. Earlier releases know the first eight. */
+/** The forms of messages by number: a kind, then its optional properties. Earlier releases know the first eight. */
 const forms: readonly string[] = [
   'read',
   'write',
@@ -43,7 +43,7 @@ export interface FieldTerms {
 }
 
 function writeTerms({ head }: BlobWriter, { outline, read, write }: FieldTerms): void {
-  for (const part of [outline, read, write]) head.value(part)
+  for (const setting of [outline, read, write]) head.value(setting)
 }
 
 function readTerms({ head }: BlobReader): FieldTerms {

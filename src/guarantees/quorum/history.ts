@@ -127,12 +127,12 @@ function mergeOvertaken(type: AnyCrdt, held: Rows, given: Rows): Rows {
   const keys = [...champEntries(given.state as AnyChamp)].map(([key]) => key)
   const withRows = (into: AnyChamp, from: AnyChamp): AnyChamp =>
     keys.reduce((map, key) => champUpdate(map, key, () => champGet(from, key)), into)
-  const part = merge(type, { ...held, state: withRows(type.bottom, held.state) }, given)
-  return { ...part, state: withRows(held.state, part.state) }
+  const merged = merge(type, { ...held, state: withRows(type.bottom, held.state) }, given)
+  return { ...merged, state: withRows(held.state, merged.state) }
 }
 
 function* entriesOf({ young, old }: History): Iterable<Entry> {
-  for (const list of [young, old]) for (let link = list; link !== null; link = link.next) yield link.delta
+  for (const list of [young, old]) for (let item = list; item !== null; item = item.next) yield item.delta
 }
 
 /**

@@ -11,7 +11,7 @@ import { eachDifference } from '../../core/collections/champ-diff'
 import { membersKey } from '../../protocol/base/members'
 import { note } from '../../protocol/kernel/effects'
 import type { Part } from '../../protocol/kernel/part'
-import { sizeOfPart } from '../../protocol/replicated/memory-limits'
+import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { heldLimits, type NodeOptions } from '../../protocol/state/node-state'
 import { isSameAsk } from '../../protocol/wire/formats'
 import type { Quorum } from '../../schema/fields/quorum'
@@ -160,7 +160,7 @@ export function quorumPart(
       eachDifference(quorum?.replica.copies ?? emptyChamp(), after.quorum.replica.copies, key => keys.push(`${key}`))
       return keys
     },
-    bytes: ({ quorum }) => sizeOfPart(quorum.replica.copies),
+    bytes: ({ quorum }) => cachedHeapSize(quorum.replica.copies),
   }
 }
 

@@ -230,8 +230,8 @@ function ignoreLossBefore(context: RecoveryContext, beforeMs: number): void {
 const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
 
 /**
- * On a slow link, the startup check would time out before the first member connects. So its timer restarts at that
- * connection.
+ * On a slow connection, the startup check would time out before the first member connects. So its timer restarts at
+ * that connection.
  */
 function prolongCheck(context: RecoveryContext, roundTripMs: number): void {
   const { heard, needed } = context.recovery

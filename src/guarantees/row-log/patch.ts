@@ -15,7 +15,7 @@ import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate }
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import type { Slicer } from '../../protocol/kernel/slicer'
-import { sizeOfPart } from '../../protocol/replicated/memory-limits'
+import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { type BlobReader, readBlobs, tryDecode, withBlobs } from '../../protocol/wire/blobs'
 import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
@@ -100,11 +100,11 @@ export interface RowChanges {
   readonly written: Rows
 }
 
-const partsOfPatch = (patch: Uint8Array) => readBlobs(patch, {}, from => [readKeys(from), from.blob()] as const)
+const sectionsOf = (patch: Uint8Array) => readBlobs(patch, {}, from => [readKeys(from), from.blob()] as const)
 
 /** Throws `DecodeError`. */
 export function decodePatch({ decode }: RowType, patch: Uint8Array): RowChanges {
-  const [deleted, bytes] = partsOfPatch(patch)
+  const [deleted, bytes] = sectionsOf(patch)
   return { deleted, written: decode(bytes) }
 }
 
@@ -187,7 +187,7 @@ export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, sl
   let rows = first
   let patchMemory = 0
   for (const patch of ownTail(log).patches) {
-    const [deleted, bytes] = tryDecode(() => partsOfPatch(patch)) ?? []
+    const [deleted, bytes] = tryDecode(() => sectionsOf(patch)) ?? []
     const written = bytes && (yield* slicer.decode(type, bytes, schemas))
     if (deleted === undefined || written === undefined) return
     yield* slicer.measure(type, written.state)
@@ -206,7 +206,7 @@ export function decodedMemory({ last }: RowLog): number {
   let patch: Patch | undefined = last
   for (let depth = 0; patch !== undefined && depth < decodedMin; depth++, patch = patch.parent) {
     const found = decoded.get(patch)
-    if (found !== undefined) return sizeOfPart(found.first.state) + found.patchMemory
+    if (found !== undefined) return cachedHeapSize(found.first.state) + found.patchMemory
   }
   return 0
 }

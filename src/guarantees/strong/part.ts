@@ -9,7 +9,7 @@ import { eachChange, orderedMap } from '../../core/collections/ordered-map'
 import { membersKey } from '../../protocol/base/members'
 import { partFor } from '../../protocol/kernel/effects'
 import type { Part } from '../../protocol/kernel/part'
-import { sizeOfPart } from '../../protocol/replicated/memory-limits'
+import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { type Groups, hiddenFor } from '../../protocol/state/partial-state'
 import { closeRequest } from '../membership/in-transit'
 import {
@@ -24,7 +24,7 @@ import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { checkQueue, leaveQueues, receiveFromMember } from './clients/client-queue'
 import { routeMessage } from './clients/clients'
-import { checkRelays } from './clients/forward'
+import { checkForwarded } from './clients/forward'
 import { denyHiddenData, hasHiddenData, isRepeatedChange } from './clients/permissions'
 import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
 import { isTooLate, refuseOverloaded } from './consensus/deadlines'
@@ -76,7 +76,7 @@ type StrongTimer =
   | RunTimer
   | readonly ['strong', 'queue' | 'rows', key: string]
   | readonly ['strong', 'call', attempt: number]
-  | readonly ['strong', 'relays' | 'move' | 'renew']
+  | readonly ['strong', 'forwarded' | 'move' | 'renew']
 
 /**
  * Makes the part.
@@ -121,7 +121,7 @@ export function agreedPart(
       else if (kind === 'queue') checkQueue(context, target)
       else if (kind === 'rows') settings.rowServer().checkRows(context, settings, target)
       else if (kind === 'call') callTimer(context, settings, target)
-      else if (kind === 'relays') checkRelays(context)
+      else if (kind === 'forwarded') checkForwarded(context)
       else if (kind === 'renew' && context.members.next === undefined) renew(context)
       else startTransfers(context, settings, [])
     },
@@ -166,7 +166,7 @@ export function agreedPart(
     bytes({ strong }) {
       let bytes = 0
       for (const { value } of strong.acceptors.values())
-        if (value) bytes += sizeOfPart(value.rows) + memoryOf(value.value)
+        if (value) bytes += cachedHeapSize(value.rows) + memoryOf(value.value)
       return bytes
     },
   }

@@ -88,7 +88,7 @@ const timingsFormat = /* @__PURE__ */ listOf(
 function writeWeak(to: BlobWriter, message: WeakMessage): void {
   const { session, by, number, spare, need, news, timings, resets = [], isDatagram = false } = message
   const hasOptions = isDatagram || resets.length > 0
-  for (const part of [session, by]) to.head.uint(part)
+  for (const id of [session, by]) to.head.uint(id)
   // A 0 announces the timings, and a second one the options. It is unambiguous, because message numbers start at 1.
   if (timings !== undefined || hasOptions) {
     to.head.uint(0)

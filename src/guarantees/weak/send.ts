@@ -218,8 +218,8 @@ export function writeNow(context: WeakContext, to: string, { life: by }: WeakPee
   if (payload.news !== undefined && news.length + spare.length + need.length + resets.length === 0) return
   const timings = payload.isDatagram ? [] : timingsFor(context, to, news)
   let { number } = context.weak
-  for (const part of portionsOf(news)) {
-    const message: Mutable<WeakMessage> = { to: 'weak', session, by, number: ++number, spare, need, news: part }
+  for (const portion of portionsOf(news)) {
+    const message: Mutable<WeakMessage> = { to: 'weak', session, by, number: ++number, spare, need, news: portion }
     if (timings.length > 0) message.timings = timings
     if (resets.length > 0) message.resets = resets
     if (payload.isDatagram) message.isDatagram = true

@@ -181,13 +181,13 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
   }
 })
 
-/** Replaces parts of the state. The properties are listed so that all states share one hidden class. */
-export function updateWeak(context: WithWeak, parts: Partial<WeakState>): void {
+/** Updates the state. Its properties are listed so that all states share one hidden class. */
+export function updateWeak(context: WithWeak, changes: Partial<WeakState>): void {
   const { fields, data, peers, backlogs, views, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } =
     context.weak
   context.weak = Object.assign(
     { fields, data, peers, backlogs, views, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
-    parts,
+    changes,
   )
 }
 
@@ -209,15 +209,15 @@ export const indexOf = ({ weak }: WithWeak, field: string): number =>
 /** Returns true if weak messages can pass the sync handshakes on the connection to a peer. It then has level 6. */
 export const hasLanes = (context: WeakContext, peer: string): boolean => knowsTransfers(connectionOf(context, peer))
 
-export function updateField(context: WithWeak, at: number, parts: Partial<FieldState>): void {
+export function updateField(context: WithWeak, at: number, changes: Partial<FieldState>): void {
   const { slots, news, moving, restMs, changeMs, repeatMs, remindMs } = fieldAt(context, at)
-  const next = Object.assign({ slots, news, moving, restMs, changeMs, repeatMs, remindMs }, parts)
+  const next = Object.assign({ slots, news, moving, restMs, changeMs, repeatMs, remindMs }, changes)
   updateWeak(context, { data: context.weak.data.map((other, i) => (i === at ? next : other)) })
 }
 
-export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, parts?: Partial<WeakPeer>): void {
+export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, changes?: Partial<WeakPeer>): void {
   const { life, synced, own, heard, spared, muted, hadDatagrams, isDownstream } = peer
-  const next = Object.assign({ life, synced, own, heard, spared, muted, hadDatagrams, isDownstream }, parts)
+  const next = Object.assign({ life, synced, own, heard, spared, muted, hadDatagrams, isDownstream }, changes)
   updateWeak(context, { peers: champSet(context.weak.peers, name, next) })
 }
 

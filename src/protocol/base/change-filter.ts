@@ -1,5 +1,5 @@
 /**
- * Filters incoming changes before any part of them is applied.
+ * Filters incoming changes before they have any effect.
  *
  * One filter serves all guarantees, so a rule holds whether a change arrives alone, in a snapshot, or through another
  * peer.
@@ -60,13 +60,13 @@ export interface StoredChange {
   readonly type: AnyCrdt
   readonly before: unknown
   readonly after: unknown
-  /** True if equal parts need not be identical, because the two states may have been decoded separately. */
+  /** True if equal subtrees need not be identical, because the two states may have been decoded separately. */
   readonly mayBeCopies?: boolean
   /** True if rules see the old value even if it is invalid, as that of a strong register. */
   readonly showsInvalid?: boolean
 }
 
-/** The reason to reject a change that would leave only a part of a private row. */
+/** The reason to reject a change that would leave a private row incomplete. */
 export const splitRowReason = 'This row was deleted and edited at the same time, so its read rule cannot be checked.'
 
 /** The answer to joined changes if a rule reads a field that they change. No client receives it. */
@@ -138,7 +138,7 @@ export function incomingOf(
   delta?: Delta<AnyCrdt>,
 ): FilteredChange {
   const news = subtractContexts(after.seen, before.seen)
-  // Initial content is part of the edit that brings it, so it needs the same permissions.
+  // Initial content belongs to the edit that brings it, so it needs the same permissions.
   const seeds = news.ids.filter(id => isInitialWriter(id))
   const writers = [...new Set(authoredDots(news).ids.map(id => (isInitialWriter(id) ? from : replicaIdParts(id).name)))]
   const fields = fieldsAcross(type, before.state, after.state, delta?.state ?? type.bottom)

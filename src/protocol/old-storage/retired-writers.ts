@@ -17,8 +17,8 @@ import { editionOf, withoutEdition } from '../storage/old-editions'
 import { noLimits } from '../wire/blobs'
 
 /**
- * Merges the retired parts of all editions into a server's replica. Each edition has retired the summary writer of the
- * previous one. If a part is missing or damaged, the summary writer stays, and so do the values.
+ * Merges the retired states of all editions into a server's replica. Each edition has retired the summary writer of the
+ * previous one. If one is missing or damaged, the summary writer stays, and so do the values.
  */
 export function restoreWriters(context: StepContext, settings: ClassSettings, { records }: NodeStart): void {
   const { of, type } = settings

@@ -82,8 +82,8 @@ export const tableOf = (maps: readonly RowMap[], cellsOf: (map: RowMap) => Cells
   maps.reduce((all, map) => withCells(all, map, cellsOf(map)), base)
 
 /** Collects the cells that several versions have in one map. */
-export const cellsOfAll = (parts: readonly Delta<AnyCrdt>[], map: RowMap): Cells =>
-  champOf(parts.flatMap(({ state }) => [...champEntries(cellsIn(state, map))]))
+export const cellsOfAll = (versions: readonly Delta<AnyCrdt>[], map: RowMap): Cells =>
+  champOf(versions.flatMap(({ state }) => [...champEntries(cellsIn(state, map))]))
 
 /** Returns a table with other cells in one map. */
 export function withCells(table: Table, { at }: RowMap, cells: Cells): Table {
@@ -105,7 +105,7 @@ export const stateOf = (type: AnyCrdt, table: Table): unknown =>
 export const addWriters = (writers: Set<ReplicaId>, type: AnyCrdt, state: unknown): void =>
   collectIds(writers, writer => type.write(writer, state))
 
-/** Returns the part of some dots (change ids) that belongs to some writers. */
+/** Returns those of some dots (change ids) that belong to some writers. */
 export function dotsBy(dots: CausalContext, writers: Iterable<ReplicaId>): CausalContext {
   return replicaMapOf(
     [...writers].flatMap(id => {

@@ -78,7 +78,7 @@ export interface Step {
 }
 
 interface PatchContent {
-  readonly parts: readonly Pick<Unsent, 'rows' | 'bytes'>[]
+  readonly portions: readonly Pick<Unsent, 'rows' | 'bytes'>[]
   readonly delta: Delta<AnyCrdt> | undefined
   readonly edits: Uint8Array | undefined
 }
@@ -202,8 +202,8 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
 }
 
 export type NextPatch =
-  /** Without parts, only the stream has changed. */
-  | { readonly kind: 'patch'; readonly parts: readonly Unsent[]; readonly stream: Stream }
+  /** Without portions, only the stream has changed. */
+  | { readonly kind: 'patch'; readonly portions: readonly Unsent[]; readonly stream: Stream }
   /** The patch waits for an index, for rows of the upstream, for hashes, or for room in the connection. */
   | { readonly kind: 'later' }
   /** The step does not affect the follower. */
@@ -222,7 +222,7 @@ export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stre
   const request = comparisonFor(serving, updates)
   if (request !== undefined) {
     send<RowsMessage>(context, peer, { to: 'rows', body: request })
-    return { kind: 'patch', parts: [], stream: { ...stream, comparison: { state: 'requested' } } }
+    return { kind: 'patch', portions: [], stream: { ...stream, comparison: { state: 'requested' } } }
   }
 
   const { mode, maps, isDue, hasPatch } = stream
@@ -230,7 +230,7 @@ export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stre
   if (mode === 'offer' && !isDue && !haveChanged(maps, step) && hasSameFilters) return { kind: 'nothing' }
   if (mode === 'next' && hasPatch && updates.length + writers.size === 0 && hasSameFilters) {
     if (!isDue && holdings === stream.holdings) return { kind: 'nothing' }
-    return { kind: 'patch', parts: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+    return { kind: 'patch', portions: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
   }
 
   // The follower's next timestamps must be later than those of the deletions that it has missed.
@@ -242,8 +242,8 @@ export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stre
     : contentFor(step, updates, writers)
   const { seen: needed } = syncWith(context, step.of, peer).replica
   const end = patchEndOf(sending, step, stream, selected, needed, content.edits)
-  const parts = unsentParts(step.of, stream.round, content, end)
-  return { kind: 'patch', parts, stream: streamAfter(stream, selected, needed, step.now) }
+  const portions = unsentPortions(step.of, stream.round, content, end)
+  return { kind: 'patch', portions, stream: streamAfter(stream, selected, needed, step.now) }
 }
 
 /** @param needed The dots that anti-entropy has for the follower. The patch waits for them. */
@@ -271,20 +271,20 @@ function patchEndOf(
   }
 }
 
-/** The last part has the edits and the end. */
-function unsentParts(of: DataClass, round: number, { parts, delta }: PatchContent, end: PatchEnd): Unsent[] {
-  let left = parts.reduce((sum, { bytes }) => sum + bytes, 0)
-  return parts.map(({ rows, bytes }, at) => {
-    const isLast = at === parts.length - 1
+/** The last portion has the edits and the end. */
+function unsentPortions(of: DataClass, round: number, { portions, delta }: PatchContent, end: PatchEnd): Unsent[] {
+  let left = portions.reduce((sum, { bytes }) => sum + bytes, 0)
+  return portions.map(({ rows, bytes }, at) => {
+    const isLast = at === portions.length - 1
     left -= bytes
     return {
-      kind: 'part',
+      kind: 'portion',
       of,
       round,
       rows,
       edits: isLast ? delta : undefined,
       bytes,
-      bytesAfter: parts.length > 1 ? left : undefined,
+      bytesAfter: portions.length > 1 ? left : undefined,
       end: isLast ? end : undefined,
     }
   })
@@ -327,7 +327,7 @@ function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCr
 }
 
 const sharedRowsMax = 64
-const partBytes = 64 * 1024
+const portionBytes = 64 * 1024
 
 function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
   if (updates.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax))
@@ -340,32 +340,32 @@ function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<Repl
   return content
 }
 
-/** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
+/** Splits the whole rows into portions, and encodes the edits. The last portion has the dots of `writers`. */
 function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
-  const parts: PatchContent['parts'][number][] = []
+  const portions: PatchContent['portions'][number][] = []
   let table: Table = []
   let edited: Table = []
   let bytes: number = 0
   for (const { map, whole, edits } of updates) {
     let from = 0
-    const endPart = (to: number): void => {
-      parts.push({ rows: versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, to)))), bytes })
+    const endPortion = (to: number): void => {
+      portions.push({ rows: versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, to)))), bytes })
       table = []
       from = to
       bytes = 0
     }
     whole.forEach(([key, cell], at) => {
       const size = key.length + bytesOf(map.cell, cell)
-      // A long row has its own part, whose bytes then stay the same if another row is withdrawn after a break.
-      if (size >= partBytes && bytes > 0) endPart(at)
+      // A long row has its own portion, whose bytes then stay the same if another row is withdrawn after a break.
+      if (size >= portionBytes && bytes > 0) endPortion(at)
       bytes += size
-      if (bytes >= partBytes) endPart(at + 1)
+      if (bytes >= portionBytes) endPortion(at + 1)
     })
     table = withCells(table, map, champOf(whole.slice(from)))
     edited = withCells(edited, map, champOf(edits))
   }
   const delta = gain && edited.length > 0 ? { ...gain, state: stateOf(type, edited) } : undefined
   if (delta !== undefined) addWriters(writers, type, delta.state)
-  parts.push({ rows: versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]), bytes })
-  return { parts, delta, edits: delta && encode(type, delta) }
+  portions.push({ rows: versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]), bytes })
+  return { portions, delta, edits: delta && encode(type, delta) }
 }

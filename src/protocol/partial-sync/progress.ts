@@ -9,13 +9,13 @@ import { cancelTimer, partFor, setTimer } from '../kernel/effects'
 import { confirmedOf, findContact, followerOf } from '../kernel/outbox-context'
 import type { NodeState } from '../state/node-state'
 import type { OutboxMessage } from '../wire/outbox-messages'
-import type { PatchPart, Resume, Resumed, SeriesStart } from '../wire/row-messages'
+import type { PatchPortion, Resume, Resumed, SeriesStart } from '../wire/row-messages'
 import { knowsSeries } from './earlier-releases'
 import { seriesMs } from './series'
 import { type Pause, type Progress, type RowsContext, setCache, setRows, type WithRows } from './state'
 
-/** The most parts that are kept besides those of the longest patch. They pile up if changes outrun the connection. */
-const partsMax = 1024
+/** The most portions kept besides those of the longest patch. They pile up if changes outrun the connection. */
+const portionsMax = 1024
 
 /** Returns true if the sync of a handshake is still running. */
 export function isCurrent(
@@ -44,14 +44,14 @@ export function receiveSeries(context: RowsContext, from: string, body: SeriesSt
   }
 }
 
-/** Returns true if the part that arrives next was made for an earlier handshake. */
-export function isOutdatedPart({ rows }: RowsContext, from: string, { of, round }: PatchPart): boolean {
+/** Returns true if the portion that arrives next was made for an earlier handshake. */
+export function isOutdatedPortion({ rows }: RowsContext, from: string, { of, round }: PatchPortion): boolean {
   const { progress } = rows[of]
   return progress?.from === from && progress.round === round && progress.count < progress.outdated
 }
 
-/** Counts a part that has arrived. One of another handshake ends the series. */
-export function countPart(context: RowsContext, from: string, { of, round }: PatchPart): void {
+/** Counts a portion that has arrived. One of another handshake ends the series. */
+export function countPortion(context: RowsContext, from: string, { of, round }: PatchPortion): void {
   const { progress } = context.rows[of]
   if (progress?.from !== from) return
   setCache(context, of, { progress: progress.round === round ? { ...progress, count: progress.count + 1 } : undefined })
@@ -69,7 +69,7 @@ export function trackProgress(context: RowsContext, of: DataClass, before: NodeS
   }
 }
 
-/** The state before the step counts. Returns undefined if a part has arrived since: it may have ended the sync. */
+/** The state before the step counts. Returns undefined if a portion has arrived since: it may have ended the sync. */
 function pauseOf(before: NodeState & Partial<WithRows>, of: DataClass, progress: Progress): Pause | undefined {
   const { rows } = before
   if (rows?.[of].progress !== progress) return undefined
@@ -83,9 +83,9 @@ function pauseOf(before: NodeState & Partial<WithRows>, of: DataClass, progress:
 }
 
 function canContinue(context: RowsContext, of: DataClass, { patches, table, seen, lacks }: Pause): boolean {
-  const counts = patches.map(({ parts }) => parts.length).sort((a, b) => b - a)
+  const counts = patches.map(({ portions }) => portions.length).sort((a, b) => b - a)
   return (
-    counts.slice(1).reduce((sum, count) => sum + count, 0) <= partsMax &&
+    counts.slice(1).reduce((sum, count) => sum + count, 0) <= portionsMax &&
     context.rows[of].table === table &&
     sameContexts(confirmedOf(context, of).seen, seen) &&
     context.partial.lacks.join() === lacks.join()

@@ -21,14 +21,19 @@ import { write } from '../replicated/class-data'
 import { schemasOf } from '../state/schema-state'
 import { rewritten } from '../storage/record-log'
 import type { ClassMessage } from '../wire/node-message'
-import type { PatchEnd, PatchPart } from '../wire/row-messages'
+import type { PatchEnd, PatchPortion } from '../wire/row-messages'
 import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
-import { countPart, isCurrent, isOutdatedPart } from './progress'
+import { countPortion, isCurrent, isOutdatedPortion } from './progress'
 import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
 
-export function receivePart(context: RowsContext, settings: RowsSettings, from: string, part: PatchPart): void {
-  const { of, round, rows, end } = part
+export function receivePortion(
+  context: RowsContext,
+  settings: RowsSettings,
+  from: string,
+  portion: PatchPortion,
+): void {
+  const { of, round, rows, end } = portion
   if (!isCurrent(context, { from, round })) return
   const { type } = settings[of]
   const limits = { ...settings.decodeLimits, sizeMax: Infinity, schemas: schemasOf(context, from) }
@@ -37,9 +42,9 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
     const edits = end?.edits && decode(type, end.edits, limits)
     const { patches } = context.rows
     const begun = findLast(patches, each => each.from === from && each.of === of && each.round === round && !each.end)
-    const isOutdated = isOutdatedPart(context, from, part)
-    countPart(context, from, part)
-    const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end, isOutdated }
+    const isOutdated = isOutdatedPortion(context, from, portion)
+    countPortion(context, from, portion)
+    const patch = { from, of, round, portions: [...(begun?.portions ?? []), version], edits, end, isOutdated }
     setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
@@ -51,9 +56,9 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
  * Returns true if a patch only ends filters, and this store has asked for one of them again meanwhile. An authority
  * then sends that filter next, and both patches together leave its rows in place.
  */
-function isCrossed(context: RowsContext, { from, parts, edits, end }: Patch): boolean {
+function isCrossed(context: RowsContext, { from, portions, edits, end }: Patch): boolean {
   if (!end?.removed.some(({ id }) => context.rows.asked?.filters.has(id))) return false
-  const hasNews = edits !== undefined || end.added.length > 0 || parts.some(({ seen }) => hasDots(seen))
+  const hasNews = edits !== undefined || end.added.length > 0 || portions.some(({ seen }) => hasDots(seen))
   return !hasNews && isAuthorityPeer(contactOf(context, from))
 }
 
@@ -78,13 +83,13 @@ function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
  * Adds the dots of a patch to confirmed state, as a change without content that its sender's sync machine could have
  * sent.
  */
-function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, parts }: Patch): void {
+function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, portions }: Patch): void {
   const { type } = settings[of]
   const { replica, peers, session: to } = context[of].sync
-  const all = unionOf(parts, ({ seen }) => seen)
+  const all = unionOf(portions, ({ seen }) => seen)
   const news = subtractContexts(all, replica.seen)
   if (!hasDots(news)) return
-  const ends = parts.map(({ chains }) => chains).reduce((a, b): Chains => joinChains(a, b, all))
+  const ends = portions.map(({ chains }) => chains).reduce((a, b): Chains => joinChains(a, b, all))
   const marks = marksWithin(replica.chains, ends, news)
   // A range of dots can be encoded only if the hash chain has an entry for its end.
   const seen = mapReplicas(news, (runs, id) => {
@@ -102,8 +107,8 @@ function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, par
   partFor(context, of)?.message?.(context, from, { to: of, sync } satisfies ClassMessage)
 }
 
-function offeredIn({ maps }: Draft, { parts }: Patch, end: PatchEnd): Offered {
-  const table = tableOf(maps, map => cellsOfAll(parts, map))
+function offeredIn({ maps }: Draft, { portions }: Patch, end: PatchEnd): Offered {
+  const table = tableOf(maps, map => cellsOfAll(portions, map))
   const added = end.added.filter(({ field }) => hasMap(maps, field))
   return { table, loaded: filtersOf(added), position: end.position }
 }
@@ -133,7 +138,7 @@ function applyReady(draft: Draft): void {
     if (end.mode === 'offer') combine(draft, offeredIn(draft, patch, end))
     else applyPatch(draft, patch, end)
     // This store's own clients can reuse the edits, unless the patch also has whole rows.
-    const isOnlyEdits = patch.parts.every(({ state }) => state === settings[of].type.bottom) && end.mode === 'next'
+    const isOnlyEdits = patch.portions.every(({ state }) => state === settings[of].type.bottom) && end.mode === 'next'
     context.rowGains = new Map(context.rowGains).set(patch, { of, delta: isOnlyEdits ? edits : undefined })
   }
 }

@@ -113,8 +113,8 @@ export function changedRecords(
   for (const name of names) {
     const prefix = Array.from(name, digit => Number.parseInt(digit, 32))
     // An inner node of the trie is not a valid map, so it is rebuilt.
-    const part = tableOf(maps, map => champOf(champEntries(champUnder(cellsIn(table, map), prefix) as Cells)))
-    const version = part.length > 0 ? versionOfCells(type, confirmedOf(node, of), part) : undefined
+    const rows = tableOf(maps, map => champOf(champEntries(champUnder(cellsIn(table, map), prefix) as Cells)))
+    const version = rows.length > 0 ? versionOfCells(type, confirmedOf(node, of), rows) : undefined
     records.set(keyOf(of, name), version && encodeQuickly(type, version))
   }
   const keys = new Set(records.size > 0 ? disk.keys : [])
@@ -154,8 +154,8 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
  */
 export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
   const maps = mapsOf(settings, of)
-  const { parts, filters, position, keys, digits, damaged, hasCarried } = readRecords(context, settings, of, start)
-  const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
+  const { versions, filters, position, keys, digits, damaged, hasCarried } = readRecords(context, settings, of, start)
+  const table = tableOf(maps, map => cellsOfAll(versions, map), context.rows[of].table)
   const windows = savedWindows(start, of, stampOf({ position, table }))
   const all = windows?.length ? filtersOf([...filters.values(), ...windows]) : filters
   const known = [...all.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
@@ -173,7 +173,7 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
 
 /** The content of the records `rows/<class>/…`. */
 interface RowRecords {
-  readonly parts: Delta<AnyCrdt>[]
+  readonly versions: Delta<AnyCrdt>[]
   filters: Filters
   position: number
   /** The keys of the records with rows, and the most digits in one. */
@@ -188,7 +188,7 @@ function readRecords(context: RowsContext, settings: RowsSettings, of: DataClass
   const { type } = settings[of]
   const prefix = keyOf(of, '')
   const found: RowRecords = {
-    parts: [],
+    versions: [],
     filters: noFilters,
     position: 0,
     keys: new Set(),
@@ -206,9 +206,9 @@ function readRecords(context: RowsContext, settings: RowsSettings, of: DataClass
       else {
         found.keys.add(key)
         found.digits = Math.max(found.digits, name.length)
-        const part = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
-        found.parts.push(part)
-        found.hasCarried ||= carriedIn(type, part.state).length > 0
+        const version = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
+        found.versions.push(version)
+        found.hasCarried ||= carriedIn(type, version.state).length > 0
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error

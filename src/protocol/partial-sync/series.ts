@@ -1,5 +1,5 @@
 /**
- * Lets a follower continue its patches after a break. From its first long patch on, a stream is a series: its parts
+ * Lets a follower continue its patches after a break. From its first long patch on, a stream is a series: its portions
  * are numbered, and the sender keeps the latest patches with their versions. `progress.ts` is the follower's side.
  */
 
@@ -44,7 +44,7 @@ const parkedMax = 1024
 const termsOf = (context: RowsContext, peer: string, of: DataClass): string =>
   JSON.stringify([context[of].sync.session, hiddenFor(context, peer)])
 
-const endOf = ({ first, parts }: PinnedPatch): number => first + parts.length
+const endOf = ({ first, portions }: PinnedPatch): number => first + portions.length
 
 function effectOf(to: string, body: RowsBody): NodeEffect {
   const message: RowsMessage = { to: 'rows', body }
@@ -61,25 +61,25 @@ export function pin(
   context: RowsContext,
   peer: string,
   { of, now: version }: { readonly of: DataClass; readonly now: Delta<AnyCrdt> },
-  { stream, parts }: { readonly stream: Stream; readonly parts: readonly Unsent[] },
+  { stream, portions }: { readonly stream: Stream; readonly portions: readonly Unsent[] },
   hasLongFields: boolean,
 ): Queued {
   const { round, needed, served, holdings, series } = stream
   const { random: id, monotonicMs: usedMs } = context.moment
   if (series !== undefined) {
-    if (parts.length === 0) return { stream, queue: parts }
+    if (portions.length === 0) return { stream, queue: portions }
     const first = endOf(series.patches.at(-1) as PinnedPatch)
-    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, needed, served, holdings }]
-    return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
+    const patches = [...series.patches.slice(1 - patchesMax), { first, portions, version, needed, served, holdings }]
+    return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: portions }
   }
-  const isLong = hasLongFields || parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
+  const isLong = hasLongFields || portions.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
   if (!isLong || stream.mode !== 'next' || !context.outbox.decides || !knowsSeries(context, peer))
-    return { stream, queue: parts }
+    return { stream, queue: portions }
   scheduleExpiry(context)
-  const patches = [{ first: 0, parts, version, needed, served, holdings }]
+  const patches = [{ first: 0, portions, version, needed, served, holdings }]
   return {
     stream: { ...stream, series: { id, terms: termsOf(context, peer, of), patches, usedMs } },
-    queue: [effectOf(peer, { kind: 'series', of, round, id, count: 0 }), ...parts],
+    queue: [effectOf(peer, { kind: 'series', of, round, id, count: 0 }), ...portions],
   }
 }
 
@@ -134,17 +134,17 @@ export function resume(
   const now = versionOf(context, settings, of)
   const from = count - found.first
   const patch = maps.reduce((all, map) => withoutUnreadable(type, readerOf(context, peer, map), now, all, from), found)
-  const { version: base, served, holdings, parts } = patch
+  const { version: base, served, holdings, portions } = patch
   return {
     stream: { ...stream, mode: 'next', base, served, holdings, series: { ...series, patches: [patch] } },
     queue: [
       effectOf(peer, { kind: 'resumed', of, round, id, count: endOf(patch) }),
-      ...parts.slice(from).map(part => ({ ...part, round })),
+      ...portions.slice(from).map(portion => ({ ...portion, round })),
     ],
   }
 }
 
-/** Withdraws the rows that the follower may no longer read, from the parts that it lacks. */
+/** Withdraws the rows that the follower may no longer read, from the portions that it lacks. */
 function withoutUnreadable(
   type: AnyCrdt,
   { map, rule, isRuled }: Reader,
@@ -153,7 +153,7 @@ function withoutUnreadable(
   from: number,
 ): PinnedPatch {
   const holding = patch.holdings.get(map)
-  if (!isRuled || holding === undefined || from >= patch.parts.length) return patch
+  if (!isRuled || holding === undefined || from >= patch.portions.length) return patch
   const rights = rightsIn(now, rule)
   const isHidden = (key: string): boolean => {
     const cell = champGet(now.cellsOf(map.name), key)
@@ -170,22 +170,22 @@ function withoutUnreadable(
   const isValid = ({ field, cut }: Filter): boolean => field !== map.name || !cut?.last || !isHidden(cut.last.key)
   const served = [...patch.served.values()]
   const invalid = served.filter(filter => !isValid(filter))
-  const parts = patch.parts.map((part, at): Unsent => {
-    if (at < from) return part
-    const rows = readable(part.rows)
-    const edits = part.edits && readable(part.edits)
-    const { end } = part
-    if (end === undefined || withdrawn.length + invalid.length === 0) return { ...part, rows }
+  const portions = patch.portions.map((portion, at): Unsent => {
+    if (at < from) return portion
+    const rows = readable(portion.rows)
+    const edits = portion.edits && readable(portion.edits)
+    const { end } = portion
+    if (end === undefined || withdrawn.length + invalid.length === 0) return { ...portion, rows }
     // A first patch clears the buckets of its rows anyway.
     const dropped = end.mode === 'first' ? end.dropped : [...end.dropped, { map: map.name, keys: withdrawn }]
     const filters = { added: end.added.filter(isValid), removed: [...end.removed, ...invalid] }
-    return { ...part, rows, edits, end: { ...end, ...filters, dropped, edits: edits && encode(type, edits) } }
+    return { ...portion, rows, edits, end: { ...end, ...filters, dropped, edits: edits && encode(type, edits) } }
   })
   // The next patch must know that the follower lacks them, in case they become readable again.
   const lacking = { ...holding, withdrawn: new Set([...(holding.withdrawn ?? []), ...withdrawn]) }
   return {
     ...patch,
-    parts,
+    portions,
     served: filtersOf(served.filter(isValid)),
     holdings: new Map(patch.holdings).set(map, lacking),
   }

@@ -38,9 +38,9 @@ const newSink: Sink = {
   resumes: {},
 }
 
-export function setSink(context: RowsContext, peer: string, parts: Partial<Sink>): void {
+export function setSink(context: RowsContext, peer: string, changes: Partial<Sink>): void {
   const { sinks, due } = context.rows
-  const sink = { ...(sinks.get(peer) ?? newSink), ...parts }
+  const sink = { ...(sinks.get(peer) ?? newSink), ...changes }
   setRows(context, { sinks: sinks.with(peer, sink), due: due.includes(peer) ? due : [...due, peer] })
 }
 

@@ -95,7 +95,7 @@ function remember({ before, after }: Growth, bytes: number): undefined {
 
 /** Returns the memory of a version, including its history of writers. */
 export const sizeOfVersion = ({ state, seen }: Delta<AnyCrdt>): number =>
-  sizeOfPart(state as object) + historyBytes(seen)
+  cachedHeapSize(state as object) + historyBytes(seen)
 
 function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContext, elsewhere: number): boolean {
   return (
@@ -106,7 +106,7 @@ function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContex
 /** Estimates the memory of a causal context and of the writers' hash chains. */
 const historyBytes = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
   all => all.reduce((sum, runs) => sum + 200 + 50 * runs.length, 0),
-  parts => parts.reduce((sum, bytes) => sum + bytes, 0),
+  sizes => sizes.reduce((sum, bytes) => sum + bytes, 0),
 )
 
 function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | undefined {
@@ -200,7 +200,7 @@ export function memoryFor(
 }
 
 /** The memory of an immutable value, counted once. */
-export const sizeOfPart: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
+export const cachedHeapSize: (value: object) => number = /* @__PURE__ */ memoByIdentity<object, number>(heapSize)
 
 /** The data of a node, in a step or between two. */
 type DataOf = Pick<StepContext, 'eventual' | 'causal' | 'outbox' | 'parts'>

@@ -21,7 +21,8 @@ export const ledger: Format<Ledger> = {
   read: from => readLedger(from.head),
 }
 
-const perClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
+const perClass = <Value>(format: Format<Value>): Format<ByClass<Value>> =>
+  recordOf({ eventual: format, causal: format })
 const of = /* @__PURE__ */ oneOf(classes)
 const texts = /* @__PURE__ */ listOf(text)
 

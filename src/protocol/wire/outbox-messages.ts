@@ -23,7 +23,7 @@ export interface OutboxMessage {
   readonly body: Body
 }
 
-export type ByClass<Part> = Readonly<Record<DataClass, Part>>
+export type ByClass<Value> = Readonly<Record<DataClass, Value>>
 
 /** Announces a store's role. It is sent on connecting and after each change. */
 export interface Hello {
@@ -205,7 +205,7 @@ export type Body =
   | Held
   /** The authority has lowered timestamps that were too far ahead of its time. */
   | { readonly kind: 'clock'; readonly wallMs: number }
-  /** A part of the bytes of a long message. */
+  /** Some bytes of a long message. */
   | { readonly kind: 'chunk'; readonly isFirst: boolean; readonly isLast: boolean; readonly bytes: Uint8Array }
 
 export type BodyOf<Kind extends Body['kind']> = Extract<Body, { kind: Kind }>

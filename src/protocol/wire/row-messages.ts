@@ -29,13 +29,13 @@ export interface Digests {
 }
 
 /** Requests a hash for each row in some buckets of `want`. The first patch waits for the answer. */
-export interface Compare extends Pick<PatchPart, 'of' | 'round'> {
+export interface Compare extends Pick<PatchPortion, 'of' | 'round'> {
   readonly kind: 'compare'
   readonly maps: PatchEnd['cleared']
 }
 
 /** Answers `compare`. It may leave maps out. */
-export interface Compared extends Pick<PatchPart, 'of' | 'round'> {
+export interface Compared extends Pick<PatchPortion, 'of' | 'round'> {
   readonly kind: 'compared'
   readonly maps: readonly RowHashes[]
 }
@@ -67,15 +67,15 @@ export interface Interest {
   readonly loading: readonly Filter[]
 }
 
-/** A part of a patch, which brings the rows of the eventual or the causal maps up to a version of its sender. */
-export interface PatchPart {
+/** A portion of a patch, which brings the rows of the eventual or the causal maps up to a version of its sender. */
+export interface PatchPortion {
   readonly kind: 'patch'
   readonly of: DataClass
   /** The sequence number of the receiver's `follow`. */
   readonly round: number
   /** An encoded version with whole rows. The receiver adopts its dots. */
   readonly rows: Uint8Array
-  /** Only the last part has it. */
+  /** Only the last portion has it. */
   readonly end: PatchEnd | undefined
 }
 
@@ -99,13 +99,13 @@ export interface PatchEnd extends Omit<FilterChange, 'kind'> {
   readonly cleared: readonly { readonly map: string; readonly count: number; readonly buckets: readonly number[] }[]
 }
 
-/** A position in a series: the numbered parts of the patches of one class, which can outlast a connection. */
+/** A position in a series: the numbered portions of the patches of one class, which can outlast a connection. */
 export interface SeriesPosition {
   readonly of: DataClass
   /** The sequence number of the follower's `follow`. */
   readonly round: number
   readonly id: number
-  /** The number of parts before this position. */
+  /** The number of portions before this position. */
   readonly count: number
 }
 
@@ -114,18 +114,18 @@ export interface Resume extends SeriesPosition {
   readonly kind: 'resume'
 }
 
-/** Starts a series with the next part. */
+/** Starts a series with the next portion. */
 export interface SeriesStart extends SeriesPosition {
   readonly kind: 'series'
 }
 
-/** Accepts `resume`. The parts before `count` were made for an earlier handshake. */
+/** Accepts `resume`. The portions before `count` were made for an earlier handshake. */
 export interface Resumed extends SeriesPosition {
   readonly kind: 'resumed'
 }
 
 /** All rows of a neighbor. They precede its `repair` of the other fields. */
-export interface RepairRows extends Pick<PatchPart, 'of' | 'rows'>, Pick<PatchEnd, 'position'> {
+export interface RepairRows extends Pick<PatchPortion, 'of' | 'rows'>, Pick<PatchEnd, 'position'> {
   readonly kind: 'repair'
   readonly loaded: readonly Filter[]
 }
@@ -150,7 +150,7 @@ export type RowsBody =
   | Want
   | FilterChange
   | Interest
-  | PatchPart
+  | PatchPortion
   | Resume
   | SeriesStart
   | Resumed

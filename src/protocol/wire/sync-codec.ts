@@ -86,7 +86,7 @@ export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMess
   }),
 })
 
-/** The saved version usually equals the gapless part of `seen`, and is then written as a single 1. */
+/** The saved version usually equals the gapless prefix of `seen`, and is then written as a single 1. */
 function writeSaved(to: BlobWriter, { seen, saved }: Omit<MessageOf<'hello'>, 'kind'>): void {
   const isAll = compareVersions(saved, versionOf(seen)) === 'equal'
   flag.write(to, isAll)
@@ -101,29 +101,29 @@ function readSaved(from: BlobReader, seen: CausalContext): VersionVector {
   return saved
 }
 
-type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
+type ChunkMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
 
 /** Two flags in one number. */
 const flags = /* @__PURE__ */ oneOf([0, 1, 2, 3])
-const hadPart = /* @__PURE__ */ recordOf({ ...progress, number, had: number })
-const part = /* @__PURE__ */ recordOf({ ...addressed, upTo: number, number, flags, from: number, size: number })
+const hadChunk = /* @__PURE__ */ recordOf({ ...progress, number, had: number })
+const chunk = /* @__PURE__ */ recordOf({ ...addressed, upTo: number, number, flags, from: number, size: number })
 
 /** Writes a `part` or `had part` message, preceded by flags for its kind and for causal data. */
-export function writePart(to: BlobWriter, isCausal: boolean, message: PartMessage): void {
+export function writeChunk(to: BlobWriter, isCausal: boolean, message: ChunkMessage): void {
   flags.write(to, Number(isCausal) + (message.kind === 'part' ? 0 : 2))
-  if (message.kind === 'had part') hadPart.write(to, message)
+  if (message.kind === 'had part') hadChunk.write(to, message)
   else {
-    part.write(to, { ...message, flags: Number(message.isLast) + (message.head === undefined ? 0 : 2) })
+    chunk.write(to, { ...message, flags: Number(message.isLast) + (message.head === undefined ? 0 : 2) })
     if (message.head !== undefined) to.blob(message.head)
     to.blob(message.bytes)
   }
 }
 
-export function readPart(from: BlobReader): ClassMessage {
+export function readChunk(from: BlobReader): ClassMessage {
   const first = flags.read(from)
   const to = first % 2 === 1 ? 'causal' : 'eventual'
-  if (first > 1) return { to, sync: { kind: 'had part', ...hadPart.read(from) } }
-  const { flags: second, ...numbers } = part.read(from)
+  if (first > 1) return { to, sync: { kind: 'had part', ...hadChunk.read(from) } }
+  const { flags: second, ...numbers } = chunk.read(from)
   const head = second > 1 ? from.blob() : undefined
   return {
     to,

@@ -11,7 +11,7 @@ import { type BlobReader, type BlobWriter, readBlobs, readText, tryDecode, withB
 import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
 import type { ClassMessage, MembersMessage, MessageCodec, NodeMessage } from './node-message'
-import { readPart, readSync, rejected, writePart, writeSync } from './sync-codec'
+import { readChunk, readSync, rejected, writeChunk, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
 export type Codecs = (part: string) => MessageCodec | undefined
@@ -106,7 +106,7 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
       return { to: number < syncKinds.length ? 'eventual' : 'causal', sync: readSync(from, syncKind) }
     const [name, kind] = numbered[number - 2 * syncKinds.length] ?? [readPartName(from)]
     if (name === 'rejected') return rejected.read(from)
-    if (name === 'part') return readPart(from)
+    if (name === 'part') return readChunk(from)
     if (name === 'members') return { to: name, members: readMembers(from) } as MembersMessage
     if (name === 'epoch') return { to: 'members', epoch: head.uint() } as MembersMessage
     const codec = codecs(name === 'denied' ? oneOf(denying).read(from) : name)
@@ -138,7 +138,7 @@ function writeKind(to: BlobWriter, name: string, kind?: unknown): BlobWriter {
 function writeClassMessage(to: BlobWriter, { to: of, sync }: ClassMessage): void {
   const isCausal = of === 'causal'
   if (sync.kind === 'rejected') rejected.write(writeKind(to, 'rejected'), { to: of, sync })
-  else if (sync.kind === 'part' || sync.kind === 'had part') writePart(writeKind(to, 'part'), isCausal, sync)
+  else if (sync.kind === 'part' || sync.kind === 'had part') writeChunk(writeKind(to, 'part'), isCausal, sync)
   else {
     writeNumber(to, syncKinds.indexOf(sync.kind) + (isCausal ? syncKinds.length : 0))
     writeSync(to, sync)

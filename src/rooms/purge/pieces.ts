@@ -3,7 +3,14 @@
 import { withItem } from '../../core/collections/arrays'
 import { type AnyChamp, champEntries, champOf, champSingle } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
-import { cellOf, compositionOf, entriesIn, fewEntries, hasMaps, partsOf } from '../../protocol/storage/stepwise/steps'
+import {
+  cellOf,
+  childTypesOf,
+  compositionOf,
+  entriesIn,
+  fewEntries,
+  hasMaps,
+} from '../../protocol/storage/stepwise/steps'
 import { carriedIn, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { ProductState } from '../../types/product'
@@ -33,7 +40,7 @@ export function* piecesOf(type: AnyCrdt, state: unknown, lift: Lift = delta => d
 
 function* piecesOfParts(type: AnyCrdt, state: ProductState, lift: Lift): Generator<Piece> {
   const bottom: ProductState = type.bottom
-  for (const [i, part] of partsOf(type).entries())
+  for (const [i, part] of childTypesOf(type).entries())
     yield* piecesOf(part, state[i], delta => lift(withItem(bottom, i, delta)))
   const carried = carriedIn(type, state)
   if (carried.length > 0) yield { type, state: withCarried(type, bottom, carried), lift }

@@ -129,7 +129,7 @@ export function client({ level = 6, isVolatile = false, roundTripMs = 0 } = {}) 
       pending.follower.outbox.dots = pending.follower.shown.seen = dotsOf('a#1').eventual
     },
     /** Fires a timer, and returns true if it is set again. */
-    fire(name: 'resend' | 'early' | 'absent' | 'relayed') {
+    fire(name: 'resend' | 'early' | 'absent' | 'tabResults') {
       expect(timers.delete(name)).toBe(true)
       part.timer!(context, ['calls', name])
       advance()

@@ -271,7 +271,7 @@ describe('a result from another tab', () => {
     call(queued(1))
     relay(9, done, edits)
     relay(1)
-    expect([resultOf(1), resultOf(9), timers.has('relayed')]).toEqual([done, undefined, false])
+    expect([resultOf(1), resultOf(9), timers.has('tabResults')]).toEqual([done, undefined, false])
   })
 
   test('waits for its edits, and later results wait behind it', () => {
@@ -279,11 +279,11 @@ describe('a result from another tab', () => {
     relay(1, done, edits)
     relay(2, lost)
     relay(3, done, dotsOf('server#2'))
-    expect([resultOf(1), resultOf(2), context.calls.relayed.length]).toEqual([undefined, undefined, 3])
+    expect([resultOf(1), resultOf(2), context.calls.tabResults.length]).toEqual([undefined, undefined, 3])
     show(edits)
     expect([1, 2, 3].map(resultOf)).toEqual([done, lost, undefined])
     show(dotsOf('server#2'))
-    expect([resultOf(3), fire('relayed')]).toEqual([done, false])
+    expect([resultOf(3), fire('tabResults')]).toEqual([done, false])
   })
 
   test.each([
@@ -305,6 +305,6 @@ describe('a result from another tab', () => {
     const { outbox, busy, fire, resultOf } = waiting()
     outbox.upstream = upstream
     if (isBusy) busy.add('data')
-    expect([fire('relayed'), resultOf(1)]).toEqual([result === undefined, result])
+    expect([fire('tabResults'), resultOf(1)]).toEqual([result === undefined, result])
   })
 })

@@ -6,7 +6,7 @@ import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type RelayEngine } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { decodePart } from '../../../src/guarantees/eventual/engine-chunks'
+import { decodeChunk } from '../../../src/guarantees/eventual/engine-chunks'
 import { ownTime } from '../../store/support'
 
 const schema = { likes: eventual(pnCounter()) }
@@ -16,7 +16,7 @@ async function world() {
   const [engine, hub, time] = [memoryEngine(), inProcessHub({ reconnectMs: 2 }), ownTime()]
   const written: string[] = []
   const reader = engine.relay()
-  const message = (bytes: Uint8Array) => void written.push(...decodePart(bytes).from.split(' ').slice(1))
+  const message = (bytes: Uint8Array) => void written.push(...decodeChunk(bytes).from.split(' ').slice(1))
   await reader.follow('meldkit/stream', undefined, { message, gap() {}, connected() {} })
   const openOne = (replica: string, relay?: RelayEngine) =>
     open(schema, { replica, clock: time.clock, peers: [hub.transport(replica)], ...(relay && { engine: { relay } }) })

@@ -74,8 +74,8 @@ test('a store keeps sending when the snapshot contains its message in flight', a
 
 test.each([
   ['a message', 65_536],
-  // A part has 512 bytes of its own.
-  ['the first part of a message', 520],
+  // A chunk has 512 bytes of its own.
+  ['the first chunk of a message', 520],
 ])('%s that the engine has lost is sent again, though its answer comes later', async (_, messageBytesMax) => {
   const engine = memoryEngine()
   const client = lateClient(engine, messageBytesMax)

@@ -6,7 +6,7 @@ import type { RelayEngine, RelayListener, StoreOptions } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
 import { emptyContext, rangeContext } from '../../../src/clocks/causal-context'
 import type { ReplicaId } from '../../../src/clocks/replica-id'
-import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../../src/guarantees/eventual/engine-chunks'
+import { assembly, chunkOverhead, chunksAgeMax, cut, decodeChunk } from '../../../src/guarantees/eventual/engine-chunks'
 import { problemOf, streamCodec, streamLayouts } from '../../../src/guarantees/eventual/engine-codec'
 import { streamNotices } from '../../../src/guarantees/eventual/engine-notices'
 import { pauseAfter, snapshotDuty, streamReceiver } from '../../../src/guarantees/eventual/engine-stream'
@@ -178,7 +178,7 @@ test(
 
 test.each([
   ['a message', 65_536],
-  ['the first part of a message', partOverhead + 8],
+  ['the first chunk of a message', chunkOverhead + 8],
 ])('%s that the engine loses before its answer arrives is sent again', (_, messageBytesMax) =>
   withStream(async ({ start, engine, pass, clock }) => {
     const { store, publish, like } = await start('a', {}, { messageBytesMax })
@@ -198,9 +198,9 @@ test.each([
 )
 
 test(
-  'a message in parts is sent again if it does not appear in the stream',
+  'a message in chunks is sent again if it does not appear in the stream',
   withStream(async ({ start, pass }) => {
-    const [a, b] = [await start('a', {}, { messageBytesMax: partOverhead + 16 }), await start('b')]
+    const [a, b] = [await start('a', {}, { messageBytesMax: chunkOverhead + 16 }), await start('b')]
     a.publish.mockResolvedValueOnce({ kind: 'ok', value: '0' })
     await a.like(59_000)
     expect([b.store.likes.value, a.store.status().data.likes?.isSynced]).toEqual([0, false])
@@ -281,13 +281,13 @@ test.each(['upgrade', 'version'] as const)('the error %s asks for an upgrade', c
   expect(problemOf(new DecodeError(code, 0, 'a message', 0))).toContain('newer program')
 })
 
-test('an incomplete message ages from its first part, and is dropped above the limit', () => {
+test('an incomplete message ages from its first chunk, and is dropped above the limit', () => {
   const { take, pending } = assembly()
-  const parts = cut('ann', 1, new Uint8Array(3), partOverhead + 1).map(decodePart)
-  take(parts[0]!)
-  pending.get('ann')!.age = partsAgeMax - 1
-  take(parts[1]!)
-  expect([pending.size, take(parts[2]!), pending.size]).toEqual([1, undefined, 0])
+  const chunks = cut('ann', 1, new Uint8Array(3), chunkOverhead + 1).map(decodeChunk)
+  take(chunks[0]!)
+  pending.get('ann')!.age = chunksAgeMax - 1
+  take(chunks[1]!)
+  expect([pending.size, take(chunks[2]!), pending.size]).toEqual([1, undefined, 0])
 })
 
 describe('the layouts of schemas', () => {
@@ -296,20 +296,20 @@ describe('the layouts of schemas', () => {
   test('are renewed at half of their lifetime', () => {
     const buffer = assembly()
     const layouts = streamLayouts(plan, buffer, limits)
-    buffer.take(decodePart(layouts.renewal()[0]!))
+    buffer.take(decodeChunk(layouts.renewal()[0]!))
     expect([layouts.update(), layouts.update(), layouts.forSnapshot()]).toEqual([true, false, []])
     const [entry] = buffer.pending.values()
-    entry!.age = partsAgeMax / 2 - 1
+    entry!.age = chunksAgeMax / 2 - 1
     expect(layouts.renewal()).toEqual([])
     entry!.age++
-    expect(layouts.renewal().map(decodePart)).toMatchObject([{ number: 2 }])
+    expect(layouts.renewal().map(decodeChunk)).toMatchObject([{ number: 2 }])
   })
 
   test('conflict only if the first one with a field has another type for it', () => {
     const retyped = planOf({ likes: schema.note })
     const found = [[plan], [plan, retyped], [planOf({ note: schema.note }), retyped, plan]].map(plans => {
       const buffer = assembly()
-      for (const each of plans) buffer.take(decodePart(streamLayouts(each, buffer, limits).renewal()[0]!))
+      for (const each of plans) buffer.take(decodeChunk(streamLayouts(each, buffer, limits).renewal()[0]!))
       const layouts = streamLayouts(plan, buffer, limits)
       layouts.update()
       return [layouts.conflict(), layouts.hasRival()]
@@ -326,7 +326,7 @@ describe('the layouts of schemas', () => {
     const layouts = streamLayouts(plan, buffer, limits)
     for (let i = 0; i < 19; i++) {
       buffer.pending.clear()
-      buffer.take(decodePart(streamLayouts(planOf({ [`field${i}`]: schema.likes }), buffer, limits).renewal()[0]!))
+      buffer.take(decodeChunk(streamLayouts(planOf({ [`field${i}`]: schema.likes }), buffer, limits).renewal()[0]!))
       layouts.update()
     }
     expect(layouts.known()).toHaveLength(17)
@@ -338,7 +338,7 @@ describe('notices between servers', () => {
     const [begun, clock, take, apply] = [assembly(), fakeClock(), vi.fn(), vi.fn()]
     const idle = { ledger: { voids: emptyContext() }, unsavedVoids: emptyContext(), servers: { waiting: [] } }
     const outbox = { round: 1, causal: idle, eventual: { ...idle, ledger: { voids }, servers: { waiting } } }
-    const parts = {
+    const inputs = {
       begun,
       apply,
       codec: streamCodec(plan, {}, {} as never, {} as never),
@@ -347,20 +347,20 @@ describe('notices between servers', () => {
     }
     const data = { sync: { replica: { seen: emptyContext() } } }
     const state = () => ({ outbox, eventual: data, causal: data })
-    const notices = streamNotices({ clock, take, state } as never, name, parts)
+    const notices = streamNotices({ clock, take, state } as never, name, inputs)
     function read(messages: readonly Uint8Array[], isCaughtUp = true) {
-      for (const message of messages) notices.read(decodePart(message), isCaughtUp)
+      for (const message of messages) notices.read(decodeChunk(message), isCaughtUp)
     }
     return { begun, clock, take, apply, notices, read }
   }
 
-  test('carry the ids of rejected changes in parts and in snapshots, and again after a gap', () => {
+  test('carry the ids of rejected changes in chunks and in snapshots, and again after a gap', () => {
     const [a, b, c] = [server('a', dots(1).eventual), server('b'), server('c')]
     expect([b.notices.forSnapshot(), b.notices.fromSnapshot()]).toEqual([[], undefined])
-    const [messages, done] = a.notices.lacking(1, partOverhead + 4)
+    const [messages, done] = a.notices.lacking(1, chunkOverhead + 4)
     b.read(messages)
     expect(b.apply.mock.calls).toEqual([[{}, dots(1)]])
-    for (const { parts } of b.notices.forSnapshot()) c.begun.take(parts[0]!)
+    for (const { chunks } of b.notices.forSnapshot()) c.begun.take(chunks[0]!)
     expect(c.notices.fromSnapshot()).toEqual(dots(1))
     done()
     expect([a.notices.isDue(), a.notices.lacking(2, 1000)[0]]).toEqual([false, []])

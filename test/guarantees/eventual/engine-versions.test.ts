@@ -5,8 +5,8 @@ import { causal, eventual, list, lwwRegister, orMap, pnCounter, type Schema, str
 import { memoryEngine } from 'meldkit/engine/memory'
 import { open, type RelayEngine, type Store, type StoreOptions } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { assembly, cut, decodePart, partOverhead, partsAgeMax } from '../../../src/guarantees/eventual/engine-chunks'
-import { isLayoutPart, streamLayouts } from '../../../src/guarantees/eventual/engine-codec'
+import { assembly, chunkOverhead, chunksAgeMax, cut, decodeChunk } from '../../../src/guarantees/eventual/engine-chunks'
+import { isLayoutChunk, streamLayouts } from '../../../src/guarantees/eventual/engine-codec'
 import { withBlobs } from '../../../src/protocol/wire/blobs'
 import { planOf } from '../../../src/store/make-plan'
 import { slow } from '../../support/depth'
@@ -148,7 +148,7 @@ test(
     const { engine, start } = await world(time)
     const inner = engine.relay()
     const publish: RelayEngine['publish'] = (stream, bytes, deadline) =>
-      inner.publish(isLayoutPart(decodePart(bytes)) ? 'elsewhere' : stream, bytes, deadline)
+      inner.publish(isLayoutChunk(decodeChunk(bytes)) ? 'elsewhere' : stream, bytes, deadline)
     const [old, now] = [await start(first), await start(second, {}, { ...inner, publish })]
     now.items.change(items => items.at('1').title.set('milk'))
     await time.pass(100)
@@ -167,18 +167,18 @@ test('a writer renews its layout in time, and an unused one is forgotten', slow,
   const begun = assembly()
   const layoutsOf = (schema: Schema) => streamLayouts(planOf(schema), begun, { messageBytesMax: 100_000 })
   const [gone, writer] = [layoutsOf(first), layoutsOf(second)]
-  const publish = (messages: readonly Uint8Array[]) => messages.map(bytes => begun.take(decodePart(bytes))).length
+  const publish = (messages: readonly Uint8Array[]) => messages.map(bytes => begun.take(decodeChunk(bytes))).length
   const message = cut('a', 1, new Uint8Array(), 1000)
   publish(gone.renewal())
   let renewals = 0
-  for (let n = 0; n < 1.2 * partsAgeMax; n += publish(message)) renewals += publish(writer.renewal())
+  for (let n = 0; n < 1.2 * chunksAgeMax; n += publish(message)) renewals += publish(writer.renewal())
   expect([renewals, begun.pending.size, writer.forSnapshot().length, gone.forSnapshot().length]).toEqual([3, 1, 0, 1])
 })
 
 test('a layout is cut to the limit that the engine has when it is sent', () => {
   const engine = { messageBytesMax: 100_000 }
   const layouts = streamLayouts(planOf(first), assembly(), engine)
-  engine.messageBytesMax = partOverhead + 10
+  engine.messageBytesMax = chunkOverhead + 10
   expect(layouts.renewal().length).toBeGreaterThan(1)
 })
 

@@ -4,8 +4,8 @@ import { addWinsSet, bounded, causal, eventual, lwwRegister, pnCounter, register
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { decodePart } from '../../../src/guarantees/eventual/engine-chunks'
-import { isLayoutPart } from '../../../src/guarantees/eventual/engine-codec'
+import { decodeChunk } from '../../../src/guarantees/eventual/engine-chunks'
+import { isLayoutChunk } from '../../../src/guarantees/eventual/engine-codec'
 import { slow } from '../../support/depth'
 
 const schema = { tags: eventual(addWinsSet<string>()), likes: eventual(pnCounter()), notes: causal(text()) }
@@ -78,7 +78,7 @@ test('changes in quick succession share one message', async () => {
   await store.likes.change(likes => likes.increment()).reached('engine')
   const sizes: number[] = []
   await client.follow('meldkit/stream', undefined, {
-    message: bytes => void (isLayoutPart(decodePart(bytes)) || sizes.push(bytes.length)),
+    message: bytes => void (isLayoutChunk(decodeChunk(bytes)) || sizes.push(bytes.length)),
     gap() {},
     connected() {},
   })

@@ -499,7 +499,7 @@ describe('a member that forwards to the first member', () => {
     expect([writes(b, 'ann'), b.respond('a', accepted)]).toEqual([['proxy accept > a'], ['accepted > ann']])
     reads(b, 'bob')
     b.respond('a', promised())
-    expect(b.state().strong.relays.size).toBe(0)
+    expect(b.state().strong.forwarded.size).toBe(0)
   })
 
   test.each([

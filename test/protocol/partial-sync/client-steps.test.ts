@@ -42,7 +42,11 @@ function update(step: Client, edit?: (draft: ReturnType<typeof draftOf>) => void
 
 const patch = (step: Client, end: Partial<PatchEnd>, rows?: Rows) =>
   update(step, draft =>
-    applyPatch(draft, { round: 3, parts: rows ? [writer('server')(rows).delta] : [] } as unknown as Patch, endOf(end)),
+    applyPatch(
+      draft,
+      { round: 3, portions: rows ? [writer('server')(rows).delta] : [] } as unknown as Patch,
+      endOf(end),
+    ),
   )
 const dropping = (...keys: string[]) => ({ dropped: [{ map: 'cells', keys }] })
 
@@ -210,7 +214,7 @@ test('a client has caught up once it has the rows of its neighbors, and no patch
   setCache(context, of, cacheOf({}, 1, a))
   expect([part.isCaughtUp(context), part.hasAllRows(context, of, 'cells')]).toEqual([true, false])
   setCache(context, of, cacheOf({}, 1, all))
-  setRows(context, { patches: [{ parts: [1, 2] } as never] })
+  setRows(context, { patches: [{ portions: [1, 2] } as never] })
   expect([part.isCaughtUp(context), part.hasAllRows(context, of, 'cells')]).toEqual([false, true])
   expect(part.receivedParts(context)).toEqual([2])
 })

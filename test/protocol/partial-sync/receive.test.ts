@@ -7,11 +7,11 @@ import { setClass, setOutbox, syncedOf } from '../../../src/protocol/kernel/outb
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { versionOfCells } from '../../../src/protocol/partial-sync/fields'
 import { findLostRows, reportStillLost } from '../../../src/protocol/partial-sync/lost-rows'
-import { receivePart, updateRows } from '../../../src/protocol/partial-sync/receive'
+import { receivePortion, updateRows } from '../../../src/protocol/partial-sync/receive'
 import { staleRowsAfter } from '../../../src/protocol/partial-sync/stale-rows'
 import { setCache } from '../../../src/protocol/partial-sync/state'
 import { joinOf } from '../../../src/protocol/state/pages'
-import type { PatchEnd, PatchPart } from '../../../src/protocol/wire/row-messages'
+import type { PatchEnd, PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first, losing, openSource, someRows } from '../outbox/open-step'
 import { client, endOf, map, none, of, type Rows, rowsIn, type, writer } from './rows-step'
 
@@ -23,10 +23,10 @@ function following() {
   setOutbox(context, { upstream: 'server' })
   return {
     ...step,
-    send(rows: Rows, end?: Partial<PatchEnd>, more: Partial<PatchPart> = {}) {
+    send(rows: Rows, end?: Partial<PatchEnd>, more: Partial<PatchPortion> = {}) {
       const { delta } = write(rows)
       const bytes = encode(type, versionOfCells(type, { ...delta, seen: none }, []))
-      const part = {
+      const portion = {
         kind: 'patch',
         of,
         round: 1,
@@ -34,7 +34,7 @@ function following() {
         end: end && endOf(end),
         ...more,
       }
-      receivePart(context, settings, 'server', part as PatchPart)
+      receivePortion(context, settings, 'server', portion as PatchPortion)
     },
     update: () => updateRows(context, settings, of),
     held: () => rowsIn(context.rows[of].table),
@@ -43,7 +43,7 @@ function following() {
 type Client = ReturnType<typeof following>
 
 describe('a patch', () => {
-  test('takes effect after its last part, the handshake and the changes that it needs, before later ones', () => {
+  test('takes effect after its last portion, the handshake and the changes that it needs, before later ones', () => {
     const step = following()
     const patches = () => [step.update(), step.context.rows.patches.length][1]
     step.send({ a: 1 })
@@ -67,7 +67,7 @@ describe('a patch', () => {
     step.sync(2)
     step.send({ b: 1 }, undefined, { round: 2 })
     step.update()
-    expect(step.context.rows.patches).toMatchObject([{ round: 2, parts: { length: 1 } }])
+    expect(step.context.rows.patches).toMatchObject([{ round: 2, portions: { length: 1 } }])
   })
 
   test('that was made for an earlier handshake waits for a current one', () => {

@@ -23,8 +23,8 @@ function saved(rows: Rows = { a: 1, b: 2 }) {
   const step = client()
   const records = new Map<string, Uint8Array>()
   /** Returns the keys that it has written or deleted. */
-  function save(parts: Partial<Cache>) {
-    setCache(step.context, of, parts)
+  function save(changes: Partial<Cache>) {
+    setCache(step.context, of, changes)
     saveRows(step.context, step.settings, of)
     return step
       .take()
@@ -77,8 +77,8 @@ test.each<[string, Partial<Cache>, string[]]>([
   ['the stale rows', { stale: undefined }, [staleKey, stampKey]],
   ['a filter', { loaded: filtersOf([cells({ prefix: 'b' }), window]) }, [filtersKey, stampKey]],
   ['the end of a window', { loaded: filtersOf([basic, { ...window }]) }, [windowsKey, stampKey]],
-])('a change of %s writes only its records', (_, parts, keys) => {
-  expect(saved().save(parts)).toEqual(keys)
+])('a change of %s writes only its records', (_, changes, keys) => {
+  expect(saved().save(changes)).toEqual(keys)
 })
 
 test('the records of dropped rows and windows are deleted, once', () => {

@@ -63,7 +63,7 @@ export const endOf = (more: Partial<PatchEnd> = {}): PatchEnd => ({
 })
 
 let seed = 1
-/** Bytes that do not compress, and fill a part of a patch. */
+/** Bytes that do not compress, and fill a portion of a patch. */
 export const noise = new Uint8Array(66_000).map(() => {
   seed = (seed * 48_271) % 0x7fff_ffff
   return seed >> 8

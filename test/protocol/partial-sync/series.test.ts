@@ -3,10 +3,10 @@
 import { emptyDelta } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
 import { setFollower, setOutbox } from '../../../src/protocol/kernel/outbox-context'
-import { countPart, isOutdatedPart, resumesFor, trackProgress } from '../../../src/protocol/partial-sync/progress'
+import { countPortion, isOutdatedPortion, resumesFor, trackProgress } from '../../../src/protocol/partial-sync/progress'
 import { canResume, longBytes, seriesMs } from '../../../src/protocol/partial-sync/series'
 import { type Patch, setCache, setRows } from '../../../src/protocol/partial-sync/state'
-import type { PatchPart } from '../../../src/protocol/wire/row-messages'
+import type { PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first } from '../outbox/open-step'
 import { cells, client, type Following, keysOf, kindsOf, noise, none, of, server, stateOf, type } from './rows-step'
 
@@ -14,7 +14,7 @@ type Server = ReturnType<typeof server>
 const long = noise.subarray(0, longBytes)
 
 describe('a server', () => {
-  /** Ann gets a long first patch and two short ones, each of one part. */
+  /** Ann gets a long first patch and two short ones, each of one portion. */
   function served() {
     const step = server()
     step.write({ a: long })
@@ -46,24 +46,27 @@ describe('a server', () => {
     [1, 2, ['b'], ['c', 'd']],
     [2, 3, ['c'], ['d']],
     [3, 3, undefined, ['d']],
-  ])('continues after %i parts with the interrupted patch, and then with all later rows', (count, end, rest, later) => {
-    const step = served()
-    step.leave('ann')
-    step.write({ d: 1 })
-    step.drain()
-    step.follow('ann', { round: 2, resume: { count } })
-    expect(step.drain()).toMatchObject([
-      { kind: 'resumed', of, round: 2, id: 1, count: end },
-      ...(rest ? [{ kind: 'patch', round: 2, keys: rest }] : []),
-      { kind: 'patch', round: 2, keys: later, end: { mode: 'next' } },
-    ])
-    expect(step.context.rows.parked.size).toBe(0)
-  })
+  ])(
+    'continues after %i portions with the interrupted patch, and then with all later rows',
+    (count, end, rest, later) => {
+      const step = served()
+      step.leave('ann')
+      step.write({ d: 1 })
+      step.drain()
+      step.follow('ann', { round: 2, resume: { count } })
+      expect(step.drain()).toMatchObject([
+        { kind: 'resumed', of, round: 2, id: 1, count: end },
+        ...(rest ? [{ kind: 'patch', round: 2, keys: rest }] : []),
+        { kind: 'patch', round: 2, keys: later, end: { mode: 'next' } },
+      ])
+      expect(step.context.rows.parked.size).toBe(0)
+    },
+  )
 
   test.each<[string, Following, ((step: Server) => unknown)?]>([
     ['does not ask to continue', {}],
     ['names another series', { resume: { id: 2 } }],
-    ['claims more parts than were made', { resume: { count: 4 } }],
+    ['claims more portions than were made', { resume: { count: 4 } }],
     ['asks for another handshake', { resume: { round: 1 } }],
     ['has other permissions', { resume: {}, event: { hidden: ['other'] } }],
     ['was away for too long', { resume: {} }, step => [step.at(seriesMs), step.fire('series')]],
@@ -196,20 +199,27 @@ describe('a server', () => {
 
 describe('a client', () => {
   type Client = ReturnType<typeof client>
-  const part = (round: number) => ({ of, round }) as PatchPart
-  const patchOf = (parts: number, more: Partial<Patch> = {}): Patch => ({
-    ...{ from: 'server', of, round: 1, edits: undefined, end: undefined, parts: Array(parts).fill(emptyDelta(type)) },
+  const portion = (round: number) => ({ of, round }) as PatchPortion
+  const patchOf = (portions: number, more: Partial<Patch> = {}): Patch => ({
+    ...{
+      from: 'server',
+      of,
+      round: 1,
+      edits: undefined,
+      end: undefined,
+      portions: Array(portions).fill(emptyDelta(type)),
+    },
     ...more,
   })
   const position = { of, round: 2, id: 7, count: 2 } as const
 
-  /** Receives two parts of a series, and then loses the connection. */
+  /** Receives two portions of a series, and then loses the connection. */
   function paused(patches = [patchOf(2)], inLastStep?: (step: Client) => unknown) {
     const step = client()
     const { context } = step
     step.sync(1)
     step.receive('server', { kind: 'series', of, round: 1, id: 7, count: 0 })
-    for (const from of ['server', 'other', 'server']) countPart(context, from, part(1))
+    for (const from of ['server', 'other', 'server']) countPortion(context, from, portion(1))
     setRows(context, { patches })
     trackProgress(context, of, stateOf(context))
     expect(resumesFor(context, 'server', 2)).toEqual([])
@@ -233,9 +243,9 @@ describe('a client', () => {
     expect(context.rows.patches).toEqual([patchOf(2, { round: 2, isOutdated: true })])
     expect(step.timers()).toEqual({})
     step.fire('pause', of)
-    const isOutdated = (from: string, round: number) => isOutdatedPart(context, from, part(round))
+    const isOutdated = (from: string, round: number) => isOutdatedPortion(context, from, portion(round))
     expect([isOutdated('server', 2), isOutdated('other', 2), isOutdated('server', 1)]).toEqual([true, false, false])
-    countPart(context, 'server', part(2))
+    countPortion(context, 'server', portion(2))
     expect(isOutdated('server', 2)).toBe(false)
   })
 
@@ -252,7 +262,7 @@ describe('a client', () => {
     ['its confirmed state has changed', step => step.confirm(first)],
     ['its permissions have changed', ({ context }) => Object.assign(context, { partial: { lacks: ['other'] } })],
     ['the pause is over', step => step.fire('pause', of)],
-    ['a part of another handshake has arrived', ({ context }) => countPart(context, 'server', part(2))],
+    ['a portion of another handshake has arrived', ({ context }) => countPortion(context, 'server', portion(2))],
     ['the server is of an earlier release', step => step.sync(2, false, 'server', 5)],
     [
       'a reset has begun',
@@ -265,11 +275,11 @@ describe('a client', () => {
     expect(resumes(step)).toEqual([])
   })
 
-  test('starts over if a part may have ended the sync', () => {
-    expect(resumes(paused([], ({ context }) => countPart(context, 'server', part(1))))).toEqual([])
+  test('starts over if a portion may have ended the sync', () => {
+    expect(resumes(paused([], ({ context }) => countPortion(context, 'server', portion(1))))).toEqual([])
   })
 
-  test('keeps a patch of any length, but only 1,024 parts besides it', () => {
+  test('keeps a patch of any length, but only 1,024 portions besides it', () => {
     const kept = (...lengths: number[]) => resumes(paused(lengths.map(length => patchOf(length)))).length
     expect([kept(1000, 5000, 24), kept(1000, 5000, 25)]).toEqual([1, 0])
   })

@@ -155,7 +155,7 @@ test.each([
     onTestFinished(() => patches.mockRestore())
     const { issues } = await w.open(schema, options)
     await w.pass(1000)
-    const maps = patches.mock.calls.flatMap(([, { parts }]) => parts.flatMap(({ state }) => state))
+    const maps = patches.mock.calls.flatMap(([, { portions }]) => portions.flatMap(({ state }) => state))
     expect(maps.reduce((sum, { size }) => sum + size, 0)).toBe(added + 1)
     const readable = [...server.issues.value].filter(([, { team }]) => after.includes(team))
     expect(Object.fromEntries(issues.value)).toEqual(Object.fromEntries(readable))

@@ -14,7 +14,7 @@ import { purgeRoom } from '../../rooms/purge/support/purging'
 import { deadline, items, schema, sellOne, serve } from '../../rooms/support'
 import { networkTo } from './support/faults'
 import { rawBytes } from './support/raw-bytes'
-import { engineKinds, poolAt, relayOf } from './support/relays'
+import { engineKinds, poolAt, requestIdOf } from './support/relays'
 import { startEngine } from './support/room-processes'
 
 const slowly = { timeout: 60_000, interval: 50 }
@@ -31,23 +31,23 @@ for (const kind of engineKinds)
   describe.skipIf(!haveServers(kind))(`in ${kind}`, () => {
     test('rooms are listed, deleted, copied, backed up, restored and read', async () => {
       const { address } = await startEngine(kind)
-      const serving = await serve({ engine: relayOf(kind, address) })
-      await manageRooms(serving, await serve({ engine: relayOf(kind, address) }))
-      const engine = relayOf(kind, address)
+      const serving = await serve({ engine: requestIdOf(kind, address) })
+      await manageRooms(serving, await serve({ engine: requestIdOf(kind, address) }))
+      const engine = requestIdOf(kind, address)
       const { value } = await readRoom(schema, 'b', { engine }).finally(engine.close)
       expect({ ...value, cart: [...value.cart] }).toEqual({ cart: ['private'], note: '', stock: 9, motd: 'hello' })
     })
 
     test('a room is purged, and its stream loses the deleted content', async () => {
       const { address } = await startEngine(kind)
-      const serving = await serve({ engine: relayOf(kind, address) })
-      await purgeRoom(serving, await serve({ engine: relayOf(kind, address) }), () => rawBytes(kind, address))
+      const serving = await serve({ engine: requestIdOf(kind, address) })
+      await purgeRoom(serving, await serve({ engine: requestIdOf(kind, address) }), () => rawBytes(kind, address))
     })
 
     test('an idle server is not ready while the engine is silent', async () => {
       const { addresses, faults, close } = await networkTo([await startEngine(kind)])
       onTestFinished(close)
-      const { server } = await serve({ engine: relayOf(kind, addresses[0]!), onError })
+      const { server } = await serve({ engine: requestIdOf(kind, addresses[0]!), onError })
       expect(server.status().isReady).toBe(true)
       await faults.stall?.()
       await expect.poll(server.status, slowly).toMatchObject({ isReady: false })
@@ -58,7 +58,7 @@ for (const kind of engineKinds)
     // Redis has no disk here, so it also loses the room.
     test('a server is not ready while the engine is down, and a sold-out stock stays sold out', async () => {
       const node = await startEngine(kind)
-      const { server, join } = await serve({ engine: relayOf(kind, node.address), onError })
+      const { server, join } = await serve({ engine: requestIdOf(kind, node.address), onError })
       const ann = await join('a')
       await ann.stock.update(() => 0, deadline)
       expect(server.status()).toMatchObject({ isReady: true, problem: undefined })
@@ -71,7 +71,7 @@ for (const kind of engineKinds)
       await expect.poll(() => ann.stock.read({ deadline: '5s' }), slowly).toMatchObject({ kind: 'ok', value: 0 })
       await ann.close()
       await server.close()
-      const next = await (await serve({ engine: relayOf(kind, node.address) })).join('a')
+      const next = await (await serve({ engine: requestIdOf(kind, node.address) })).join('a')
       expect([items(next), await next.stock.read(deadline)]).toMatchObject([['meanwhile'], { value: 0 }])
     })
   })
@@ -79,7 +79,7 @@ for (const kind of engineKinds)
 describe.skipIf(!haveServers('redis'))('Redis', () => {
   test('serves 30 busy rooms over 6 connections, and its unsafe settings are logged', async () => {
     const { address } = await startEngine('redis', ['maxclients 6', 'maxmemory 1gb', 'maxmemory-policy allkeys-lru'])
-    const { join } = await serve({ engine: relayOf('redis', address) })
+    const { join } = await serve({ engine: requestIdOf('redis', address) })
     const clients = await Promise.all(Array.from({ length: 30 }, (_, i) => join(`room-${i}`)))
     const sales = await Promise.all(clients.map(client => client.stock.update(sellOne, deadline)))
     expect(sales).toMatchObject(Array(30).fill({ kind: 'ok', value: 9 }))
@@ -95,7 +95,7 @@ describe.skipIf(!haveServers('redis'))('Redis', () => {
     await other.configSet('maxclients', '1')
     const errors: string[] = []
     const { server, join } = await serve({
-      engine: relayOf('redis', address),
+      engine: requestIdOf('redis', address),
       onError: error => errors.push(`${error}`),
     })
     expect([errors.join(), server.status().isReady]).toEqual([expect.stringContaining('max number of clients'), false])
@@ -124,7 +124,7 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
 
   test('a server on a restored dump leaves production alone', async () => {
     const { address, port } = await startEngine('postgres')
-    const live = await serve({ engine: relayOf('postgres', address) })
+    const live = await serve({ engine: requestIdOf('postgres', address) })
     expect(warnings).toEqual([expect.stringContaining('fsync')])
     const ann = await live.join('a')
     await ann.cart.change(cart => cart.add('old')).reached('majority', deadline)

@@ -58,7 +58,7 @@ import {
   stateIn,
   writerOf,
 } from '../wire/messages'
-import { dropRelays } from './forward'
+import { dropForwarded } from './forward'
 import { denyHiddenData, hasHiddenData } from './permissions'
 
 /** How often a busy queue is checked. */
@@ -425,7 +425,7 @@ export const senderOf = ({ via, from }: QueuedClient): string => via ?? from
 
 /** Removes a peer that has disconnected or lost its read permission from all queues. */
 export function leaveQueues(context: StrongContext, peer: string): void {
-  dropRelays(context, peer)
+  dropForwarded(context, peer)
   const isOther = ({ from }: QueuedClient) => from !== peer
   mapOperations(context, each => {
     const { work } = each

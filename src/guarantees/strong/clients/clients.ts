@@ -24,7 +24,7 @@ import {
 } from '../state/strong-state'
 import { rejectChange, type StrongMessage, signal, writerOf } from '../wire/messages'
 import { advance, enter, isDuplicate, recordTurnTime, refuse, withdrawRequest } from './client-queue'
-import { answeredRelay, forwardAnswer, forwardRequest, isForwardable, routeRequest } from './forward'
+import { answeredRequest, forwardAnswer, forwardRequest, isForwardable, routeRequest } from './forward'
 import { checkChange, classifyProposal, isReadOnly } from './permissions'
 
 type Request = Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>
@@ -42,8 +42,8 @@ export function routeMessage(
     const wasQueued = withdrawRequest(context, from, message.name)
     if (wasQueued || !isFromMember) return
   }
-  const relay = answeredRelay(context, from, message)
-  if (relay !== undefined) forwardAnswer(context, relay, message)
+  const request = answeredRequest(context, from, message)
+  if (request !== undefined) forwardAnswer(context, request, message)
   else if (message.kind === 'proxy ask') {
     const to = isForwardable(context, settings, from, message) ? routeRequest(context, message) : undefined
     if (to === undefined) serveClient(context, settings, from, message)

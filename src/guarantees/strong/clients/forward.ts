@@ -18,7 +18,13 @@ import { answerWaitMs } from '../../membership/round-trips'
 import { sendNow } from '../../membership/send-window'
 import { deadlineOf, withDeadline } from '../consensus/deadlines'
 import { queuedNoticeMs } from '../consensus/retries'
-import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from '../state/strong-state'
+import {
+  acceptorOf,
+  type ForwardedRequest,
+  type StrongContext,
+  type StrongSettings,
+  setStrong,
+} from '../state/strong-state'
 import { rejectChange, requestReread, type StrongMessage, signal } from '../wire/messages'
 import { classifyProposal, denyHiddenData, filteredChange, hasHiddenData, isReadOnly } from './permissions'
 
@@ -26,7 +32,7 @@ import { classifyProposal, denyHiddenData, filteredChange, hasHiddenData, isRead
 const silentMs = 400
 /** Returns how long a silent member is skipped. */
 const avoidMs = (context: StrongContext, member: string) => Math.max(2000, 2 * answerWaitMs(context, [member]))
-const relaysMax = 10_000
+const forwardedMax = 10_000
 /** The interval of the check for silent members. */
 const checkMs = 200
 const checksMax = 1
@@ -40,7 +46,7 @@ type Verdict =
   | { readonly kind: 'reread' }
   | { readonly kind: 'reject'; readonly reason: string }
 
-const relayOf = ({ operation, attempt }: ProxyRequest['name']) => `${operation} ${attempt}`
+const requestIdOf = ({ operation, attempt }: ProxyRequest['name']) => `${operation} ${attempt}`
 
 /** Returns true for a client's request that this member may pass on to another member. */
 export function isForwardable(
@@ -52,17 +58,17 @@ export function isForwardable(
   const voters = votersOf(members)
   if (voters.includes(from) || !voters.includes(self) || epoch !== members.epoch || !keys.includes(key)) return false
   // Otherwise the client began at another member, which was silent.
-  return name.call <= 1 || strong.relays.has(relayOf(name))
+  return name.call <= 1 || strong.forwarded.has(requestIdOf(name))
 }
 
 /**
  * Chooses the member that serves a request: the first that is reachable and not silent. Returns undefined for this
- * member, which then forgets the request's relay.
+ * member, which then forgets that it has forwarded the request.
  */
 export function routeRequest(context: StrongContext, { name }: ProxyRequest): string | undefined {
   const { members, self, strong } = context
-  const id = relayOf(name)
-  const before = strong.relays.get(id)
+  const id = requestIdOf(name)
+  const before = strong.forwarded.get(id)
   const now = nowMs(context)
   const avoided = new Map(strong.avoided)
   if (before !== undefined && isSilent(context, before)) {
@@ -76,13 +82,13 @@ export function routeRequest(context: StrongContext, { name }: ProxyRequest): st
     setStrong(context, { avoided })
     return to
   }
-  const relays = new Map(strong.relays)
-  relays.delete(id)
-  setStrong(context, { relays, avoided })
+  const forwarded = new Map(strong.forwarded)
+  forwarded.delete(id)
+  setStrong(context, { forwarded, avoided })
   return undefined
 }
 
-const isSilent = (context: StrongContext, { isAnswered, to, sinceMs }: Relay): boolean =>
+const isSilent = (context: StrongContext, { isAnswered, to, sinceMs }: ForwardedRequest): boolean =>
   !isAnswered && !isLineBusy(context, to) && nowMs(context) - sinceMs >= answerWaitMs(context, [to], 0, silentMs)
 
 /** Forwards a client's request to a member, unless the change filter has it answered here. */
@@ -94,19 +100,19 @@ export function forwardRequest(
   message: ProxyRequest,
 ): void {
   const { name } = message
-  const id = relayOf(name)
-  const before = context.strong.relays.get(id)
+  const id = requestIdOf(name)
+  const before = context.strong.forwarded.get(id)
   const verdict = verdictOn(context, changeFilter, from, message, before)
-  const relays = new Map(context.strong.relays)
-  relays.delete(id)
+  const forwarded = new Map(context.strong.forwarded)
+  forwarded.delete(id)
   if (verdict.kind !== 'reject') {
-    // A client that must reread keeps its relay, so that its next request joins the shared queue.
+    // The record stays for a client that must reread, so that its next request joins the shared queue.
     const isRead = message.ask.ballot.counter === 0
     const isAnswered = verdict.kind === 'reread'
-    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: nowMs(context), looks: 0, given: before?.given })
-    capSize(relays, relaysMax)
+    forwarded.set(id, { from, to, name, isRead, isAnswered, sinceMs: nowMs(context), looks: 0, given: before?.given })
+    capSize(forwarded, forwardedMax)
   }
-  setStrong(context, { relays })
+  setStrong(context, { forwarded })
   switch (verdict.kind) {
     case 'forward': {
       const { request } = verdict
@@ -125,32 +131,32 @@ export function forwardRequest(
 }
 
 function scheduleCheck(context: StrongContext): void {
-  if (context.strong.isRelayTimed) return
-  setStrong(context, { isRelayTimed: true })
-  setTimer(context, ['strong', 'relays'], checkMs)
+  if (context.strong.isForwardingTimed) return
+  setStrong(context, { isForwardingTimed: true })
+  setTimer(context, ['strong', 'forwarded'], checkMs)
 }
 
 /** Makes clients retry if the member that has their request is silent. */
-export function checkRelays(context: StrongContext): void {
+export function checkForwarded(context: StrongContext): void {
   const { strong } = context
-  const relays = new Map(strong.relays)
+  const forwarded = new Map(strong.forwarded)
   const avoided = new Map(strong.avoided)
-  for (const [id, relay] of strong.relays) {
-    const { from, to, name, isAnswered, sinceMs, looks } = relay
+  for (const [id, request] of strong.forwarded) {
+    const { from, to, name, isAnswered, sinceMs, looks } = request
     if (isAnswered) continue
-    // A relay survives one check. If this process was stalled, the answer may already be waiting.
+    // A request survives one check. If this process was stalled, the answer may already be waiting.
     if (looks < checksMax || isLineBusy(context, to) || nowMs(context) - sinceMs < answerWaitMs(context, [to])) {
       // The client does not know the latency to the other member, so it needs a heartbeat.
       if (looks % (queuedNoticeMs / checkMs) === checksMax) signal(context, from, 'queued', name)
-      relays.set(id, { ...relay, looks: looks + 1 })
+      forwarded.set(id, { ...request, looks: looks + 1 })
       continue
     }
-    relays.delete(id)
+    forwarded.delete(id)
     avoided.set(to, nowMs(context) + avoidMs(context, to))
     requestReread(context, from, name)
   }
-  setStrong(context, { relays, avoided, isRelayTimed: false })
-  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) scheduleCheck(context)
+  setStrong(context, { forwarded, avoided, isForwardingTimed: false })
+  if ([...forwarded.values()].some(({ isAnswered }) => !isAnswered)) scheduleCheck(context)
 }
 
 /** Applies the change filter to a request. */
@@ -159,7 +165,7 @@ function verdictOn(
   changeFilter: ChangeFilter | undefined,
   from: string,
   message: ProxyRequest,
-  before: Relay | undefined,
+  before: ForwardedRequest | undefined,
 ): Verdict {
   const unchanged: Verdict = { kind: 'forward', request: message }
   if (changeFilter === undefined) return unchanged
@@ -187,38 +193,42 @@ function verdictOn(
 }
 
 /** Withdraws a forwarded request. */
-function withdraw(context: StrongContext, { to, name }: Relay): void {
+function withdraw(context: StrongContext, { to, name }: ForwardedRequest): void {
   signal(context, to, 'refusal', name)
 }
 
 /** Returns the forwarded request that a message answers, if there is one. */
-export function answeredRelay({ strong }: StrongContext, from: string, message: StrongMessage): Relay | undefined {
-  const relay = 'ask' in message ? undefined : strong.relays.get(relayOf(message.name))
-  return relay?.to === from ? relay : undefined
+export function answeredRequest(
+  { strong }: StrongContext,
+  from: string,
+  message: StrongMessage,
+): ForwardedRequest | undefined {
+  const request = 'ask' in message ? undefined : strong.forwarded.get(requestIdOf(message.name))
+  return request?.to === from ? request : undefined
 }
 
 /** Passes the answer to a forwarded request on to its client. */
-export function forwardAnswer(context: StrongContext, relay: Relay, message: StrongMessage): void {
-  const id = relayOf(message.name)
-  const relays = new Map(context.strong.relays)
+export function forwardAnswer(context: StrongContext, request: ForwardedRequest, message: StrongMessage): void {
+  const id = requestIdOf(message.name)
+  const forwarded = new Map(context.strong.forwarded)
   const answer = message.kind === 'answer' ? message.answer : undefined
   const isGiven = answer?.kind === 'promised'
-  const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : relay.given
-  if (message.kind === 'denied' || answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
-  else relays.set(id, { ...relay, given, isAnswered: true })
-  setStrong(context, { relays })
-  if (isGiven && hasHiddenData(context, relay.from, undefined, answer.value?.value)) {
-    denyHiddenData(context, relay.from, message.name)
-    withdraw(context, relay)
-  } else if (message.kind === 'denied') deny(context, relay.from, 'strong', message.name, message.reason)
-  else send<StrongMessage>(context, relay.from, message)
+  const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : request.given
+  if (message.kind === 'denied' || answer?.kind === 'accepted' || (isGiven && request.isRead)) forwarded.delete(id)
+  else forwarded.set(id, { ...request, given, isAnswered: true })
+  setStrong(context, { forwarded })
+  if (isGiven && hasHiddenData(context, request.from, undefined, answer.value?.value)) {
+    denyHiddenData(context, request.from, message.name)
+    withdraw(context, request)
+  } else if (message.kind === 'denied') deny(context, request.from, 'strong', message.name, message.reason)
+  else send<StrongMessage>(context, request.from, message)
 }
 
 /** Forgets the requests that were forwarded for a peer, or to it. */
-export function dropRelays(context: StrongContext, peer: string): void {
-  const { relays } = context.strong
-  const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
-  if (left.length === relays.size) return
-  for (const relay of relays.values()) if (relay.from === peer) withdraw(context, relay)
-  setStrong(context, { relays: new Map(left) })
+export function dropForwarded(context: StrongContext, peer: string): void {
+  const { forwarded } = context.strong
+  const left = [...forwarded].filter(([, { from, to }]) => from !== peer && to !== peer)
+  if (left.length === forwarded.size) return
+  for (const request of forwarded.values()) if (request.from === peer) withdraw(context, request)
+  setStrong(context, { forwarded: new Map(left) })
 }

@@ -183,7 +183,7 @@ export function stopHoldingBack(context: StrongContext, key: string): void {
 /**
  * Returns how much longer a refused member waits, or 0 if it may prepare again.
  *
- * A new ballot would void a rival's round, and on a slow link the two would duel forever. So the rival may finish
+ * A new ballot would void a rival's round, and on a slow connection the two would duel forever. So the rival may finish
  * first.
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {

@@ -196,9 +196,9 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
   const hint = hints.get(key)?.promised
   const ballot = run?.state.ballot ?? (hint && ballotOf(hint.ballot.counter - 1, hint.ballot.proposer))
   const value = run?.state.value ?? hint?.state
-  const link = JSON.stringify([to, key])
+  const id = JSON.stringify([to, key])
   // Accepts that were already in flight fail too, and need no second copy.
-  const { ballot: repeated = noBallot, isWhole = false } = rows.caughtUp.get(link) ?? {}
+  const { ballot: repeated = noBallot, isWhole = false } = rows.caughtUp.get(id) ?? {}
   const isCovered = isSameBallot(lacked, repeated) && (isWhole || ids.length > 0)
   if (isCovered && isInTransit(context, to, topicOf(key))) return
   closeRequest(context, to, asked)
@@ -208,7 +208,7 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
   const hasTails = Object.values(diff.value ?? {}).some(entry => entry instanceof LogTail)
   dropHeld(context, to, topicOf(key))
   openRequest(context, to, topicOf(key), name)
-  setRows(context, { caughtUp: rows.caughtUp.with(link, { ballot, isWhole: !hasTails }) })
+  setRows(context, { caughtUp: rows.caughtUp.with(id, { ballot, isWhole: !hasTails }) })
   send<StrongMessage>(context, to, {
     to: 'strong',
     kind: 'short accept',

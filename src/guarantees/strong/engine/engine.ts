@@ -47,7 +47,7 @@ export interface EngineStrong {
   readonly problem: () => string | undefined
 }
 
-export interface EngineStrongParts {
+export interface EngineStrongInputs {
   readonly engine: StrongEngine
   readonly store: string
   readonly plan: Plan
@@ -74,8 +74,8 @@ interface Operations {
 }
 
 /** Keeps strong data in an engine. Throws `InvariantError` when a name is too long for it. */
-export function engineStrong(parts: EngineStrongParts): EngineStrong {
-  const { engine, store, plan, clock, random, waiters, writer } = parts
+export function engineStrong(inputs: EngineStrongInputs): EngineStrong {
+  const { engine, store, plan, clock, random, waiters, writer } = inputs
   const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
   const nameOf = (key: string): string => names.get(key) as string
   const timing = engineTiming(clock)

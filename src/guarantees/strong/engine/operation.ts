@@ -79,7 +79,9 @@ export function changed(registers: readonly Register[], change: Change): readonl
         const result = checkResult(made.result)
         if (made.data === before) return { value: state.value, result, rows: trimRows }
         const next =
-          registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)
+          registers.length === 1
+            ? made.data
+            : ownEntriesOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)
         return { value: next === value ? state.value : checkData(next), result, rows: trimRows }
       },
       { id, since: since[at] as number, rowsMax },
@@ -88,7 +90,7 @@ export function changed(registers: readonly Register[], change: Change): readonl
 }
 
 /** Returns the entries of one of several registers, or `before` itself if none has changed. */
-function partOf(data: RegisterValue, before: RegisterValue, isOurs: (name: string) => boolean): RegisterValue {
+function ownEntriesOf(data: RegisterValue, before: RegisterValue, isOurs: (name: string) => boolean): RegisterValue {
   const names = Object.keys(data).filter(name => Object.hasOwn(before, name) || isOurs(name))
   const isSame = names.every(name => data[name] === before[name])
   return isSame ? before : Object.fromEntries(names.map(name => [name, data[name] as RegisterValue[string]]))

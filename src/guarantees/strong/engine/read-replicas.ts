@@ -15,7 +15,7 @@ import { dataOf, registerOf } from './operation'
 /** Reads the register of a key. */
 export type CopyReader = (key: string, options: CopyOptions) => Promise<Outcome<CopyRead<RegisterValue>>>
 
-export interface CopyParts {
+export interface CopyInputs {
   readonly copies: EngineCopies
   readonly waiters: Waiters
   readonly nameOf: (key: string) => string
@@ -25,7 +25,7 @@ export interface CopyParts {
 const awaitedMs = 10_000
 
 /** Call `moved` after each operation on the primary, which may have shown data that the read replicas lack. */
-export function copyReader({ copies, waiters, nameOf }: CopyParts): {
+export function copyReader({ copies, waiters, nameOf }: CopyInputs): {
   readonly read: CopyReader
   readonly moved: () => void
 } {

@@ -18,9 +18,9 @@ import { cutEntry, entryIn, type RegisterValue } from '../register/register-valu
 import { rowServer } from '../rows/row-server'
 import { selectionPart } from '../selections/part'
 import { type KnownRowsSource, keptRowsOf, keptSelection, type LoadedMap, type LoadedRows } from './kept-rows'
-import { readLinked } from './linked-reads'
+import { readRelated } from './related-reads'
 
-export { readLinked, rowServer, selectionPart }
+export { readRelated, rowServer, selectionPart }
 
 /** The last known rows of a strong map that a filter selects. They are up to date only if `kind` is `current`. */
 export interface LiveRows<Shown> extends Rows<Shown> {

@@ -9,7 +9,7 @@ import { InvariantError, show } from '../../../core/base/error'
 import { heapSize } from '../../../core/base/heap-size'
 import { isObject } from '../../../core/base/objects'
 import type { StoredChange } from '../../../protocol/base/change-filter'
-import { sizeOfPart } from '../../../protocol/replicated/memory-limits'
+import { cachedHeapSize } from '../../../protocol/replicated/memory-limits'
 import { messageBytesDefault, tooLarge } from '../../../protocol/sync/core/item-size'
 import type { AcceptorState } from '../../../quorum/protocols/acceptor'
 import type { CasState } from '../../../quorum/protocols/cas-state'
@@ -126,7 +126,7 @@ export function memoryOf(value: RegisterValue = {}): number {
 }
 
 function memoryOfEntry(entry: RegisterEntry): number {
-  if (!isBytesOrLog(entry)) return isObject(entry) ? sizeOfPart(entry) : heapSize(entry)
+  if (!isBytesOrLog(entry)) return isObject(entry) ? cachedHeapSize(entry) : heapSize(entry)
   const bytes = bytesOf(entry)
   return Math.max(bytes + decodedMemory(logOf(entry)), entry instanceof RowLog ? decodedTimes * bytes : 0)
 }
@@ -161,7 +161,7 @@ export function fieldOfEntry(entry: string): string {
 export const selectionsPart = 'strong rows'
 
 /**
- * Returns the map's name, given the name of a selection (a filtered part of that map). Any other name is returned
+ * Returns the map's name, given the name of a selection (its rows that match a filter). Any other name is returned
  * unchanged.
  */
 export const mapOf = (name: string): string => name.split('\u0001rows ')[0] as string

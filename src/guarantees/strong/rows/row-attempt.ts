@@ -49,7 +49,7 @@ const keysMax = 20_000
 
 /**
  * A recipe may need one more row after each fetch. After this many fetches it gets the whole map, or sooner on a slow
- * link.
+ * connection.
  */
 const fetchesMax = 16
 const slowFetches = { count: 3, ms: 3000 }

@@ -22,8 +22,8 @@ export const nothing: RegisterValue = {}
 
 export const copyOf = ({ strong }: StrongContext, key: string): RowCopy => strong.rows.copies.get(key) ?? noCopy()
 
-export function setCopy(context: StrongContext, key: string, parts: Partial<RowCopy>): void {
-  setRows(context, { copies: context.strong.rows.copies.with(key, { ...copyOf(context, key), ...parts }) })
+export function setCopy(context: StrongContext, key: string, changes: Partial<RowCopy>): void {
+  setRows(context, { copies: context.strong.rows.copies.with(key, { ...copyOf(context, key), ...changes }) })
 }
 
 /** Returns the data that an operation starts from: the cached fields, or else saved ones and recently used rows. */

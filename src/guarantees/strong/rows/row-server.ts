@@ -81,9 +81,9 @@ const emptyQueue: RowQueue = {
 
 const queueOf = ({ strong }: StrongContext, key: string): RowQueue => strong.rows.queues.get(key) ?? emptyQueue
 
-function setQueue(context: StrongContext, key: string, parts: Partial<RowQueue>): void {
+function setQueue(context: StrongContext, key: string, changes: Partial<RowQueue>): void {
   const { waiting, batch, startMs, noticeMs, pace, turns, isTimed } = queueOf(context, key)
-  const queue = Object.assign({ waiting, batch, startMs, noticeMs, pace, turns, isTimed }, parts)
+  const queue = Object.assign({ waiting, batch, startMs, noticeMs, pace, turns, isTimed }, changes)
   setRows(context, { queues: context.strong.rows.queues.with(key, queue) })
 }
 

@@ -31,7 +31,7 @@ interface Bodies {
   /** Replaces `ruled` if only the permissions are new, and not the connection. */
   readonly renewed: Names
   /** The maps that are a parent or have one. The receiver reads them together. */
-  readonly linked: Names
+  readonly related: Names
   /** Asks for the rows in a version that the member does not know. `layout` is the hash of the member's layout. */
   readonly compare: HeldVersion & BucketHashes & { readonly layout: number }
   /** Answers `compare`. Without `differences`, the client needs all rows. */
@@ -70,7 +70,7 @@ function makeCodec(): MessageCodec<SelectionMessage> {
     changed: names,
     ruled: names,
     renewed: names,
-    linked: names,
+    related: names,
     compare: recordOf({ ...about, layout: number, hashes: listOf(number) }),
     held: recordOf({ ...about, differences: optional(recordOf<Differences>({ buckets: listOf(number), rows })) }),
   }

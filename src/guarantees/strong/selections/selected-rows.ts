@@ -45,7 +45,7 @@ const limitMark = '\u0001limit '
 /** Returns the limit in the name of a window, and otherwise NaN. */
 export const limitIn = (name: string): number => Number(name.split(limitMark)[1])
 
-/** Returns the part of a name that all limits of a window share. */
+/** Returns a name without its limit. All limits of a window share it. */
 export const listIn = (name: string): string => name.split(limitMark)[0] as string
 
 /** Returns the name with the highest limit of each window, by `listIn`. */

@@ -80,7 +80,7 @@ export interface WithSelections extends WithRowGuard {
   /** On a client: the maps whose read rules apply to it. */
   ruledMaps: readonly string[]
   /** On a client: the maps that are a parent or have one. */
-  linkedMaps: readonly string[]
+  relatedMaps: readonly string[]
   /** On a client: the last versions whose rows it has listed at length. */
   listedIds: readonly number[]
   isSweepTimed: boolean

@@ -57,8 +57,8 @@ export interface StrongState {
   /** The clients that use a register through this member, by key. */
   readonly queues: OrderedMap<ClientQueue>
   /** The requests that were forwarded to other members, by operation and attempt. */
-  readonly relays: ReadonlyMap<string, Relay>
-  readonly isRelayTimed: boolean
+  readonly forwarded: ReadonlyMap<string, ForwardedRequest>
+  readonly isForwardingTimed: boolean
   /** For each silent member, the time until which nothing is forwarded to it. */
   readonly avoided: ReadonlyMap<string, number>
   readonly rows: RowsState
@@ -74,8 +74,8 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => ({
   proxy: undefined,
   move: undefined,
   queues: orderedMap(),
-  relays: new Map(),
-  isRelayTimed: false,
+  forwarded: new Map(),
+  isForwardingTimed: false,
   avoided: new Map(),
   rows: { saved: orderedMap(), caughtUp: orderedMap(), queues: orderedMap(), calls: [], copies: orderedMap() },
 }))
@@ -104,15 +104,15 @@ export interface SavedRegister {
   readonly top: number
 }
 
-export function setRows(context: StrongContext, parts: Partial<RowsState>): void {
+export function setRows(context: StrongContext, changes: Partial<RowsState>): void {
   const { saved, caughtUp, queues, calls, copies } = context.strong.rows
   setStrong(context, {
-    rows: Object.assign({ saved, caughtUp, queues, calls, copies }, parts),
+    rows: Object.assign({ saved, caughtUp, queues, calls, copies }, changes),
   })
 }
 
 /** A client's request that was forwarded to another member. */
-export interface Relay {
+export interface ForwardedRequest {
   readonly from: string
   readonly to: string
   /** The id of the latest request. */
@@ -127,12 +127,39 @@ export interface Relay {
 }
 
 /** Updates the strong state. The properties are written out, since a spread takes ten times as long. */
-export function setStrong(context: StrongContext, parts: Partial<StrongState>): void {
-  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } =
-    context.strong
+export function setStrong(context: StrongContext, changes: Partial<StrongState>): void {
+  const {
+    acceptors,
+    lost,
+    ended,
+    running,
+    waiting,
+    hints,
+    proxy,
+    move,
+    queues,
+    forwarded,
+    isForwardingTimed,
+    avoided,
+    rows,
+  } = context.strong
   context.strong = Object.assign(
-    { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows },
-    parts,
+    {
+      acceptors,
+      lost,
+      ended,
+      running,
+      waiting,
+      hints,
+      proxy,
+      move,
+      queues,
+      forwarded,
+      isForwardingTimed,
+      avoided,
+      rows,
+    },
+    changes,
   )
 }
 
@@ -299,8 +326,8 @@ export const hasQueue = ({ strong }: StrongContext, key: string): boolean => str
 
 export const queueOf = ({ strong }: StrongContext, key: string): ClientQueue => strong.queues.get(key) ?? emptyQueue
 
-export function setQueue(context: StrongContext, key: string, parts: Partial<ClientQueue>): void {
-  setStrong(context, { queues: context.strong.queues.with(key, { ...queueOf(context, key), ...parts }) })
+export function setQueue(context: StrongContext, key: string, changes: Partial<ClientQueue>): void {
+  setStrong(context, { queues: context.strong.queues.with(key, { ...queueOf(context, key), ...changes }) })
 }
 
 export const asksAll = (client: QueuedClient): boolean => client.asksAll

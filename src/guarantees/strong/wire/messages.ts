@@ -72,7 +72,7 @@ export type ShortVote =
   /** The sender could not apply the accept of this ballot. It has these versions of its logs. */
   | (AboutRegister<'lacks'> & { readonly ballot: Ballot; readonly ids: readonly number[] })
 
-/** The part of one field that a client's operation has read. */
+/** The rows of one field that a client's operation has read. */
 export interface FieldUse {
   readonly name: string
   /** The rows that it has used; undefined for the whole field. */
@@ -241,7 +241,7 @@ export function repeats(
 export function withValue(message: StrongMessage, value: RegisterValue): StrongMessage {
   const state = stateIn(message) as CasState<RegisterValue>
   if (value === state.value) return message
-  const part = message.kind === 'answer' ? 'answer' : 'ask'
-  const whole = (message as unknown as Record<typeof part, object>)[part]
-  return { ...message, [part]: { ...whole, value: { ...state, value } } }
+  const property = message.kind === 'answer' ? 'answer' : 'ask'
+  const whole = (message as unknown as Record<typeof property, object>)[property]
+  return { ...message, [property]: { ...whole, value: { ...state, value } } }
 }

@@ -21,7 +21,7 @@ import { dateField, namedMark } from '../../../types/named-fields'
 import { type FieldLayout, fingerprintOf, type Layout, outlineOf } from '../../../types/shape'
 import { bytesField, declaredField, identityOf } from '../../../types/struct'
 import { noLimits } from '../../wire/blobs'
-import { atOnce, cellOf, compositionOf, entryCost, hasMaps, partsOf, tupleOf } from './steps'
+import { atOnce, cellOf, childTypesOf, compositionOf, entryCost, hasMaps, tupleOf } from './steps'
 
 /** Returns undefined for a record that it cannot read. `decode` then finds the reason. */
 export function* decodeInSteps(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined> {
@@ -62,16 +62,16 @@ function* readState(type: AnyCrdt, reader: ByteReader, form: Form): Steps<unknow
   if (kind === 'map' || kind === 'keys') return yield* readMap(cellOf(type), reader, form)
   if (kind === 'struct' && (form || type.isOpen))
     return yield* readFields(type, reader, form?.(type) ?? openFields(type, reader))
-  const parts: unknown[] = []
+  const states: unknown[] = []
   let cost = 0
-  for (const part of partsOf(type)) {
+  for (const child of childTypesOf(type)) {
     const start = reader.offset()
     // A step for each register of a row would be slow.
-    parts.push(part.composite ? yield* readState(part, reader, form) : readWhole(part, reader, form))
-    if (!part.composite) cost += reader.offset() - start
+    states.push(child.composite ? yield* readState(child, reader, form) : readWhole(child, reader, form))
+    if (!child.composite) cost += reader.offset() - start
   }
   yield cost
-  return tupleOf(type, parts)
+  return tupleOf(type, states)
 }
 
 function readWhole(type: AnyCrdt, reader: ByteReader, form: Form): unknown {
@@ -104,11 +104,11 @@ function* readFields(record: AnyCrdt, reader: ByteReader, fields: Iterable<Field
   const state = (record.bottom as readonly unknown[]).slice()
   const carried: CarriedField[] = []
   for (const { name, type, form } of fields) {
-    const part = yield* readState(type, reader, form)
-    if (part === type.bottom) continue
+    const fieldState = yield* readState(type, reader, form)
+    if (fieldState === type.bottom) continue
     const own = declaredField(record, name)
-    if (own?.type === type) state[own.at] = part
-    else carried.push(versionsOf(reader).carry({ name, type }, part) as CarriedField)
+    if (own?.type === type) state[own.at] = fieldState
+    else carried.push(versionsOf(reader).carry({ name, type }, fieldState) as CarriedField)
   }
   return withCarried(record, state, carried.slice())
 }
@@ -128,7 +128,7 @@ function* openFields(record: AnyCrdt, reader: ByteReader): Iterable<Field> {
     if (count === 1 && name === namedMark) {
       if (reader.value() !== outlineOf(record)) refuse(reader)
       yield* byName(reader)(record)
-      // This form has no marker for bytes.
+      // This form has no tag for bytes.
       if ((reader.takeBytes(start, dateField) === dateField && dateField) !== mark) refuse(reader)
       return
     }

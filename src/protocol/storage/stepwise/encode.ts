@@ -13,7 +13,7 @@ import { dateMark, namedFields, namedForm, namedMark, writeByName, writeName } f
 import type { ProductState } from '../../../types/product'
 import { fingerprintOf, outlineOf } from '../../../types/shape'
 import { bytesMark, identityOf } from '../../../types/struct'
-import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf } from './steps'
+import { cellOf, childTypesOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps } from './steps'
 
 export function* encodeInSteps(type: AnyCrdt, version: Delta<AnyCrdt>, isNamed = false): Steps<Uint8Array> {
   const writer = quickWriter()
@@ -59,7 +59,7 @@ function writeWhole(type: AnyCrdt, writer: ByteWriter, state: unknown): number {
 }
 
 function* writeTuple(type: AnyCrdt, writer: ByteWriter, state: ProductState, names?: Names): Steps<void> {
-  for (const [i, part] of partsOf(type).entries()) yield* writeState(part, writer, state[i], names)
+  for (const [i, child] of childTypesOf(type).entries()) yield* writeState(child, writer, state[i], names)
 }
 
 function* writeStruct(type: AnyCrdt, writer: ByteWriter, state: ProductState, names?: Names): Steps<void> {

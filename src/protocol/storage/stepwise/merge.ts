@@ -8,7 +8,7 @@ import { type Delta, deltaOf } from '../../../replica/replica'
 import { carriedIn, combineCarried, withCarried } from '../../../types/carried'
 import { type AnyCrdt, type Seen, touchesOnlyNamed } from '../../../types/contract'
 import type { ProductState } from '../../../types/product'
-import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, tupleOf } from './steps'
+import { cellOf, childTypesOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, tupleOf } from './steps'
 
 /** The cost of joining one entry, or one state without entries. */
 const joinCost = 2 * entryCost
@@ -35,7 +35,7 @@ export function* mergeInSteps(
 function* joinStates(type: AnyCrdt, a: unknown, b: unknown, join: Join): Steps<unknown> {
   if (a === type.bottom && b === type.bottom) return a
   const kind = compositionOf(type, 'join')
-  if (kind === 'tuple') return tupleOf(type, yield* joinParts(type, a as ProductState, b as ProductState, join))
+  if (kind === 'tuple') return tupleOf(type, yield* joinChildren(type, a as ProductState, b as ProductState, join))
   if (kind === 'struct') return yield* joinStructs(type, a as ProductState, b as ProductState, join)
   if (kind !== undefined) return yield* joinMaps(cellOf(type), a as AnyChamp, b as AnyChamp, join)
   const joined: unknown = type.join(a, b, join.seenByA, join.seenByB, null)
@@ -43,10 +43,10 @@ function* joinStates(type: AnyCrdt, a: unknown, b: unknown, join: Join): Steps<u
   return joined
 }
 
-function* joinParts(type: AnyCrdt, a: ProductState, b: ProductState, join: Join): Steps<ProductState> {
-  const parts: unknown[] = []
-  for (const [i, part] of partsOf(type).entries()) parts.push(yield* joinStates(part, a[i], b[i], join))
-  return parts
+function* joinChildren(type: AnyCrdt, a: ProductState, b: ProductState, join: Join): Steps<ProductState> {
+  const states: unknown[] = []
+  for (const [i, child] of childTypesOf(type).entries()) states.push(yield* joinStates(child, a[i], b[i], join))
+  return states
 }
 
 function* joinStructs(type: AnyCrdt, a: ProductState, b: ProductState, join: Join): Steps<ProductState> {
@@ -58,7 +58,7 @@ function* joinStructs(type: AnyCrdt, a: ProductState, b: ProductState, join: Joi
     const state = yield* field.state as Steps<unknown>
     if (state !== field.type.bottom) carried.push(field.withState(state))
   }
-  return withCarried(type, yield* joinParts(type, a, b, join), carried)
+  return withCarried(type, yield* joinChildren(type, a, b, join), carried)
 }
 
 /** Visits the same entries as the join in `dot-map.ts`. */

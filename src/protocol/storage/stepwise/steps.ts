@@ -16,18 +16,18 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
   }
 }
 
-/** Returns how a method of a type combines those of its parts, or undefined if it must be called as a whole. */
+/** Returns how a method of a type combines those of its children, or undefined if it must be called as a whole. */
 export function compositionOf(type: AnyCrdt, method: Exclude<keyof Composite, 'kind'>): Composite['kind'] | undefined {
   return type.composite?.[method] === type[method] ? type.composite.kind : undefined
 }
 
-/** Returns the types of a tuple's parts, or of a struct's declared fields. */
-export const partsOf = (type: AnyCrdt): readonly AnyCrdt[] => (type.composite as unknown as Parts).parts
+/** Returns the types of a tuple's items, or of a struct's declared fields. */
+export const childTypesOf = (type: AnyCrdt): readonly AnyCrdt[] => (type.composite as unknown as Children).parts
 
 /** Returns the type of a map's values. */
-export const cellOf = (type: AnyCrdt): AnyCrdt => (type.composite as unknown as Parts).cell ?? present
+export const cellOf = (type: AnyCrdt): AnyCrdt => (type.composite as unknown as Children).cell ?? present
 
-interface Parts {
+interface Children {
   readonly parts: readonly AnyCrdt[]
   readonly cell?: AnyCrdt
 }
@@ -38,7 +38,7 @@ const present = { bottom: false, read: () => true, write() {}, join: () => true 
 /** Returns true if a type is or contains a map. The entries of other types take one step each. */
 export const hasMaps: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): boolean => {
   const kind = type.composite?.kind
-  return kind === 'tuple' || kind === 'struct' ? partsOf(type).some(hasMaps) : kind !== undefined
+  return kind === 'tuple' || kind === 'struct' ? childTypesOf(type).some(hasMaps) : kind !== undefined
 })
 
 /** A value with at most this many entries takes one step, which is faster than several. */
@@ -49,7 +49,7 @@ export function entriesIn(type: AnyCrdt, state: unknown): number {
   const kind = compositionOf(type, 'read')
   if (kind === undefined || state === type.bottom) return 0
   if (kind === 'tuple' || kind === 'struct')
-    return partsOf(type).reduce((sum, part, i) => sum + entriesIn(part, (state as readonly unknown[])[i]), 0)
+    return childTypesOf(type).reduce((sum, child, i) => sum + entriesIn(child, (state as readonly unknown[])[i]), 0)
   const cell = cellOf(type)
   let count = (state as AnyChamp).size
   if (count <= fewEntries && cell.composite !== undefined)
@@ -60,5 +60,5 @@ export function entriesIn(type: AnyCrdt, state: unknown): number {
 }
 
 /** Returns the state of a tuple. An empty one must be the type's own `bottom`. */
-export const tupleOf = ({ bottom }: AnyCrdt, parts: readonly unknown[]): unknown =>
-  parts.every((part, i) => part === bottom[i]) ? bottom : parts.slice()
+export const tupleOf = ({ bottom }: AnyCrdt, states: readonly unknown[]): unknown =>
+  states.every((state, i) => state === bottom[i]) ? bottom : states.slice()

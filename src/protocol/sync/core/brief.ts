@@ -57,7 +57,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
     const check = reader.uint()
     if (hasSeen(seen, writer, counter + 1)) {
       const upTo = counter + reader.uint()
-      // A replica never has only a part of a change.
+      // A replica has each change completely or not at all.
       return hasSeen(seen, writer, upTo) ? { seen: { ids: [writer], values: [[counter + 1, upTo]] } } : undefined
     }
     const before = findLast(getOf(chains, writer) ?? [], mark => mark.counter === counter)

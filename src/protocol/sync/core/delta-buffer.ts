@@ -192,23 +192,23 @@ export function bufferInterval<T extends AnyCrdt>(
   isOfOne = false,
 ): { readonly interval: Interval<T> | undefined; readonly buffer: DeltaBuffer<T> } {
   const { known } = buffer
-  const parts: Part<T>[] = []
+  const lacked: Lacked<T>[] = []
   let upTo = first
   for (const entry of entriesFrom(buffer, first)) {
     const isKnown = has(recipient, entry)
-    if (!isKnown && isOfOne && parts[0] && !haveSameWriters(parts[0].entry, entry)) break
+    if (!isKnown && isOfOne && lacked[0] && !haveSameWriters(lacked[0].entry, entry)) break
     upTo++
-    if (!isKnown) parts.push({ entry, after: upTo })
+    if (!isKnown) lacked.push({ entry, after: upTo })
   }
-  if (parts.length === 0) return { interval: undefined, buffer }
-  const isWhole = parts.length === bufferEnd(buffer) - first
+  if (lacked.length === 0) return { interval: undefined, buffer }
+  const isWhole = lacked.length === bufferEnd(buffer) - first
   const found = isWhole ? known.find(interval => interval.first === first && interval.upTo === upTo) : undefined
-  if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return { interval: found, buffer }
-  let count = bytesMax === 0 ? 1 : countWithin(type, parts, bytesMax)
+  if (found !== undefined && (lacked.length === 1 || sizeOf(found) <= bytesMax)) return { interval: found, buffer }
+  let count = bytesMax === 0 ? 1 : countWithin(type, lacked, bytesMax)
   let interval: Interval<T>
   for (;;) {
-    const end = count < parts.length ? (parts[count - 1] as Part<T>).after : upTo
-    interval = intervalOf(type, first, parts.slice(0, count), end, known)
+    const end = count < lacked.length ? (lacked[count - 1] as Lacked<T>).after : upTo
+    interval = intervalOf(type, first, lacked.slice(0, count), end, known)
     if (count === 1 || sizeOf(interval) <= bytesMax) break
     count = Math.max(1, Math.floor((count * bytesMax) / sizeOf(interval)))
   }
@@ -223,8 +223,8 @@ function haveSameWriters({ delta: a }: BufferEntry<AnyCrdt>, { delta: b }: Buffe
   return countReplicas(a.seen) === countReplicas(b.seen) && valuesEqual(a.seen.ids, b.seen.ids)
 }
 
-/** A delta, and the position after it. */
-interface Part<T extends AnyCrdt> {
+/** A delta that the recipient lacks, and the position after it. */
+interface Lacked<T extends AnyCrdt> {
   readonly entry: BufferEntry<T>
   readonly after: number
 }
@@ -238,33 +238,33 @@ export const sizeIn: (type: AnyCrdt) => (delta: Delta<AnyCrdt>) => number = /* @
  * Returns how many leading deltas fit, at least one. This avoids encoding long values that cannot be sent yet. Short
  * deltas do not count, because merging may shrink them.
  */
-function countWithin(type: AnyCrdt, parts: readonly Part<AnyCrdt>[], bytesMax: number): number {
-  if (parts.length === 1) return 1
+function countWithin(type: AnyCrdt, lacked: readonly Lacked<AnyCrdt>[], bytesMax: number): number {
+  if (lacked.length === 1) return 1
   let sum = 0
-  const end = parts.findIndex(({ entry: { delta, bytes } }) => {
+  const end = lacked.findIndex(({ entry: { delta, bytes } }) => {
     const size = bytes?.length ?? sizeIn(type)(delta)
     if (size > longBytes) sum += size
     return sum > bytesMax
   })
-  return end < 0 ? parts.length : Math.max(1, end)
+  return end < 0 ? lacked.length : Math.max(1, end)
 }
 
 function intervalOf<T extends AnyCrdt>(
   type: T,
   first: number,
-  parts: readonly Part<T>[],
+  lacked: readonly Lacked<T>[],
   upTo: number,
   known: readonly Interval<T>[],
 ): Interval<T> {
   const delta = mergeAll(
     type,
-    parts.map(({ entry }) => entry),
+    lacked.map(({ entry }) => entry),
   )
   const before =
-    parts.length === 1 ? (parts[0]?.entry.bytes ?? known.find(each => each.delta === delta)?.bytes) : undefined
+    lacked.length === 1 ? (lacked[0]?.entry.bytes ?? known.find(each => each.delta === delta)?.bytes) : undefined
   const isShort = before !== undefined && before.length <= longBytes
   const bytes = !isShort && isLong(type, delta.state) ? undefined : (before ?? encode(type, delta))
-  return { first, upTo, delta, bytes, isWhole: parts.length === upTo - first }
+  return { first, upTo, delta, bytes, isWhole: lacked.length === upTo - first }
 }
 
 function has({ peer, life, seen }: Recipient, entry: BufferEntry<AnyCrdt>): boolean {

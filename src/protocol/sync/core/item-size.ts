@@ -104,7 +104,7 @@ export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024
 
 export const noBytes: Uint8Array = /* @__PURE__ */ new Uint8Array(0)
 
-/** The initial number of entries in each measured part of a text or list. */
+/** The initial number of entries in each measured subset of a text or list. */
 const entriesMax = 2500
 
 /** Returns an error message if a change has an item that is too large to send. O(change). */
@@ -114,11 +114,11 @@ export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageByt
   const check = (bytes: number, ...path: unknown[]): void => {
     if (bytes > bytesMax) problem ??= tooLarge(path.map(show).join(' in '), bytes, bytesMax)
   }
-  eachLeaf(type, state, (of, part, name) => {
-    if (problem || part === of.bottom) return
-    if (!of.isKeyed) check(longestPart(of, part, bytesMax), name)
+  eachLeaf(type, state, (of, leaf, name) => {
+    if (problem || leaf === of.bottom) return
+    if (!of.isKeyed) check(longestItem(of, leaf, bytesMax), name)
     else
-      for (const [key, value] of champEntries(part as AnyChamp))
+      for (const [key, value] of champEntries(leaf as AnyChamp))
         check(bytesOf(of, champSet(emptyChamp(), key, value)), key, name)
   })
   return problem
@@ -128,13 +128,13 @@ export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageByt
  * Returns the size of an unsplittable state. For an oversized text or list, returns the size of its first oversized
  * element, or 0.
  */
-function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
+function longestItem(type: AnyCrdt, state: unknown, bytesMax: number): number {
   const cutting = type.cutting
   const whole = bytesOf(type, state)
   if (cutting === undefined || whole <= bytesMax) return whole
   for (let at: unknown, most = entriesMax; ; ) {
-    const [part, next] = cutting.next(state, at, most)
-    const bytes = bytesOf(type, part)
+    const [subset, next] = cutting.next(state, at, most)
+    const bytes = bytesOf(type, subset)
     if (bytes > bytesMax) {
       if (most === 1) return bytes
       most >>= 1
@@ -209,8 +209,8 @@ export function isLong(type: AnyCrdt, state: unknown): boolean {
 /** Returns true if a state has more than `most` entries, counting maps, texts and lists. */
 export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
-  eachLeaf(type, state, (of, part) => {
-    entries += of.isKeyed ? (part as AnyChamp).size : (of.cutting?.size(part) ?? 0)
+  eachLeaf(type, state, (of, leaf) => {
+    entries += of.isKeyed ? (leaf as AnyChamp).size : (of.cutting?.size(leaf) ?? 0)
   })
   return entries > most
 }

@@ -72,17 +72,17 @@ export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
 export function eachLeaf(
   type: AnyCrdt,
   state: unknown,
-  visit: (type: AnyCrdt, part: unknown, name: string) => void,
+  visit: (type: AnyCrdt, leaf: unknown, name: string) => void,
   path = '',
 ): void {
   if (!isStruct(type)) {
     visit(type, state, path)
     return
   }
-  const parts = state as ProductState
+  const states = state as ProductState
   const prefix = path && `${path}.`
-  type.children.forEach((field, at) => void eachLeaf(field[1], parts[at], visit, prefix + field[0]))
-  for (const field of carriedIn(type, parts)) eachLeaf(field.type, field.state, visit, prefix + field.name)
+  type.children.forEach((field, at) => void eachLeaf(field[1], states[at], visit, prefix + field[0]))
+  for (const field of carriedIn(type, states)) eachLeaf(field.type, field.state, visit, prefix + field.name)
 }
 
 /** Uses binary search, because a peer controls the number of fields. */
@@ -103,20 +103,23 @@ const declaredLeaves = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly 
 /** Returns true if a state has fields that its type does not declare, at any depth of structs. */
 export function carries(type: AnyCrdt, state: unknown): boolean {
   if (state === type.bottom || !isStruct(type)) return false
-  const parts = state as ProductState
+  const states = state as ProductState
   const { children } = type
-  for (let i = 0; i < children.length; i++) if (carries(children[i]?.[1] as AnyCrdt, parts[i])) return true
-  return parts.length > children.length
+  for (let i = 0; i < children.length; i++) if (carries(children[i]?.[1] as AnyCrdt, states[i])) return true
+  return states.length > children.length
 }
 
 /** Returns the paths to all carried leaves, and with `isAll` to the declared ones too. */
 function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (readonly FieldKey[])[] {
   if (!isStruct(type)) return isAll ? [[]] : []
-  const parts = state as ProductState
-  const under = (key: FieldKey, part: unknown, all: boolean) => pathsIn(key.type, part, all).map(path => [key, ...path])
+  const states = state as ProductState
+  const under = (key: FieldKey, inner: unknown, all: boolean) =>
+    pathsIn(key.type, inner, all).map(path => [key, ...path])
   return [
-    ...type.children.flatMap(([name, child], i) => under({ name, type: child }, parts[i], isAll)),
-    ...carriedIn(type, parts).flatMap(({ name, type: child, state: part }) => under({ name, type: child }, part, true)),
+    ...type.children.flatMap(([name, child], i) => under({ name, type: child }, states[i], isAll)),
+    ...carriedIn(type, states).flatMap(({ name, type: child, state: inner }) =>
+      under({ name, type: child }, inner, true),
+    ),
   ]
 }
 
@@ -134,13 +137,13 @@ export function leafAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]):
 }
 
 /** Returns a state with one leaf replaced. */
-export function withLeafField(state: unknown, { within }: LeafField, part: unknown): unknown {
-  if (within === undefined) return part
+export function withLeafField(state: unknown, { within }: LeafField, leaf: unknown): unknown {
+  if (within === undefined) return leaf
   const { record, key, at, inner } = within
   const whole = state as ProductState
   const carried = carriedIn(record, whole)
   const before = at >= 0 ? whole[at] : carriedState(carried, key)
-  const next = withLeafField(before, inner, part)
+  const next = withLeafField(before, inner, leaf)
   if (next === before) return whole
   if (at >= 0) return withCarried(record, withItem(whole, at, next), carried)
   const pick = (field: FieldKey, old: unknown): unknown => (compareFields(field, key) === 0 ? next : old)

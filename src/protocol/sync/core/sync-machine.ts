@@ -77,7 +77,7 @@ export function syncMachine<T extends AnyCrdt>(
       return { state: isDropped && step.effects.length === 0 ? last : state, effects: step.effects }
     },
   }
-  // Callers see only the public part of the state.
+  // Callers see only the public properties of the state.
   return machine as unknown as SyncMachine<T, SyncView<T>>
 }
 

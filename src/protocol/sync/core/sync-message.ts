@@ -25,7 +25,7 @@ export type SyncMessage =
       /** The receiver's session, if the sender knows it. */
       readonly heard: SyncSession | undefined
       readonly seen: CausalContext
-      /** The part of `seen` that is on disk, as reported in `epoch`. */
+      /** The dots of `seen` that are on disk, as reported in `epoch`. */
       readonly saved: VersionVector
       readonly epoch: number
     }
@@ -71,7 +71,7 @@ export type SyncMessage =
       readonly head: Uint8Array | undefined
       readonly bytes: Uint8Array
     }
-  /** A part of a long fragment of `size` bytes, starting at offset `from`. */
+  /** A chunk of a long fragment of `size` bytes, starting at offset `from`. */
   | {
       readonly kind: 'part'
       readonly session: SyncSession
@@ -83,7 +83,7 @@ export type SyncMessage =
       readonly from: number
       readonly size: number
       readonly bytes: Uint8Array
-      /** The whole fragment, for peers that do not support parts. Undefined in a received message. */
+      /** The whole fragment, for peers that do not support chunks. Undefined in a received message. */
       readonly whole: Uint8Array | undefined
     }
   /** Acknowledges the received bytes of a fragment. */

@@ -246,7 +246,7 @@ export interface PeerKnowledge {
   readonly out: { readonly life: SyncSession } | undefined
 }
 
-/** The public part of the sync machine's state. */
+/** The public properties of the sync machine's state. */
 export interface SyncView<T extends AnyCrdt> {
   /** The id of this run of the node. It is 0 before `start`. */
   readonly session: SyncSession

@@ -9,14 +9,14 @@ import type { Estimate, MessageOf } from './sync-message'
 
 export type Fragment = MessageOf<'fragment'> & Estimate
 
-/** The progress of a fragment that is sent in parts. */
-export interface PartProgress {
+/** The progress of a fragment that is sent in chunks. */
+export interface ChunkProgress {
   readonly fragment: Fragment
 
   readonly sent: number
 }
 
-/** The received part of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
+/** The received bytes of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
 export interface PartialFragment {
   readonly number: number
   readonly size: number

@@ -10,7 +10,7 @@ import { nonEmptyLeaves } from '../core/leaf-fields'
 /** Maps are in hash order, so their first entries are a random sample. */
 const sampleEntries = 32
 
-/** Returns a measure that adds up over the parts of a field. It is cached or cheap. */
+/** Returns a measure that adds up over disjoint subsets of a field. It is cached or cheap. */
 function amountOf(type: AnyCrdt, state: unknown): number {
   return state === type.bottom ? 0 : (type.cutting?.size(state) ?? heapSize(state))
 }
@@ -22,14 +22,14 @@ function sampleOf(type: AnyCrdt, state: unknown): unknown {
   return start === undefined || amountOf(type, start) < sampleEntries / 2 ? state : start
 }
 
-/** Returns a function that estimates the share of a state's bytes in a part of it. O(fields) for each part. */
-export function shareMeter(type: AnyCrdt, state: unknown): (part: unknown) => number {
+/** Returns a function that estimates the share of a state's bytes in a subset of it. O(fields) for each subset. */
+export function shareMeter(type: AnyCrdt, state: unknown): (subset: unknown) => number {
   const fields = nonEmptyLeaves(type, state).map(({ type: of, get }, _, { length }) => {
     const sample = length === 1 ? undefined : sampleOf(of, get(state))
     const rate = sample === undefined ? 1 : bytesOf(of, sample) / (amountOf(of, sample) || 1)
-    return (part: unknown): number => rate * amountOf(of, get(part))
+    return (subset: unknown): number => rate * amountOf(of, get(subset))
   })
-  const sizeOf = (part: unknown): number => fields.reduce((sum, field) => sum + field(part), 0)
+  const sizeOf = (subset: unknown): number => fields.reduce((sum, field) => sum + field(subset), 0)
   const whole = sizeOf(state) || 1
-  return part => sizeOf(part) / whole
+  return subset => sizeOf(subset) / whole
 }

@@ -23,16 +23,16 @@ import type { Estimate, MessageOf } from '../core/sync-message'
 import type { Assembly, Fragment, Fragments, PartialFragment } from '../core/transfer-state'
 import { shareMeter } from './estimate'
 
-// The bytes of a long fragment are split into parts, so that a single large value does not block other messages.
+// The bytes of a long fragment are split into chunks, so that a single large value does not block other messages.
 //
-// The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
-// rest follow when the peer reports progress. Parts are used on reliable connections only.
+// The first chunk is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
+// rest follow when the peer reports progress. Chunks are used on reliable connections only.
 
-export type Part = MessageOf<'part'> & Estimate
+export type Chunk = MessageOf<'part'> & Estimate
 
-export function partOf(fragment: Fragment, from: number, partBytes: number): Part {
+export function chunkOf(fragment: Fragment, from: number, chunkBytes: number): Chunk {
   const { bytes } = fragment
-  // With many writers the head is as long as a part, so only the first part has it.
+  // With many writers the head is as long as a chunk, so only the first chunk has it.
   const head = from === 0 ? fragment.head : undefined
   return {
     ...fragment,
@@ -40,19 +40,19 @@ export function partOf(fragment: Fragment, from: number, partBytes: number): Par
     head,
     from,
     size: bytes.length,
-    bytes: bytes.subarray(from, from + partBytes),
+    bytes: bytes.subarray(from, from + chunkBytes),
     whole: bytes,
-    bytesAfter: (fragment.bytesAfter ?? 0) + Math.max(0, bytes.length - from - partBytes),
+    bytesAfter: (fragment.bytesAfter ?? 0) + Math.max(0, bytes.length - from - chunkBytes),
   }
 }
 
 /**
- * Appends a part, or ignores it if it is out of order. Allocates at most twice the bytes received.
+ * Appends a chunk, or ignores it if it is out of order. Allocates at most twice the bytes received.
  *
  * @throws DecodeError when the whole would be too large.
  */
-export function withPart(known: PartialFragment | undefined, part: Part, limits: MemoryLimits): PartialFragment {
-  const { number, size, from, bytes } = part
+export function withChunk(known: PartialFragment | undefined, chunk: Chunk, limits: MemoryLimits): PartialFragment {
+  const { number, size, from, bytes } = chunk
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
   if (size > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, size)
   limits.memory?.take(size)
@@ -103,17 +103,17 @@ export function nextFragment<T extends AnyCrdt>(
   fragments: Fragments<T>,
 ): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
   const { type, entries } = fragments
-  const { part, rest } = cut(fragments)
+  const { subset, rest } = cut(fragments)
   const resized = (cursor: Fragments<T>, count: number) => ({ ...cursor, entries: Math.max(1, Math.floor(count)) })
-  // Shrink a far too large part without encoding it. A character takes two bytes of memory, and an entry more.
-  const size = entries === 1 ? 0 : heapSize(part)
+  // Shrink a far too large subset without encoding it. A character takes two bytes of memory, and an entry more.
+  const size = entries === 1 ? 0 : heapSize(subset)
   if (size > 16 * bytesMax) return nextFragment(resized(fragments, (4 * entries * bytesMax) / size))
-  const bytes = encodeState(type, part)
+  const bytes = encodeState(type, subset)
   // Aim at half the limit, so that most fragments are encoded only once.
   const fitting = (entries * bytesMax) / (2 * bytes.length)
   if (bytes.length > bytesMax && entries > 1) return nextFragment(resized(fragments, fitting))
   if (rest === undefined) return [bytes, undefined]
-  const share = rest.share + meterIn(type)(rest.version)(part)
+  const share = rest.share + meterIn(type)(rest.version)(subset)
   return [
     bytes,
     resized({ ...rest, bytes: rest.bytes + bytes.length, share }, Math.min(entriesMax, 2 * entries, fitting)),
@@ -125,10 +125,10 @@ export function nextFragment<T extends AnyCrdt>(
  */
 function cut<T extends AnyCrdt>(
   cursor: Fragments<T>,
-): { readonly part: unknown; readonly rest: Fragments<T> | undefined } {
+): { readonly subset: unknown; readonly rest: Fragments<T> | undefined } {
   const { type, version } = cursor
   const leaves = leafFieldsOf(type, version.state)
-  let part: unknown = type.bottom
+  let subset: unknown = type.bottom
   let { leaf, entry, within, entries: left } = cursor
   while (leaf < leaves.length && left > 0) {
     const here = leaves[leaf] as (typeof leaves)[number]
@@ -137,7 +137,7 @@ function cut<T extends AnyCrdt>(
     const cutting = of.cutting
     if (of.isKeyed) {
       const upTo = Math.min(entry + left, (whole as AnyChamp).size)
-      if (upTo > entry) part = withLeafField(part, here, champSlice(whole as AnyChamp, entry, upTo))
+      if (upTo > entry) subset = withLeafField(subset, here, champSlice(whole as AnyChamp, entry, upTo))
       left -= upTo - entry
       entry = upTo
       if (entry < (whole as AnyChamp).size) break
@@ -147,18 +147,18 @@ function cut<T extends AnyCrdt>(
       !(cutting.isTangled(whole) && bytesOf(of, whole) <= tangledBytesMax)
     ) {
       const [some, next] = cutting.next(whole, within, left)
-      part = withLeafField(part, here, some)
+      subset = withLeafField(subset, here, some)
       within = next
       left = 0
       if (within !== undefined) break
     } else {
-      part = withLeafField(part, here, whole)
+      subset = withLeafField(subset, here, whole)
       if (whole !== of.bottom) left--
     }
     leaf++
     entry = 0
   }
-  return { part, rest: leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined }
+  return { subset, rest: leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined }
 }
 
 /** Wraps the written bytes in an envelope with the type's fingerprint and a checksum. */
@@ -221,9 +221,9 @@ export function withFragment<T extends AnyCrdt>(
   if (!(number < fragmentsMax)) throw new DecodeError('limit', 0, `at most ${fragmentsMax} fragments`, number)
   const { type, version } = assembly
   const { seen } = version
-  const { state: part, ahead } = decodeState(type, bytes, seen, limits)
+  const { state: subset, ahead } = decodeState(type, bytes, seen, limits)
   // Fragments hold different keys. With empty contexts, the join is a union that removes nothing.
-  const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
+  const state = type.join(version.state, subset, emptyContext(), emptyContext(), null) as State<T>
   const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)
   return {
     type,

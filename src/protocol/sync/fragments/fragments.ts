@@ -1,5 +1,5 @@
 /**
- * Handles the messages that transfer a large state in fragments, and a long fragment in parts. Fragments are assembled
+ * Handles the messages that transfer a large state in fragments, and a long fragment in chunks. Fragments are assembled
  * outside the replica and joined in one step.
  */
 
@@ -16,8 +16,8 @@ import { advanceInbox } from '../core/stream'
 import type { MessageOf } from '../core/sync-message'
 import type { IncomingTransfer } from '../core/sync-state'
 import type { Fragment } from '../core/transfer-state'
-import { assembled, assemblyOf, fragmentsHad, type Part, withFragment, withPart } from './fragment'
-import { beginFragments, moreFragments, moreParts, resendFragment } from './send-fragments'
+import { assembled, assemblyOf, type Chunk, fragmentsHad, withChunk, withFragment } from './fragment'
+import { beginFragments, moreChunks, moreFragments, resendFragment } from './send-fragments'
 
 export const fragments: FragmentsExtension = {
   begin: beginFragments,
@@ -34,10 +34,10 @@ export const fragments: FragmentsExtension = {
 }
 
 /**
- * Adds a fragment or a part, and joins the version when it is complete. It covers the peer's deltas before the position
- * `upTo`.
+ * Adds a fragment or a chunk, and joins the version when it is complete. It covers the peer's deltas before the
+ * position `upTo`.
  */
-function receiveFragment(step: Step, peer: Sender, message: Fragment | Part): void {
+function receiveFragment(step: Step, peer: Sender, message: Fragment | Chunk): void {
   const { session, upTo } = message
   const reply = { session, by: step.state.session, upTo }
   const reportProgress = (count: number): void => send(step, peer.name, { kind: 'had', ...reply, count })
@@ -62,25 +62,25 @@ function receiveFragment(step: Step, peer: Sender, message: Fragment | Part): vo
   }
 }
 
-/** Adds a fragment or a part to a transfer, or starts one with its head. */
-function assemble(step: Step, known: IncomingTransfer | undefined, message: Fragment | Part): IncomingTransfer {
+/** Adds a fragment or a chunk to a transfer, or starts one with its head. */
+function assemble(step: Step, known: IncomingTransfer | undefined, message: Fragment | Chunk): IncomingTransfer {
   const { session: life, upTo, number, isLast, head } = message
   const limits = transferLimits(step)
   const assembly = known?.assembly ?? assemblyOf<AnyCrdt>(step.options.type, head as Uint8Array, limits)
-  const partial = message.kind === 'part' ? withPart(known?.partial, message, limits) : undefined
+  const partial = message.kind === 'part' ? withChunk(known?.partial, message, limits) : undefined
   if (partial && partial.had < partial.size) return { life, upTo, assembly, partial }
-  // The buffer of the parts has used up some of `limits`, so decoding starts over with a new budget.
+  // The buffer of the chunks has used up some of `limits`, so decoding starts over with a new budget.
   if (partial) return assemble(step, known, { ...message, kind: 'fragment', bytes: partial.bytes })
   return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), partial }
 }
 
-/** Sends the next fragments or parts. */
+/** Sends the next fragments or chunks. */
 function receiveProgress(step: Step, name: string, message: MessageOf<'had' | 'had part'>): void {
   const transfer = currentPeer(step, name, message)?.transfer
   if (transfer?.kind !== 'fragments' || transfer.upTo !== message.upTo) return
   const peer = activePeer(step, name) as Receiver
   if (message.kind === 'had') moreFragments(step, peer, transfer, message.count)
-  else moreParts(step, peer, transfer, message)
+  else moreChunks(step, peer, transfer, message)
 }
 
 /** Returns the decoding limits, less the memory of unfinished transfers. O(peers + newly received data). */

@@ -1,6 +1,6 @@
 /**
  * Sends a large state or delta in fragments, a few per step, so that no step takes long. A long fragment is sent in
- * parts.
+ * chunks.
  */
 
 import { sizeMaxDefault } from '../../../codec/format'
@@ -14,9 +14,9 @@ import { note, send } from '../core/step'
 import { addFlight, type Draft, flightOf, restartWait } from '../core/stream'
 import type { MessageOf } from '../core/sync-message'
 import type { FragmentTransfer, Lacking } from '../core/sync-state'
-import type { Fragments, PartProgress } from '../core/transfer-state'
+import type { ChunkProgress, Fragments } from '../core/transfer-state'
 import { bytesAfterStage, pin } from '../sending/download'
-import { bytesLeft, encodeHead, fragmentsOf, nextFragment, partOf } from './fragment'
+import { bytesLeft, chunkOf, encodeHead, fragmentsOf, nextFragment } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6
@@ -73,35 +73,35 @@ export function moreFragments(step: Step, peer: Receiver, transfer: FragmentTran
   }
 }
 
-/** Sends more parts after the peer has acknowledged `had` bytes of a fragment. */
-export function moreParts(
+/** Sends more chunks after the peer has acknowledged `had` bytes of a fragment. */
+export function moreChunks(
   step: Step,
   peer: Receiver,
   transfer: FragmentTransfer,
   { number, had }: MessageOf<'had part'>,
 ): void {
   if (transfer.sending?.fragment.number !== number) return
-  peer.transfer = { ...transfer, sending: sendParts(step, peer, transfer.sending, had, partsInFlightMax) }
+  peer.transfer = { ...transfer, sending: sendChunks(step, peer, transfer.sending, had, chunksInFlightMax) }
   restartWait(peer.out, step.nowMs)
 }
 
-/** A longer fragment is sent in parts of this size. */
-const partSize = ({ options }: Step): number => Math.min(128 * 1024, options.messageBytes)
+/** A longer fragment is sent in chunks of this size. */
+const chunkSize = ({ options }: Step): number => Math.min(128 * 1024, options.messageBytes)
 /** Low, so that other messages wait little on a slow connection. */
-const partsInFlightMax = 4
+const chunksInFlightMax = 4
 
-/** Sends the unsent parts among the `count` after the peer's first `had` bytes. Returns the new progress. */
-function sendParts(
+/** Sends the unsent chunks among the `count` after the peer's first `had` bytes. Returns the new progress. */
+function sendChunks(
   step: Step,
   peer: Receiver,
-  { fragment, sent }: PartProgress,
+  { fragment, sent }: ChunkProgress,
   had: number,
   count: number,
-): PartProgress {
-  const size = partSize(step)
+): ChunkProgress {
+  const size = chunkSize(step)
   const end = Math.min(fragment.bytes.length, had + count * size)
   let from = Math.max(sent, had)
-  for (; from < end; from += size) send(step, peer.name, partOf(fragment, from, size))
+  for (; from < end; from += size) send(step, peer.name, chunkOf(fragment, from, size))
   return { fragment, sent: from }
 }
 
@@ -127,8 +127,8 @@ function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTrans
     const bytesAfter = (isLast ? 0 : bytesLeft(rest)) + bytesAfterStage(step, peer, upTo)
     const fragment = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes, bytesAfter } as const
     // No peer accepts more than `sizeMaxDefault`. Left whole, the message is dropped and reported to the application.
-    if (isReliable && bytes.length > partSize(step) && bytes.length <= sizeMaxDefault)
-      transfer.sending = sendParts(step, peer, { fragment, sent: 0 }, 0, 1)
+    if (isReliable && bytes.length > chunkSize(step) && bytes.length <= sizeMaxDefault)
+      transfer.sending = sendChunks(step, peer, { fragment, sent: 0 }, 0, 1)
     else send(step, peer.name, fragment)
     transfer.sent++
     if (isLast) transfer.count = number + 1

@@ -94,10 +94,10 @@ export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerp
   const leaves = nonEmptyLeaves(type, state)
   if (isNamed) leaves.sort((a, b) => (leafId(a) < leafId(b) ? -1 : 1))
   for (const { names, type: of, get } of leaves) {
-    const part = get(state)
+    const content = get(state)
     for (const name of names) writer.value(name)
     const prints = fingerprinterOf(formOf(of, isNamed))
-    writePrint(writer, of.isKeyed ? prints.node(part as AnyChamp) : prints.whole(part))
+    writePrint(writer, of.isKeyed ? prints.node(content as AnyChamp) : prints.whole(content))
   }
   return writer.lanes()
 }

@@ -154,9 +154,9 @@ export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pendin
 
 function fingerprintsIn({ leaf, prefix }: Range, state: unknown, isNamed: boolean): QueriedRange['holds'] {
   const prints = fingerprinterOf(formOf(leaf.type, isNamed))
-  const part = leaf.get(state)
-  if (!leaf.type.isKeyed) return { kind: 'list', prints: part === leaf.type.bottom ? [] : [prints.whole(part)] }
-  const node = champUnder(part as AnyChamp, prefix)
+  const content = leaf.get(state)
+  if (!leaf.type.isKeyed) return { kind: 'list', prints: content === leaf.type.bottom ? [] : [prints.whole(content)] }
+  const node = champUnder(content as AnyChamp, prefix)
   if (node.size > listMax) return childrenOf(prints, node, prefix.length)
   return { kind: 'list', prints: Array.from(champEntries(node), ([key, value]) => prints.entry(key, value)) }
 }

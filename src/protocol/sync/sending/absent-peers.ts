@@ -69,10 +69,10 @@ function withinBounds(all: readonly AbsentPeer[], bytesMax: number): AbsentPeer[
   const kept: AbsentPeer[] = []
   let free = bytesMax
   for (const each of [...all.filter(({ backlog }) => !backlog), ...all.filter(({ backlog }) => backlog)]) {
-    const bytes = sumOf([...each.held], ([part, size]) => (counted.has(part) ? 0 : size))
+    const bytes = sumOf([...each.held], ([held, size]) => (counted.has(held) ? 0 : size))
     if (bytes > free || kept.length === absentMax) continue
     free -= bytes
-    for (const part of each.held.keys()) counted.add(part)
+    for (const held of each.held.keys()) counted.add(held)
     kept.push(each)
   }
   return kept

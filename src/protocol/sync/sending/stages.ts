@@ -85,10 +85,10 @@ export function stagesOf(step: Step, peer: Receiver, changes: readonly Stage[]):
     isSent(a) === isSent(b) && (!isByWriter(step, peer) || valuesEqual(a.delta.seen.ids, b.delta.seen.ids))
   return runsOf(changes, canJoin).flatMap(run => {
     if (step.state.isUnsplit) return joined(type, run)
-    const parts = runsOf(run, (next, _, size) => size + next.size <= sizeMax).map(part => joined(type, part))
-    if (parts.length === 1) return parts
-    const whole = joined(type, parts)
-    return parts.reduce((sum, { delta }) => sum + sizeIn(type)(delta), 0) > overheadMax * whole.size ? whole : parts
+    const stages = runsOf(run, (next, _, size) => size + next.size <= sizeMax).map(some => joined(type, some))
+    if (stages.length === 1) return stages
+    const whole = joined(type, stages)
+    return stages.reduce((sum, { delta }) => sum + sizeIn(type)(delta), 0) > overheadMax * whole.size ? whole : stages
   })
 }
 

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest'
 import {
-  answeredRelay,
-  checkRelays,
-  dropRelays,
+  answeredRequest,
+  checkForwarded,
+  dropForwarded,
   forwardAnswer,
   forwardRequest,
   isForwardable,
@@ -44,11 +44,11 @@ function member(changeFilter?: ChangeFilter, peers = 'ab') {
     sent: () => take().map(each => `${each.kind === 'answer' ? each.answer.kind : each.kind} > ${each.peer}`),
     timers: () => context.effects.filter(({ kind }) => kind === 'timer').length,
     forward: (request = requestOf(), from = 'x', to = 'a') => forwardRequest(context, settings, from, to, request),
-    answer: (message: StrongMessage) => forwardAnswer(context, answeredRelay(context, 'a', message)!, message),
+    answer: (message: StrongMessage) => forwardAnswer(context, answeredRequest(context, 'a', message)!, message),
     check(afterMs = 200) {
       moment.monotonicMs += afterMs
       context.effects.length = 0
-      checkRelays(context)
+      checkForwarded(context)
     },
   }
 }
@@ -98,12 +98,15 @@ describe('a request', () => {
   test('is served here once all earlier members are silent, and their late answers are dropped', () => {
     const { context, moment, forward } = member(undefined, 'a')
     forward()
-    expect([answeredRelay(context, 'b', promised), answeredRelay(context, 'a', requestOf())]).toEqual([
+    expect([answeredRequest(context, 'b', promised), answeredRequest(context, 'a', requestOf())]).toEqual([
       undefined,
       undefined,
     ])
     moment.monotonicMs += 400
-    expect([routeRequest(context, requestOf()), answeredRelay(context, 'a', promised)]).toEqual([undefined, undefined])
+    expect([routeRequest(context, requestOf()), answeredRequest(context, 'a', promised)]).toEqual([
+      undefined,
+      undefined,
+    ])
   })
 })
 
@@ -116,7 +119,7 @@ describe('the check for silent members', () => {
     check(5000)
     expect([timers(), sent()]).toEqual([1, []])
     check()
-    expect([timers(), sent(), context.strong.relays.size]).toEqual([0, ['refused > x'], 0])
+    expect([timers(), sent(), context.strong.forwarded.size]).toEqual([0, ['refused > x'], 0])
     expect(routeRequest(context, requestOf())).toBe('b')
     forward()
     expect(timers()).toBe(1)
@@ -157,7 +160,7 @@ describe('an answer', () => {
     forward(requestOf(ask))
     sent()
     answer(message)
-    expect([sent(), context.strong.relays.size]).toEqual([lines, open])
+    expect([sent(), context.strong.forwarded.size]).toEqual([lines, open])
   })
 
   test('with a hidden field is denied, and its request is withdrawn', () => {
@@ -178,8 +181,8 @@ describe('an answer', () => {
     forward()
     forward(requestOf(prepare, 1, 'y'), 'y', 'b')
     sent()
-    dropRelays(context, peer)
-    expect([sent(), [...context.strong.relays.values()].map(({ from }) => from)]).toEqual([lines, left])
+    dropForwarded(context, peer)
+    expect([sent(), [...context.strong.forwarded.values()].map(({ from }) => from)]).toEqual([lines, left])
   })
 })
 
@@ -207,7 +210,7 @@ describe('the change filter', () => {
     answer(promised)
     sent()
     forward(requestOf(accept(state), call))
-    expect([sent(), context.strong.relays.size]).toEqual([lines, open])
+    expect([sent(), context.strong.forwarded.size]).toEqual([lines, open])
   })
 
   test.each([

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { failed, type Outcome, ok } from '../../../../src/core/base/outcome'
 import { type Followed, followedIn } from '../../../../src/guarantees/live/handle'
 import { keptRowsOf, keptSelection, type LoadedMap } from '../../../../src/guarantees/strong/handles/kept-rows'
-import { readLinked } from '../../../../src/guarantees/strong/handles/linked-reads'
+import { readRelated } from '../../../../src/guarantees/strong/handles/related-reads'
 import { selectionName } from '../../../../src/guarantees/strong/selections/selected-rows'
 import { type Filter, filterOf } from '../../../../src/protocol/selection/filter'
 import type { StoreContext } from '../../../../src/runtime/context'
@@ -147,7 +147,7 @@ describe('a read of a map with a parent rule', () => {
   const agreed = ok({ kind: 'data', data: { boards: 1, cards: 2, other: 3 }, version: 1 })
   const down = failed('Down.')
 
-  /** The maps `boards` and `cards` are linked. Each read takes the next answer. */
+  /** The maps `boards` and `cards` are related. Each read takes the next answer. */
   function store(answers: Outcome<unknown>[], outdated: string[], onRead = () => {}) {
     const clock = fakeClock()
     const fields = ['boards', 'cards', 'other'].map(name => ({ name, label: name, key: 'group' }))
@@ -155,7 +155,7 @@ describe('a read of a map with a parent rule', () => {
     const context = {
       ...{ clock, waiters: new Waiters(clock), plan: { fields }, assertOpen() {}, watchers: { notify: vi.fn() } },
       strong: { start, timing: { triedMs: () => 1 }, problem() {} },
-      state: () => ({ linkedMaps: ['boards', 'cards'] }),
+      state: () => ({ relatedMaps: ['boards', 'cards'] }),
     } as unknown as StoreContext
     const [received, updated] = [[] as unknown[], new Set<string>()]
     for (const field of fields) {
@@ -167,11 +167,11 @@ describe('a read of a map with a parent rule', () => {
       followedIn(context).add({ field, isOutdated, isUntried: () => false, beginRead } as unknown as Followed)
     }
     const read = (at = 0, alone: Outcome<never> = failed('Alone.')) =>
-      readLinked(context, fields[at] as never, {}, async () => alone)
+      readRelated(context, fields[at] as never, {}, async () => alone)
     return { context, read, received }
   }
 
-  test('updates the outdated linked values, and serves their reads too', async () => {
+  test('updates the outdated related values, and serves their reads too', async () => {
     const { context, read, received } = store([agreed], ['boards', 'cards', 'other'])
     expect(await Promise.all([read(0), read(1)])).toMatchObject([{ value: { boards: 1 } }, { value: { cards: 2 } }])
     expect(received).toEqual([{ boards: 1 }, { cards: 2 }])
@@ -185,7 +185,7 @@ describe('a read of a map with a parent rule', () => {
     expect([received, answers]).toEqual([[{ boards: 1 }, { cards: 2 }], []])
   })
 
-  test('is repeated if another linked value becomes outdated meanwhile', async () => {
+  test('is repeated if another related value becomes outdated meanwhile', async () => {
     const [answers, outdated] = [[agreed, agreed], ['boards']]
     const { read, received } = store(answers, outdated, () => void outdated.push('cards'))
     await read()
@@ -196,7 +196,7 @@ describe('a read of a map with a parent rule', () => {
     const { context, read } = store([down, agreed, down], [])
     const values = [...followedIn(context)]
     for (const value of values) Object.assign(value, { isOutdated: () => true, isUntried: () => true })
-    const outcome = await readLinked(context, values[0]!.field, {}, async () => {
+    const outcome = await readRelated(context, values[0]!.field, {}, async () => {
       void read(1)
       return ok({ boards: 0 } as never)
     })

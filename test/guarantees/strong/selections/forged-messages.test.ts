@@ -155,7 +155,7 @@ test('no damaged message reveals or changes a hidden row', slow, () => {
     watch,
     { ...watch, names: [window.id] },
     read({ name: selectionName(window) }),
-    { ...watch, kind: 'linked' },
+    { ...watch, kind: 'related' },
     { ...version, kind: 'compare', layout: 1, hashes: [1, 2] },
     { ...version, kind: 'held', differences: { buckets: [0], rows: [{ key: 'A1', hash: 1 }] } },
     { ...watch, kind: 'unwatch' },

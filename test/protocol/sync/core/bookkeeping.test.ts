@@ -20,7 +20,7 @@ import {
   hold,
 } from '../../../../src/protocol/sync/core/stream'
 import type { Fragment } from '../../../../src/protocol/sync/core/transfer-state'
-import { partOf, withPart } from '../../../../src/protocol/sync/fragments/fragment'
+import { chunkOf, withChunk } from '../../../../src/protocol/sync/fragments/fragment'
 import { network } from '../support/by-hand'
 
 const Board = struct({ tags: addWinsSet<string>(), title: lwwRegister('') })
@@ -80,7 +80,7 @@ test('a full delta buffer drops its oldest eighth, and keeps its positions', () 
   expect([1, 2, 9, 17].map(count => bufferPosition(buffer, 0, versions[count]!.seen))).toEqual([0, 3, 10, 18])
 })
 
-describe('the parts of a fragment', () => {
+describe('the chunks of a fragment', () => {
   const bytes = Uint8Array.of(1, 2, 3, 4, 5)
   const fragment: Fragment = {
     kind: 'fragment',
@@ -92,18 +92,18 @@ describe('the parts of a fragment', () => {
     head: bytes,
     bytes,
   }
-  const part = (from: number) => partOf(fragment, from, 2)
+  const chunk = (from: number) => chunkOf(fragment, from, 2)
 
   test('are appended only in order, and within the announced size', () => {
-    const first = withPart(undefined, part(0), {})
-    for (const wrong of [part(0), part(4), { ...part(2), bytes }]) expect(withPart(first, wrong, {})).toBe(first)
-    expect(withPart(first, { ...part(2), number: 1 }, {}).had).toBe(0)
-    expect(withPart(withPart(first, part(2), {}), part(4), {})).toMatchObject({ had: 5, bytes })
+    const first = withChunk(undefined, chunk(0), {})
+    for (const wrong of [chunk(0), chunk(4), { ...chunk(2), bytes }]) expect(withChunk(first, wrong, {})).toBe(first)
+    expect(withChunk(first, { ...chunk(2), number: 1 }, {}).had).toBe(0)
+    expect(withChunk(withChunk(first, chunk(2), {}), chunk(4), {})).toMatchObject({ had: 5, bytes })
   })
 
   test('are refused if the whole fragment exceeds the size limit', () => {
-    expect(withPart(undefined, part(0), { sizeMax: 5 }).had).toBe(2)
-    expect(() => withPart(undefined, part(0), { sizeMax: 4 })).toThrow(expect.objectContaining({ code: 'limit' }))
+    expect(withChunk(undefined, chunk(0), { sizeMax: 5 }).had).toBe(2)
+    expect(() => withChunk(undefined, chunk(0), { sizeMax: 4 })).toThrow(expect.objectContaining({ code: 'limit' }))
   })
 
   test('start with one, and then keep four in flight', () => {

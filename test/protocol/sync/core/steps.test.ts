@@ -26,8 +26,8 @@ import { fragmentsOf } from '../../../../src/protocol/sync/fragments/fragment'
 import { fragments, transferLimits } from '../../../../src/protocol/sync/fragments/fragments'
 import {
   beginFragments,
+  moreChunks,
   moreFragments,
-  moreParts,
   resendFragment,
 } from '../../../../src/protocol/sync/fragments/send-fragments'
 import { allExtensions } from '../../../../src/protocol/sync/full-sync'
@@ -381,8 +381,8 @@ describe('a transfer in fragments', () => {
     ['ends with the last one', {}, { sent: 2, count: 3 }, 1, [2], 0],
     ['waits if only the next one is in flight', {}, { had: 1, sent: 2 }, 1, [], 3],
     ['resends one that was overtaken', {}, { sent: 2 }, 0, [0], 0],
-    ['waits for the parts of an unacknowledged one', {}, { sent: 2, sending: { fragment: { number: 1 } } }, 1, [], 0],
-    ['continues after those parts', {}, { sent: 2, sending: { fragment: { number: 1 } } }, 2, [2, 3], 0],
+    ['waits for the chunks of an unacknowledged one', {}, { sent: 2, sending: { fragment: { number: 1 } } }, 1, [], 0],
+    ['continues after those chunks', {}, { sent: 2, sending: { fragment: { number: 1 } } }, 2, [2, 3], 0],
   ])('%s', (_, options, transfer, count, expected, retries) => {
     const { step, peer, sent } = openStep({ options, ann: { out: { ...at(1), retries: 3 } } })
     moreFragments(step, peer, transferOf(transfer), count)
@@ -420,7 +420,7 @@ describe('a transfer in fragments', () => {
     return opened
   }
 
-  test('of one change leaves the window open, and uses parts only for a long fragment on a reliable connection', () => {
+  test('of one change leaves the window open, and uses chunks only for a long fragment on a reliable connection', () => {
     const whole = started({})
     const { length } = Reflect.get(whole.sent()[0]!, 'bytes')
     expect([whole.peer.out.flights, whole.peer.transfer]).toMatchObject([[{ bytes: 0 }], { count: 1 }])
@@ -428,12 +428,12 @@ describe('a transfer in fragments', () => {
     expect(all.flatMap(options => kinds(started(options).sent()))).toEqual(['fragment', 'fragment', 'part'])
   })
 
-  test('counts progress in parts only for the fragment that is being sent', () => {
+  test('counts progress in chunks only for the fragment that is being sent', () => {
     const { step, peer, sent } = started({ ...reliable, messageBytes: 2 })
     const progress = { kind: 'had part', session: 5, by: 9, upTo: 4, had: 2 } as const
     const retries = [1, 0, 0].map(number => {
       peer.out.retries = 1
-      moreParts(step, peer, peer.transfer as FragmentTransfer, { ...progress, number })
+      moreChunks(step, peer, peer.transfer as FragmentTransfer, { ...progress, number })
       return peer.out.retries
     })
     expect([retries, sent().map(message => Reflect.get(message, 'from'))]).toEqual([
@@ -442,7 +442,7 @@ describe('a transfer in fragments', () => {
     ])
   })
 
-  test('in parts is reported part by part, and then merged with the changes that overtook it', () => {
+  test('in chunks is reported chunk by chunk, and then merged with the changes that overtook it', () => {
     const sender = started({ ...reliable, messageBytes: 16 })
     const early = [{ from: 4, upTo: 5, bytes: encode(type, changeOf('bob')) }]
     const receiver = openStep({
@@ -455,11 +455,11 @@ describe('a transfer in fragments', () => {
       const answer = receiver.sent().at(-1)!
       if (answer.kind === 'had part') fragments.receive(sender.step, 'ann', answer)
     }
-    const parts = sender
+    const chunks = sender
       .sent()
       .slice(1)
       .map((_, i) => ({ kind: 'had part', had: 16 * i + 16 }))
-    expect(receiver.sent()).toMatchObject([...parts, { kind: 'ack', upTo: 5 }])
+    expect(receiver.sent()).toMatchObject([...chunks, { kind: 'ack', upTo: 5 }])
     expect([receiver.peer.incoming, receiver.state.replica.seen.ids]).toEqual([undefined, ['bob', 'hub']])
   })
 

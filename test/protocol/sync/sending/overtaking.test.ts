@@ -36,7 +36,7 @@ function written(what: What, delivery: 'arrival' | 'causal', from: 'client' | 's
   return { ...net, connect, to: from === 'client' ? 'server' : 'client' }
 }
 
-test('only the first part carries the causal context, which is long with many writers', () => {
+test('only the first chunk carries the causal context, which is long with many writers', () => {
   const net = written('photo', 'arrival', 'server')
   const heads: boolean[] = []
   for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {
@@ -60,14 +60,14 @@ describe.each(cases)('a long change of $what at the $from', slow, ({ what, from 
   test('does not hold up a small one', () => {
     const net = written(what, 'arrival', from)
     const has = () => view(Page, net.replica(net.to)).rows.has('small')
-    let parts = 0
+    let chunks = 0
     while (net.inFlight.length > 0 && !has()) {
       const envelope = net.inFlight.shift() as (typeof net.inFlight)[0]
-      if (envelope.message.kind === 'fragment' || envelope.message.kind === 'part') parts++
+      if (envelope.message.kind === 'fragment' || envelope.message.kind === 'part') chunks++
       net.deliver(envelope)
     }
     expect(has()).toBe(true)
-    expect(parts).toBeLessThan(4)
+    expect(chunks).toBeLessThan(4)
     expect(view(Page, net.replica(net.to)).note).toBe('')
     net.pass(2000)
     expect(equal(Page, net.replica('client'), net.replica('server'))).toBe(true)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { rooms } from 'meldkit/rooms'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import type { Permissions } from 'meldkit/store'
-import { relayOf } from '../../servers/support/relays'
+import { requestIdOf } from '../../servers/support/relays'
 import { actions, schema } from './race-shop'
 
 const [kind, where = ''] = process.argv.slice(2)
@@ -20,7 +20,7 @@ const server = await rooms(schema, {
   ...{ port: 0, host: '127.0.0.1', actions },
   ...(kind === 'level'
     ? { storage: room => classicLevelStorage(join(where, room)) }
-    : { engine: relayOf('postgres', where) }),
+    : { engine: requestIdOf('postgres', where) }),
   authorize: ({ credentials }) => roles[credentials] ?? false,
   onError: error => process.send?.({ error: `${error}` }),
 })

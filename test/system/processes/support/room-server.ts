@@ -4,7 +4,7 @@ import cluster from 'node:cluster'
 import { once } from 'node:events'
 import { rooms } from 'meldkit/rooms'
 import { schema } from '../../../rooms/schema'
-import { type EngineKind, relayOf } from '../../servers/support/relays'
+import { type EngineKind, requestIdOf } from '../../servers/support/relays'
 
 const [kind, address = '', mode] = process.argv.slice(2)
 process.on('disconnect', () => process.exit())
@@ -21,7 +21,7 @@ if (mode === 'workers' && cluster.isPrimary) {
   process.send?.(port)
 } else {
   const errors: string[] = []
-  const engine = relayOf(kind as EngineKind, address)
+  const engine = requestIdOf(kind as EngineKind, address)
   const server = await rooms(schema, { port: 0, host: '127.0.0.1', engine, onError: error => errors.push(`${error}`) })
   process.on('message', () => process.send?.({ ...server.status(), errors }))
   process.send?.(server.address()?.port)

@@ -16,7 +16,7 @@ export const poolAt = (address: string, database = 'postgres'): pg.Pool =>
     () => {},
   )
 
-export function relayOf(kind: EngineKind, address: string): RelayEngine {
+export function requestIdOf(kind: EngineKind, address: string): RelayEngine {
   if (kind === 'redis') return redisRelay(`redis://${address}`)
   return kind === 'nats' ? natsRelay({ servers: [address], replicas: 1 }) : postgresRelay(poolAt(address))
 }

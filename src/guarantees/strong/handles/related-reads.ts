@@ -25,8 +25,8 @@ const runningIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<st
 /** Decides whether a live value joins a read. */
 type Joins = (value: Followed) => boolean
 
-/** Reads a live value, and updates the outdated ones that are linked to it. */
-export async function readLinked(
+/** Reads a live value, and updates the outdated ones that are related to it. */
+export async function readRelated(
   context: StoreContext,
   field: Field,
   options: AskOptions,
@@ -76,9 +76,9 @@ async function readTogether(
   options: AskOptions,
   joins: Joins,
 ): Promise<JointRead> {
-  const { linkedMaps = [] } = context.state<Partial<WithSelections>>()
+  const { relatedMaps = [] } = context.state<Partial<WithSelections>>()
   const maps = context.plan.fields.flatMap(each =>
-    each.key === key && linkedMaps.includes(each.name) ? each.name : [],
+    each.key === key && relatedMaps.includes(each.name) ? each.name : [],
   )
   function withDue(some: readonly Followed[]): readonly Followed[] {
     const due = [...followedIn(context)].filter(each => maps.includes(mapOf(each.field.name)) && joins(each))
