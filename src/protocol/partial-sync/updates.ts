@@ -122,23 +122,13 @@ export function nextUpdate(
 ): RowUpdate | undefined {
   const { map, isStripped } = reader
   const cells = change.to.cellsOf(map.name)
-  // Only an `orMap` has edits inside a row. The rows of other maps are single values, and are sent whole.
-  const hasEdits = map.type.tag === 'orMap'
   let update: RowUpdate | undefined
   const add = (key: string, was: unknown, now: unknown): void => {
     update ??= updateOf(map, isStripped, [])
-    const edit = hasEdits && was !== undefined && gain && champGet(cellsIn(gain.state, map), key)
-    if (now === undefined) {
-      const cell = champGet(cells, key)
-      update.dropped.push(key)
-      if (cell !== undefined && !map.show.shows(cell)) addWriters(writers, map.cell, cell)
-    } else if (gain && edit && (!isStripped || !map.cell.withoutHistory || isPlainEdit(edit, gain.seen)))
-      update.edits.push([key, edit])
-    else {
-      update.whole.push([key, formOf(reader, now)])
-      if (hasEdits && was !== undefined) update.held.push([key, formOf(reader, was)])
-    }
+    if (now === undefined) addDropped(update, key, champGet(cells, key), writers)
+    else addChanged(update, reader, gain, key, was, now)
   }
+  // Withdrawn and outdated rows are left to the two loops below.
   eachMoved(
     selector,
     change,
@@ -152,4 +142,37 @@ export function nextUpdate(
     if (!outdated?.has(key) && has(change.to, after, key, cell)) add(key, undefined, cell)
   }
   return update
+}
+
+/** Withdraws a row. If its `cell` shows that it was deleted, `writers` gains those of the deletion. */
+function addDropped({ map, dropped }: RowUpdate, key: string, cell: unknown, writers: Set<ReplicaId>): void {
+  dropped.push(key)
+  if (cell !== undefined && !map.show.shows(cell)) addWriters(writers, map.cell, cell)
+}
+
+/** Adds a new or changed row: only its edit if the follower can merge that, and otherwise the whole row. */
+function addChanged(
+  update: RowUpdate,
+  reader: Reader,
+  gain: PatchSpan['gain'],
+  key: string,
+  was: unknown,
+  now: unknown,
+): void {
+  // Only an `orMap` has edits inside a row. The rows of other maps are single values, and are sent whole.
+  const isEditable = reader.map.type.tag === 'orMap' && was !== undefined
+  const edit = isEditable && gain && editFor(reader, gain, key)
+  if (edit) {
+    update.edits.push([key, edit])
+    return
+  }
+  update.whole.push([key, formOf(reader, now)])
+  if (isEditable) update.held.push([key, formOf(reader, was)])
+}
+
+/** Returns the edit of a row in a delta. Undefined if there is none, or if it needs history that the follower lacks. */
+function editFor({ map, isStripped }: Reader, gain: Delta<AnyCrdt>, key: string): unknown {
+  const edit = champGet(cellsIn(gain.state, map), key)
+  const lacksHistory = isStripped && map.cell.withoutHistory !== undefined
+  return edit && lacksHistory && !isPlainEdit(edit, gain.seen) ? undefined : edit
 }

@@ -137,40 +137,53 @@ function addProposal(
     else refuse(context, key, client)
     return
   }
-  const standing = classifyProposal(asked, name, found)
   // A change without a turn must not overtake waiting clients. One from an expired turn or another member's turn may
   // build on a state that was never agreed on, which cannot be detected.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
-  const wanted = { key, from, found: found.value, asked: asked.value }
-  const { data = [], reason } = standing === 'next' ? checkChange(context, settings, changeFilter, wanted) : {}
-  // Rejecting a read-only client needs no turn.
-  const mayPass =
-    isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found.value))
-  if (standing === 'outdated' || !mayPass) {
-    refuse(context, key, client)
-    return
-  }
-  const add = (isRead: boolean, newest = found) =>
-    setQueue(context, key, {
-      newest,
-      made: [...queue.made, { ...client, isRead }],
-    })
+  const standing = classifyProposal(asked, name, found)
   if (standing !== 'next') {
-    add(standing === 'same')
+    // A change that is recorded already needs no turn.
+    const mayPass = standing === 'made' || (standing === 'same' && isFree)
+    if (mayPass) joinRound(context, key, client, standing === 'same', found)
+    else refuse(context, key, client)
     return
   }
-
+  const wanted = { key, from, found: found.value, asked: asked.value }
+  const { data = [], reason } = checkChange(context, settings, changeFilter, wanted)
+  // Rejecting a read-only client needs no turn.
+  const mayPass = isFree || (reason !== undefined && isReadOnly(changeFilter, key, from, found.value))
+  if (!mayPass) refuse(context, key, client)
+  else if (reason === undefined) applyProposal(context, key, client, found, asked, data.length > 0)
+  else if (data.length > 0) rejectChange(context, via ?? from, name, reason, data)
   // A client without write permission may still run an update that changes nothing. It is not recorded.
-  if (reason !== undefined) {
-    if (data.length > 0) rejectChange(context, via ?? from, name, reason, data)
-    else add(true)
-    return
-  }
-  const value = data.length > 0 || asked.version > found.version ? asked.value : found.value
+  else joinRound(context, key, client, true, found)
+}
+
+/** Records an allowed change on top of the state `found`, for the next round. */
+function applyProposal(
+  context: StrongContext,
+  key: string,
+  client: QueuedClient,
+  found: CasState<RegisterValue>,
+  asked: CasState<RegisterValue>,
+  changesData: boolean,
+): void {
+  const value = changesData || asked.version > found.version ? asked.value : found.value
   // Each row records a writer's last operation and its result. The last row is this change, so it is not trimmed.
   const trimOthers = (rows: readonly CasRow[]) => [...trimRows(rows, value).slice(0, -1), ...rows.slice(-1)]
   const change = () => ({ value, result: asked.rows.at(-1)?.result, rows: trimOthers })
-  const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })
-  if (applied.kind === 'done') add(false, applied.state)
+  const applied = applyOnce(found, change, { id: client.name.operation, since: found.places, rowsMax: 128 })
+  if (applied.kind === 'done') joinRound(context, key, client, false, applied.state)
   else refuse(context, key, client)
+}
+
+/** Lets a client wait for the next round, which proposes the state `newest`. */
+function joinRound(
+  context: StrongContext,
+  key: string,
+  client: QueuedClient,
+  isRead: boolean,
+  newest: CasState<RegisterValue>,
+): void {
+  setQueue(context, key, { newest, made: [...queueOf(context, key).made, { ...client, isRead }] })
 }
