@@ -275,8 +275,6 @@ export function engineRelay(
   }
 
   function receive(chunk: Chunk): void {
-    const isOwn = chunk.from.startsWith(self)
-
     if (isNoticeChunk(chunk) && blocked === undefined) {
       notices.read(chunk, status.isCaughtUp)
       return
@@ -286,30 +284,48 @@ export function engineRelay(
       if (updateLayouts() && blocked !== undefined) gap()
       return
     }
-    if (!isOwn) {
-      if (held.writers.size >= writersMax) held.writers.clear()
-      held.writers.add(chunk.from.slice(chunk.from.indexOf(' ') + 1))
-    }
+    const isOwn = chunk.from.startsWith(self)
+    if (!isOwn) noteWriter(chunk.from)
     if (whole === undefined) return
-    if (isOwn) readBack = chunk.number
+    if (isOwn) receiveOwn(chunk.number, whole)
+    else if (blocked === undefined) {
+      const [content, hasSnapshot] = read(whole)
+      if (!isEnding) apply(content)
+      noteContent(content, hasSnapshot)
+    }
+  }
+
+  /** Remembers a store that publishes its own changes. */
+  function noteWriter(sender: string): void {
+    if (held.writers.size >= writersMax) held.writers.clear()
+    held.writers.add(sender.slice(sender.indexOf(' ') + 1))
+  }
+
+  /** Handles a message of this store that was read back. So everything before it has been read. */
+  function receiveOwn(number: number, whole: Uint8Array): void {
+    readBack = number
+    const isSinceSubscribing = number >= firstSince
     if (blocked !== undefined) {
-      if (isOwn && chunk.number >= firstSince) reportBlocked(blocked)
+      if (isSinceSubscribing) reportBlocked(blocked)
       return
     }
-    if (isOwn) {
-      if (chunk.number === sent) provenAt = sentAt
-      // The first sent message was read back, so everything before it has been read.
-      if (!status.isCaughtUp && chunk.number >= firstSince) {
-        blockedProblem = undefined
-        // Publishes this schema's layout at once, because the first recorded type of a field wins. If this is lost, the
-        // first message with content repeats it.
-        for (const each of layouts.renewal()) void append(each)
-        setStatus({ isCaughtUp: true, isConnected: true, problem: undefined })
-      } else if (boundsMs.length > 0) context.settled()
-    }
-    const [content, hasSnapshot] = isOwn && own?.number === chunk.number ? own.read() : read(whole)
-    if (!isOwn && !isEnding) apply(content)
-    // This includes the store's own messages. A snapshot up to here must have them, even before `publish` resolves.
+    if (number === sent) provenAt = sentAt
+    if (!status.isCaughtUp && isSinceSubscribing) reportCaughtUp()
+    else if (boundsMs.length > 0) context.settled()
+    // A snapshot up to here must have this content, even before `publish` resolves.
+    noteContent(...(own?.number === number ? own.read() : read(whole)))
+  }
+
+  function reportCaughtUp(): void {
+    blockedProblem = undefined
+    // Publishes this schema's layout at once, because the first recorded type of a field wins. If this is lost, the
+    // first message with content repeats it.
+    for (const each of layouts.renewal()) void append(each)
+    setStatus({ isCaughtUp: true, isConnected: true, problem: undefined })
+  }
+
+  /** Records that the stream has this content, and maybe a new snapshot. */
+  function noteContent(content: StreamContent, hasSnapshot: boolean): void {
     held.holds(content)
     if (hasSnapshot) duty.saved(undefined)
   }

@@ -33,44 +33,48 @@ import { type StrongMessage, stateIn } from './wire/messages'
 /** Handles a finished operation: replies to its callers, or takes the next step of a change of members. */
 export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {
   const { run, outcome } = ended
-  const {
-    id,
-    key,
-    work: { kind },
-  } = run
+  const { kind } = run.work
   // Any operation in a joint epoch reaches the new members too, so it counts as the transfer of its key.
-  if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, key)
+  if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, run.key)
   if (kind === 'round') {
-    const members = roundEnded(context, ended)
-    if (members !== undefined && adopt(context, members)) {
-      announce(context)
-      if (members.next !== undefined) startTransfers(context, settings, [])
-    }
-    applyEarlyChanges(context, settings, key)
-    advance(context, key)
+    settleRound(context, settings, ended)
     return
   }
   followOwn(context, ended)
-  if (kind === 'batch') {
-    settings.rowServer().batchEnded(context, settings, ended)
-    return
-  }
-  if (isFieldRequest(run.work) || (kind === 'members' && outcome.kind !== 'ok')) {
-    reply(context, id, replyTo(run, outcome))
-    return
-  }
+  const hasOwnReply = isFieldRequest(run.work) || (kind === 'members' && outcome.kind !== 'ok')
+  if (kind === 'batch') settings.rowServer().batchEnded(context, settings, ended)
+  else if (hasOwnReply) reply(context, run.id, replyTo(run, outcome))
+  else if (outcome.kind !== 'ok') {
+    if (kind !== 'renew') interruptMove(context, outcome.reason)
+  } else if (kind !== 'transfer') adoptDecided(context, settings, run, outcome.value.result)
+}
 
-  if (outcome.kind !== 'ok') {
-    const { move } = context.strong
-    if (kind === 'renew' || move === undefined) return
-    for (const client of move.clients) reply(context, client.id, unknown(client.id, outcome.reason))
-    // Completed transfers remain valid. The membership timer retries the rest.
-    setStrong(context, { move: { ...move, clients: [] } })
-    return
+/** Answers the clients of a round, which may have changed the members, and serves the next ones. */
+function settleRound(context: StrongContext, settings: StrongSettings, ended: Ended): void {
+  const { key } = ended.run
+  const members = roundEnded(context, ended)
+  if (members !== undefined && adopt(context, members)) {
+    announce(context)
+    if (members.next !== undefined) startTransfers(context, settings, [])
   }
-  if (kind === 'transfer') return
-  const decided = membersFromJson(outcome.value.result) ?? context.members
-  if (isRenewed(outcome.value.result)) setVoting(context, { renewed: decided.epoch })
+  applyEarlyChanges(context, settings, key)
+  advance(context, key)
+}
+
+/** Replies `unknown` to the callers of a change of members, after one of its steps has failed. */
+function interruptMove(context: StrongContext, reason: string): void {
+  const { move } = context.strong
+  if (move === undefined) return
+  for (const client of move.clients) reply(context, client.id, unknown(client.id, reason))
+  // Completed transfers remain valid. The membership timer retries the rest.
+  setStrong(context, { move: { ...move, clients: [] } })
+}
+
+/** Adopts the members that an operation has agreed on. In a joint epoch, its caller waits for the transfers. */
+function adoptDecided(context: StrongContext, settings: StrongSettings, run: Ended['run'], result: unknown): void {
+  const { kind } = run.work
+  const decided = membersFromJson(result) ?? context.members
+  if (isRenewed(result)) setVoting(context, { renewed: decided.epoch })
   if (adopt(context, decided)) announce(context)
   if (kind === 'settle') return
   const clients = kind === 'members' ? [run] : []

@@ -145,75 +145,85 @@ export async function runRead(run: Running, { read, pause, random }: Registers):
   return failed(run.problem)
 }
 
-/** Applies a change at most once. */
+/** An update, and what its attempts so far have left behind. */
+interface Updating {
+  readonly run: Running & { readonly id: OperationId }
+  readonly make: RegisterChange
+  readonly registers: Registers
+  /** The registers on which the latest attempt was based. */
+  sent: readonly Register[] | undefined
+  /** True if an attempt may have taken effect. */
+  mayBeDone: boolean
+  /** The number of conflicts and failures. */
+  setbacks: number
+}
+
+/** The outcome of an update, or undefined if it needs another attempt. */
+type Attempt = Promise<Outcome<NodeReply> | undefined>
+
+/** Applies a change at most once. The first attempt skips the read if the registers are cached. */
 export async function runUpdate(
-  run: Running & { readonly id: OperationId },
+  run: Updating['run'],
   make: RegisterChange,
   registers: Registers,
 ): Promise<Outcome<NodeReply>> {
-  const { read, write, pause, random } = registers
-  let found = run.isRetry ? undefined : registers.remembered()
-  let isFresh = false
-  let mayBeDone = run.isRetry
-  let sent: readonly Register[] | undefined
-  for (let setbacks = 0; !run.isOver; ) {
-    if (found === undefined && registers.update !== undefined) {
-      const locked = await runLocked(run, make, registers, sent)
-      if (locked.outcome !== undefined) return locked.outcome
-      sent = locked.sent
-      mayBeDone = true
-      await pause(backOffMs(failureMs, ++setbacks, random()))
-      continue
-    }
-    if (found === undefined) {
-      found = await read()
-      isFresh = true
-    }
-    if (found === undefined) {
-      await pause(backOffMs(failureMs, ++setbacks, random()))
-      continue
-    }
-    if (sent !== undefined && hasOtherRevision(found, sent)) run.isOpen = run.isRetry
-    const next = nextOf(run, make, found, registers)
-    if (next.writes === undefined && (isFresh || next.outcome.kind !== 'ok')) return next.outcome
-    sent = found
-    found = undefined
-    // An update that changes nothing is a read, so it cannot rely on cached registers.
-    if (next.writes === undefined || run.isOver) continue
-    const wasOpen = run.isOpen
-    run.isOpen = true
-    const swap = await write(next.writes)
-    if (swap.kind === 'ok' && swap.value.kind === 'swapped') return next.outcome
-    // An earlier write may still be in flight, or may be the one that changed the register.
-    if (swap.kind !== 'unknown') run.isOpen = wasOpen
-    mayBeDone ||= swap.kind === 'unknown'
-    // No attempt has taken effect, so none of the rows that the register has dropped so far recorded this operation.
-    if (!mayBeDone) run.since = undefined
-    // The backoff shrinks again after many conflicts, so that a starved writer gets priority.
-    if (++setbacks > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(setbacks - 1, 10 - setbacks)), random()))
-  }
-  return ended(run, run.problem)
+  const updating: Updating = { run, make, registers, sent: undefined, mayBeDone: run.isRetry, setbacks: 0 }
+  const cached = run.isRetry ? undefined : registers.remembered()
+  let outcome = cached === undefined || run.isOver ? undefined : await trySwap(updating, cached, false)
+  while (outcome === undefined && !run.isOver)
+    outcome = await (registers.update === undefined ? tryAfterRead(updating) : tryLocked(updating))
+  return outcome ?? ended(run, run.problem)
 }
 
-/**
- * Changes the registers under a lock. Without an outcome the engine has not answered, and the write may still take
- * effect.
- */
-async function runLocked(
-  run: Running & { readonly id: OperationId },
-  make: RegisterChange,
-  registers: Registers,
-  sent: readonly Register[] | undefined,
-): Promise<{ readonly outcome?: Outcome<NodeReply>; readonly sent: readonly Register[] | undefined }> {
+async function tryAfterRead(updating: Updating): Attempt {
+  const found = await updating.registers.read()
+  if (found !== undefined) return trySwap(updating, found, true)
+  await pauseAfterFailure(updating)
+  return undefined
+}
+
+function pauseAfterFailure(updating: Updating): Promise<void> {
+  const { pause, random } = updating.registers
+  return pause(backOffMs(failureMs, ++updating.setbacks, random()))
+}
+
+/** Changes the registers if they are still as `found`. `isFresh` is false if those come from the cache. */
+async function trySwap(updating: Updating, found: readonly Register[], isFresh: boolean): Attempt {
+  const { run, make, registers, sent } = updating
+  // A write for an earlier revision can no longer take effect.
+  if (sent !== undefined && hasOtherRevision(found, sent)) run.isOpen = run.isRetry
+  const next = nextOf(run, make, found, registers)
+  updating.sent = found
+  // An update that changes nothing is a read, so it cannot rely on cached registers.
+  if (next.writes === undefined) return isFresh || next.outcome.kind !== 'ok' ? next.outcome : undefined
+  if (run.isOver) return undefined
+  const wasOpen = run.isOpen
+  run.isOpen = true
+  const swap = await registers.write(next.writes)
+  if (swap.kind === 'ok' && swap.value.kind === 'swapped') return next.outcome
+  if (swap.kind === 'unknown') updating.mayBeDone = true
+  // An earlier write may still be in flight, or may be the one that changed the register.
+  else run.isOpen = wasOpen
+  // No attempt has taken effect, so none of the rows that the register has dropped so far recorded this operation.
+  if (!updating.mayBeDone) run.since = undefined
+  const setbacks = ++updating.setbacks
+  // The backoff shrinks again after many conflicts, so that a starved writer gets priority.
+  const level = Math.max(1, Math.min(setbacks - 1, 10 - setbacks))
+  if (setbacks > 1) await registers.pause(backOffMs(conflictMs, level, registers.random()))
+  return undefined
+}
+
+/** Changes the registers under a lock. If the engine does not answer, the write may still take effect. */
+async function tryLocked(updating: Updating): Attempt {
+  const { run, make, registers, sent } = updating
   let next: ReturnType<typeof nextOf> | undefined
   let thrown: { readonly error: unknown } | undefined
-  let found = sent
   let wasOpen = run.isOpen
   const swap = await registers.update?.(now => {
     if (sent !== undefined && hasOtherRevision(now, sent)) wasOpen = run.isRetry
     run.isOpen = wasOpen
     if (run.isOver) return undefined
-    found = now
+    updating.sent = now
     try {
       next = nextOf(run, make, now, registers)
     } catch (error) {
@@ -224,9 +234,11 @@ async function runLocked(
     return next.writes
   })
   if (thrown !== undefined) throw thrown.error
-  if (swap?.kind === 'ok') return { outcome: next?.outcome ?? ended(run, run.problem), sent: found }
+  if (swap?.kind === 'ok') return next?.outcome ?? ended(run, run.problem)
   if (swap?.kind !== 'unknown') run.isOpen = wasOpen
-  return { sent: found }
+  updating.mayBeDone = true
+  await pauseAfterFailure(updating)
+  return undefined
 }
 
 /** Stops an operation, and returns `unknown` if it may still take effect. */

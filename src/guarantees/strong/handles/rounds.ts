@@ -1,5 +1,6 @@
 /** Starts the operations of strong fields on the members or the engine, for one call or for several. */
 
+import { duration } from '../../../core/base/duration'
 import { memoByIdentity } from '../../../core/base/memo'
 import { failed, type OperationId, type Outcome, ok, unknown } from '../../../core/base/outcome'
 import type { NodeReply } from '../../../protocol/kernel/node-event'
@@ -247,4 +248,10 @@ function recordIn(reply: NodeReply, runs: readonly SharedRun[]): SharedRecord | 
 function hasSameRows({ rows: a }: FieldRequest, { rows: b }: FieldRequest): boolean {
   if (a === undefined || b === undefined) return a === b
   return a.fields.length === b.fields.length && a.fields.every(({ name }, at) => name === b.fields[at]?.name)
+}
+
+/** Returns the signal of a call that began at `startMs`, and the rest of its deadline. */
+export function remainingOptions({ clock }: StoreContext, { deadline, signal }: AskOptions, startMs: number): AskOptions {
+  const leftMs = deadline && Math.max(0, duration(deadline) - (clock.monotonicMs() - startMs))
+  return { ...(signal && { signal }), ...(leftMs !== undefined && { deadline: leftMs }) }
 }

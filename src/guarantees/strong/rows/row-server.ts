@@ -11,7 +11,7 @@ import { isHidden } from '../../../protocol/base/field-set'
 import { votersOf } from '../../../protocol/base/members'
 import { nowMs, send, setTimer } from '../../../protocol/kernel/effects'
 import { hiddenFor } from '../../../protocol/state/partial-state'
-import type { CasState } from '../../../quorum/protocols/cas-state'
+import type { CasRow, CasState } from '../../../quorum/protocols/cas-state'
 import { majorityOf } from '../../../quorum/systems/standard'
 import { isLineBusy } from '../../membership/in-transit'
 import { deny, hasVote } from '../../membership/operations'
@@ -195,44 +195,20 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
   const { key } = ended.run
   const { batch, waiting, pace, startMs } = queueOf(context, key)
   const agreed = agreedState(ended.outcome)
-  const { rowGuard } = context
-  rowGuard?.ended(context, key, agreed)
+  context.rowGuard?.ended(context, key, agreed)
   if (agreed === undefined) {
     failBatch(context, ended)
     return
   }
-  const { places, version, value } = agreed
-  const served = { context, settings, key }
-  const known = rowsOfWriters(agreed, batch)
-  const again: RowRequest[] = []
-  let { turns } = queueOf(context, key)
-  for (const request of batch) {
-    const { from, name, uses, write } = request
-    const hidden = hiddenUseIn(context, request)
-    if (hidden !== undefined) {
-      denyHiddenUse(context, request, hidden)
-      continue
-    }
-    const verdict = (rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
-    const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
-    const wantsTurn = verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, value)
-    // A write that conflicted may fit now, after a later write of the same round. It then joins the next round.
-    if (verdict.is === 'applies' || (wantsTurn && mustWait(request, turns))) again.push(request)
-    else if (verdict.is === 'denied') {
-      rejectChange(context, from, name, verdict.reason, fieldsOfEntries(Object.keys(write?.entries ?? {})))
-    } else if (verdict.is === 'done')
-      answer(context, request, { is: 'done', result: verdict.result }, places, verdict.version)
-    else if (verdict.is === 'lost') answer(context, request, { is: 'lost', reason: verdict.reason }, places, version)
-    else {
-      const data = rowGuard ? rowGuard.dataFor(context, served, request, value) : dataFor(served, uses, value)
-      if (data === undefined) {
-        again.push({ ...request, pausedUntilMs: nowMs(context) + checkMs })
-        continue
-      }
-      if (wantsTurn) turns = [...turns, { from, attempt: name.attempt, uses, untilMs: nowMs(context) + turnMs }]
-      answer(context, request, data, places, version)
-    }
+  const answering: Answering = {
+    served: { context, settings, key },
+    agreed,
+    known: rowsOfWriters(agreed, batch),
+    again: [],
+    turns: queueOf(context, key).turns,
   }
+  for (const request of batch) answerRequest(context, answering, request)
+  const { again, turns } = answering
   const load = Math.max(1, batch.filter(each => each.write).length)
   const round = { tookMs: nowMs(context) - startMs, load, allowedMs: Math.max(roundMsMin, allowedMs(batch)) }
   const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)
@@ -243,6 +219,69 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     pace: afterUnevenRound(pace, round),
   })
   startBatch(context, settings, key)
+}
+
+/** A round whose requests are being answered. */
+interface Answering {
+  readonly served: Served
+  readonly agreed: CasState<RegisterValue>
+  /** The last operation of each writer in the round. */
+  readonly known: ReadonlyMap<string, CasRow>
+  /** The requests that must join another round. */
+  readonly again: RowRequest[]
+  turns: readonly Turn[]
+}
+
+function answerRequest(context: StrongContext & WithRowGuard, answering: Answering, request: RowRequest): void {
+  const { served, agreed, known } = answering
+  const { from, name, write } = request
+  const hidden = hiddenUseIn(context, request)
+  if (hidden !== undefined) {
+    denyHiddenUse(context, request, hidden)
+    return
+  }
+  const verdict = (context.rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
+  switch (verdict.is) {
+    case 'applies':
+      // A write that conflicted may fit now, after a later write of the same round. It then joins the next round.
+      answering.again.push(request)
+      break
+    case 'denied':
+      rejectChange(context, from, name, verdict.reason, fieldsOfEntries(Object.keys(write?.entries ?? {})))
+      break
+    case 'done':
+      answer(context, request, { is: 'done', result: verdict.result }, agreed.places, verdict.version)
+      break
+    case 'lost':
+      answer(context, request, { is: 'lost', reason: verdict.reason }, agreed.places, agreed.version)
+      break
+    case 'outdated':
+      answerWithRows(context, answering, request)
+      break
+  }
+}
+
+/** Sends the current rows to a reader, or to a writer that has lost a conflict. Grants a turn if the writer asks. */
+function answerWithRows(context: StrongContext & WithRowGuard, answering: Answering, request: RowRequest): void {
+  const { served, agreed, again, turns } = answering
+  const { from, name, uses, write } = request
+  const { places, version, value } = agreed
+  const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
+  const wantsTurn = turnMs > 0 && !isReadOnly(served.settings.changeFilter, served.key, from, value)
+  // Another client's turn reserves these rows.
+  if (wantsTurn && mustWait(request, turns)) {
+    again.push(request)
+    return
+  }
+  const { rowGuard } = context
+  const data = rowGuard ? rowGuard.dataFor(context, served, request, value) : dataFor(served, uses, value)
+  // The guard cannot answer yet, and resumes the request when it can.
+  if (data === undefined) {
+    again.push({ ...request, pausedUntilMs: nowMs(context) + checkMs })
+    return
+  }
+  if (wantsTurn) answering.turns = [...turns, { from, attempt: name.attempt, uses, untilMs: nowMs(context) + turnMs }]
+  answer(context, request, data, places, version)
 }
 
 /** Answers all requests after a round that agreed on nothing. Those in the round may still apply if it was sent. */

@@ -63,39 +63,57 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   const known = currentPeer(step, name, message)
   const seen = authoredDots(message.seen)
   if (!known) note(step, 'old session dropped')
-  // Ignore duplicates: the peer repeats its rejection for each retry.
-  if (!known || known.out.isStopped || contextLeq(seen, known.seen)) return
+  if (!known || isStaleRejection(known, seen)) return
   const { out } = known
-  const [flight] = out.flights
-  const isSingle = out.base < out.singlyUpTo
-  // Ignore a rejection of an earlier message. The one in flight gets its own answer.
-  if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
   const { entries, upTo } = entriesWith(state.buffer, out.base, seen)
   const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
   const hasOlder = !contextLeq(seen, covered)
   // Changes from before the delta buffer can be sent separately only while `begin`, the state at its start, is kept.
   const canSplit = hasOlder ? entries.length > 0 && state.begin !== undefined : entries.length > 1
-  const isSplit = canSplit && !isSingle
-  const peer = activePeer(step, name) as Receiver
+  const isSplit = canSplit && !sendsSingly(out)
+  abandonFlights(activePeer(step, name) as Receiver, isSplit, upTo)
+  if (isSplit) step.sending?.sendTo(step, name)
+  // The two servers settle this directly. If this node discarded the change, its source would send it again.
+  else if (isOfOtherServer(state, name, seen, entries, hasOlder)) note(step, 'change of another server rejected')
+  else {
+    // If the rejection includes changes from before the delta buffer, its entries do not show which fields are at
+    // fault.
+    const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
+    const origin = originOf(state, entries, hasOlder)
+    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
+  }
+}
+
+/** Returns true for a rejection that needs no reaction, because it repeats or answers an earlier message. */
+function isStaleRejection({ out, seen: held }: Receiver, rejected: CausalContext): boolean {
+  // The peer repeats its rejection for each retry.
+  if (out.isStopped || contextLeq(rejected, held)) return true
+  if (!sendsSingly(out)) return false
+  // The delta in flight gets its own answer.
+  const [flight] = out.flights
+  return flight === undefined || !contextLeq(rejected, flight.seen)
+}
+
+const sendsSingly = ({ base, singlyUpTo }: Receiver['out']): boolean => base < singlyUpTo
+
+/** Rewinds a stream. If `isSplit`, it then sends the deltas before `upTo` one at a time. Otherwise it stops. */
+function abandonFlights(peer: Receiver, isSplit: boolean, upTo: number): void {
   peer.transfer = undefined
   peer.download = undefined
   rewind(peer.out)
   peer.out.retries = 0
   peer.out.singlyUpTo = isSplit ? upTo : 0
   peer.out.isStopped = !isSplit
+}
 
-  if (isSplit) step.sending?.sendTo(step, name)
-  // The two servers settle this directly. If this node discarded the change, its source would send it again.
-  else if (isOfOtherServer(state, name, seen, entries, hasOlder)) note(step, 'change of another server rejected')
-  else {
-    const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
-    const isLocal = entries.every(({ from }) => from === undefined)
-    const origin = isMixed ? 'mixed' : isLocal ? 'made' : 'passed'
-    // If the rejection includes changes from before the delta buffer, its entries do not show which fields are at
-    // fault.
-    const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
-    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
-  }
+/** Returns `mixed` if the rejected changes cannot be separated, and otherwise whether this node has made them. */
+function originOf(
+  { begin }: Step['state'],
+  entries: readonly BufferEntry<AnyCrdt>[],
+  hasOlder: boolean,
+): 'mixed' | 'made' | 'passed' {
+  if (hasOlder || (entries.length > 1 && begin === undefined)) return 'mixed'
+  return entries.every(({ from }) => from === undefined) ? 'made' : 'passed'
 }
 
 /**
