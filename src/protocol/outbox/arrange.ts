@@ -91,13 +91,22 @@ function noteTopology(context: StepContext, settings: OutboxSettings, changed: C
 
 /** @param changed the peer that has connected or sent `hello`. A server checks only this one of its many peers. */
 function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
-  const { role, decides, isEdge, expectsServer } = context.outbox
+  const { role, decides, isEdge } = context.outbox
   if (settings.options.isRelayed || isVoter(context)) return 'authority'
   if (role === 'authority') return changed && !context.isRemoved && isAbove(context, changed) ? 'follower' : role
   if (decides) return isEdge && !endsCycle(context, settings) ? 'follower' : 'authority'
+  return roleAmongPeers(context, settings)
+}
+
+/** Returns the role of a store that checks no changes. It follows, unless no server is to be expected. */
+function roleAmongPeers(context: StepContext, settings: OutboxSettings): Role {
+  const { role, expectsServer } = context.outbox
   const hellos = allContacts(context).map(({ hello }) => hello)
+  // Only a server hides fields, so there is one.
   if (context.partial.lacks.length > 0 || hellos.some(hello => hello?.decides || hello?.path.length)) return 'follower'
+  // An earlier release cannot hold entries.
   if (!expectsServer && hellos.some(hello => hello?.role === 'earlier')) return 'equal'
+  // A peer that has not announced its role may still turn out to be a server.
   if (hellos.length === 0 || hellos.includes(undefined)) return role
   if (expectsServer) return 'follower'
   return role === 'equal' || hellos.some(hello => hello?.role === 'equal') || hasOutgrown(context, settings)

@@ -1,19 +1,20 @@
 /**
  * The part of a node that handles eventual and causal data. It dispatches each event by the node's role.
  *
- * Start here, with docs/internals/outbox.md, which defines the terms. One client and one server need only `client/`,
- * `server/` and `rejections/`.
+ * Start here, with docs/internals/outbox.md, which has the rules and the terms. One client and one server need only
+ * `client/`, `server/` and `rejections/`.
  */
 
 import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
-import { classes } from '../base/data-class'
+import { classes, type DataClass } from '../base/data-class'
 import { hasDots } from '../base/ledger'
 import { reply } from '../kernel/effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import {
   byClass,
   followerOf,
+  isAuthority,
   isConnected,
   isFollower,
   isResetting,
@@ -49,11 +50,11 @@ import type { NodeState } from '../state/node-state'
 import type { OutboxState, TimerName } from '../state/outbox-state'
 import { endOf } from '../state/pages'
 import { editionOf } from '../storage/old-editions'
-import { loadOutbox } from '../storage/outbox-records'
+import { loadOutbox, type Stored } from '../storage/outbox-records'
 import { outboxCodec } from '../wire/outbox-codec'
 import type { Role } from '../wire/outbox-messages'
 import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
-import { endLinksAndResets, requestSavedReports } from './client/follow'
+import { detachAndEndResets, requestSavedReports } from './client/follow'
 import { receive, showJoined } from './client/receive'
 import { arrange, connected, firstRole, forget } from './client/roles'
 import { startFollower, trimOutbox } from './client/shown'
@@ -103,32 +104,23 @@ export function replicatedPart(settings: OutboxSettings): Part {
   return part as Part
 }
 
+/** Loads both classes, chooses the first role, and takes over from the node that this one replaces. */
 function start(context: StepContext, settings: OutboxSettings, event: NodeStart): void {
   const previous = event.previous && isFollower(event.previous) ? event.previous : undefined
   loadClasses(context, settings, event)
   for (const part of context.parts) part.classesLoaded?.(context, event)
-  const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
+  const stored = byClass(of => loadOutbox(context, settings[of], event))
   const role = startRole(context, settings, previous)
   const isCloser = settings.options.hasPeers && raiseContacted(context, 'none')
-  for (const { of, ...found } of stored) {
-    if (editionOf(syncedOf(context, of).seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
-      // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
-      const code = settings.oldStorage()
-      if (role === 'authority') code.restoreWriters(context, settings[of], event)
-    }
-    const { disk } = context.outbox[of]
+  for (const of of classes) {
+    if (editionOf(syncedOf(context, of).seen) !== '') startOldEdition(context, settings, of, event)
     if (role === 'authority' && event.previous?.outbox.role === role)
       settings.deciding().resumeAuthority(context, settings, of, event.previous)
-    if (role !== 'follower' && found.unverified === undefined && disk.records.length === 0 && previous === undefined)
-      continue
+    const wasFollower = stored[of].unverified !== undefined || context.outbox[of].disk.records.length > 0 || previous
+    if (role !== 'follower' && !wasFollower) continue
     // The record of rejected and lost changes goes with the first write, so that opening a storage writes nothing.
-    if (isCloser || found.unverified === undefined) setDisk(context, of, { isLedgerDirty: true })
-    startFollower(context, settings[of], found)
-    setDisk(context, of, { saved: shownOf(context, of).seen })
-    if (previous !== undefined) takeOverFrom(context, settings, of, previous)
-    if (role === 'follower') continue
-    settings.serving().endFollower(context, settings[of])
-    markDirty(context, settings[of], true)
+    if (isCloser || stored[of].unverified === undefined) setDisk(context, of, { isLedgerDirty: true })
+    startOutbox(context, settings, of, stored[of], previous)
   }
   refuseMovedFields(
     context,
@@ -136,6 +128,29 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     event,
   )
   findWriters(context, event)
+}
+
+/** Prepares a class whose storage has retired writers (`old-storage/retired-writers.ts`). */
+function startOldEdition(context: StepContext, settings: OutboxSettings, of: DataClass, event: NodeStart): void {
+  if (isAuthority(context)) settings.oldStorage().restoreWriters(context, settings[of], event)
+  // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
+  else if (event.previous && !isFollower(event.previous)) settings.oldStorage()
+}
+
+/** Shows the pending changes of the storage and of the previous node. A store that is no follower confirms them. */
+function startOutbox(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  stored: Stored,
+  previous: NodeState | undefined,
+): void {
+  startFollower(context, settings[of], stored)
+  setDisk(context, of, { saved: shownOf(context, of).seen })
+  if (previous !== undefined) takeOverFrom(context, settings, of, previous)
+  if (isFollower(context)) return
+  settings.serving().endFollower(context, settings[of])
+  markDirty(context, settings[of], true)
 }
 
 /** Sets the first role, from the options, the storage and the follower that this node replaces. */
@@ -176,7 +191,7 @@ function join(
   { of, exported }: Extract<ReplicatedRequest, { kind: 'join' }>,
 ): void {
   const restore = checkpoint(context)
-  if (isResetting(context)) endLinksAndResets(context, settings)
+  if (isResetting(context)) detachAndEndResets(context, settings)
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
   if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
   requestReplicated(context, settings, event)
@@ -213,6 +228,7 @@ function timerOut(context: StepContext, settings: OutboxSettings, timer: Timer):
 
 const fewContacts = 16
 
+/** Does the work that any event can make due: reports, the end of a reset, submits, and the stall timer. */
 function afterEvent(context: StepContext, settings: OutboxSettings, before: NodeState): void {
   const { isServing, contacts, upstream } = context.outbox
   if (isServing) settings.serving().watchSaved(context, settings, before)
@@ -223,20 +239,28 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
     if (isOpen && followerOf(context, of).reset !== undefined)
       settings.settling().finishReset(context, settings, of, upstream)
   if (isServing) settings.serving().tendNeighbors(context, settings, before)
+  submitOrGather(context, settings, before)
+  if (context.outbox !== before.outbox) watchStall(context)
+}
+
+/** Submits the unsent entries now, or leaves them to the `submit` timer. */
+function submitOrGather(context: StepContext, settings: OutboxSettings, before: NodeState): void {
   // Half the batch time, because the authority batches again before it broadcasts.
   const gatherMs = settings.batchMs / 2
-  // A single change is sent at once. Changes that follow it closely are batched.
-  const isBurst = classes.some(of => {
-    const old = before.outbox[of].follower
-    const isNew = old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
-    const sentMs = upstreamOf(context)?.[of].sentMs
-    return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
-  })
+  if (classes.some(of => isBurst(context, of, before, gatherMs))) startTimer(context, 'submit', gatherMs)
+  else if (context.outbox.contacts.size <= fewContacts) {
+    if (!context.outbox.timers.submit) submitAll(context, settings)
+  }
   // With many peers, one timer batches the scan over all of them. Its own expiry must not start it again.
-  if (isBurst || (contacts.size > fewContacts && context.outbox !== before.outbox && !before.outbox.timers.submit))
-    startTimer(context, 'submit', gatherMs)
-  else if (!context.outbox.timers.submit && contacts.size <= fewContacts) submitAll(context, settings)
-  if (context.outbox !== before.outbox) watchStall(context)
+  else if (context.outbox !== before.outbox && !before.outbox.timers.submit) startTimer(context, 'submit', gatherMs)
+}
+
+/** Returns true if a step has added an entry closely after a pending one. A single change is sent at once. */
+function isBurst(context: StepContext, of: DataClass, before: NodeState, gatherMs: number): boolean {
+  const old = before.outbox[of].follower
+  if (!old?.hasPending || endOf(followerOf(context, of).outbox) <= endOf(old.outbox)) return false
+  const sentMs = upstreamOf(context)?.[of].sentMs
+  return sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs
 }
 
 /**

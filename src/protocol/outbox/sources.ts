@@ -19,7 +19,7 @@ import type { Contact } from '../state/outbox-state'
 import { standingDots } from '../state/pages'
 import { lacksOf } from '../state/partial-state'
 import type { Hello, Terms } from '../wire/outbox-messages'
-import { endLink, endLinks, follow, setUpstream } from './client/follow'
+import { detachPeer, detachPeers, follow, setUpstream } from './client/follow'
 import { isFollowing } from './client/roles'
 import type { OutboxSettings } from './common/settings'
 import { hasSecondServer, isSecondServer } from './peers/several-sources'
@@ -35,21 +35,32 @@ export function chooseSources(context: StepContext, settings: OutboxSettings): v
     if (before !== undefined && isAuthorityPeer(contacts.get(before))) post(context, before, { kind: 'unfollow' })
     setUpstream(context, settings, upstream)
   }
-  for (const [name, { hello, event }] of contacts) {
-    const isUseful =
-      upstream === undefined
-        ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
-        : name === upstream || (isFollowing(context) && isSecondServer(context, name))
-    const isWanted = isUseful && mayFollow(context, name)
+  for (const [name, contact] of contacts) {
+    const isWanted = isUsefulSource(context, name, contact) && mayFollow(context, name)
     const { source, isSink } = contactOf(context, name)
-    if (isWanted && source === undefined) {
-      if (name === upstream) endLinks(context, settings)
-      if (isServer(context.outbox, contactOf(context, name))) listForEdge(context, name)
-      follow(context, settings, name)
-      if (name === upstream) expectAnswer(context, name)
-    } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
-      endLink(context, settings, name)
+    const hasStoppedFollowing = isSink && contact.hello?.role !== 'follower'
+    if (isWanted && source === undefined) addSource(context, settings, name)
+    else if ((!isWanted && source !== undefined) || hasStoppedFollowing) detachPeer(context, settings, name)
   }
+}
+
+/**
+ * With an upstream, a follower also follows its other servers. Without one, it follows the neighbors that have none
+ * either, unless they are its clients or may not read all fields.
+ */
+function isUsefulSource(context: StepContext, name: string, { hello, event }: Contact): boolean {
+  const { upstream } = context.outbox
+  if (upstream !== undefined) return name === upstream || (isFollowing(context) && isSecondServer(context, name))
+  return hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
+}
+
+function addSource(context: StepContext, settings: OutboxSettings, name: string): void {
+  const isMain = isUpstream(context, name)
+  // Following the upstream restarts the sync machines, which then know no peer.
+  if (isMain) detachPeers(context, settings)
+  if (isServer(context.outbox, contactOf(context, name))) listForEdge(context, name)
+  follow(context, settings, name)
+  if (isMain) expectAnswer(context, name)
 }
 
 /** Returns how a follower treats the differences between its confirmed state and that of a peer. */

@@ -16,16 +16,20 @@ import type { AnyCrdt } from '../../types/contract'
 import { unionOf } from '../base/ledger'
 import { readBlobs, withBlobs } from '../wire/blobs'
 
-/** One pending change or transaction. */
+/** An *entry* is one pending change or transaction in the outbox. */
 export interface Entry {
   readonly delta: Delta<AnyCrdt>
   /** The pending changes that it reverts. It is rejected if one of them is. Undefined if it is in no undo history. */
   readonly undoes: CausalContext | undefined
   /**
-   * True if the change is rejected. `delta` is then its blank: a placeholder with the same dots and no visible content.
+   * A *placeholder* stands for a rejected change: it has the same dots, and no visible content. True if `delta` is one.
+   * It keeps the writer's counters without gaps, and later insertions may be anchored to its tombstones.
    */
   readonly isVoid: boolean
-  /** True if this store cannot rebase it past a rejected change, and so asks the server to reject it too. */
+  /**
+   * A *veto* is a follower's request to reject an entry, because it cannot rebase that past a rejected change. True if
+   * this entry has one.
+   */
   readonly isVetoed?: boolean
   /**
    * True if an intermediate server has forwarded it from another client, so that this store's permissions do not apply
@@ -39,7 +43,7 @@ export interface Entry {
   readonly saw?: CausalContext | undefined
 }
 
-/** The eventual or the causal part of an export. */
+/** One class of an export. */
 export interface Exported {
   readonly version: Delta<AnyCrdt>
   readonly voids: CausalContext
@@ -165,7 +169,7 @@ function readNext(
   reader: ByteReader,
   { id, mark: before }: NonNullable<Last>,
   end: number,
-  isBlank: boolean,
+  isPlaceholder: boolean,
 ): Delta<AnyCrdt> {
   const counter = before.counter + reader.uint()
   const stamp = before.stamp + reader.uint()
@@ -178,7 +182,7 @@ function readNext(
   const state: unknown = type.read(reader)
   if (reader.offset() < end) reader.refuse('the end', 'more bytes')
   const ahead = countReplicas(reader.ahead()) === 0 ? emptyContext() : subtractContexts(reader.ahead(), seen)
-  return makeDelta<AnyCrdt>(!isBlank, seen, ahead, chains, stamp, state)
+  return makeDelta<AnyCrdt>(!isPlaceholder, seen, ahead, chains, stamp, state)
 }
 
 const lend = /* @__PURE__ */ readerLender()

@@ -1,8 +1,7 @@
 /**
- * The states of a link: the exchange of entries with one peer, for one class. Its sending and its receiving side are
- * independent state machines.
+ * The states of a link. Its sending and its receiving side are independent state machines.
  *
- * `outbox/common/link-*.ts` have their transitions, and docs/internals/outbox.md has a diagram.
+ * `outbox/common/link-*.ts` have their transitions, and docs/internals/outbox.md has a table of them.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -11,6 +10,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { Repair } from '../wire/outbox-messages'
 import type { Entry } from './entry'
 
+/** A *link* is the exchange of one class's entries with one peer. */
 export interface Link extends LinkNotes {
   readonly sending: Sending
   readonly receiving: Receiving
@@ -42,17 +42,17 @@ interface Streaming extends Cursor {
   readonly flights: readonly Flight[]
 }
 
-/** After a void, the authority would ignore further parts. A restart follows once those in flight are decided. */
+/** After a void, the authority would ignore further portions. A restart follows once those in flight are decided. */
 interface Draining extends Cursor {
   readonly state: 'draining'
   /** Never empty. */
   readonly flights: readonly Flight[]
 }
 
-/** A part of a long upload that a server has not acknowledged yet. */
+/** A portion of a long upload that a server has not acknowledged yet. */
 export interface Flight {
   readonly dots: CausalContext
-  /** Its estimated size, alone and with the parts that were in flight before it. */
+  /** Its estimated size, alone and with the portions that were in flight before it. */
   readonly bytes: number
   readonly bytesUpTo: number
   readonly sentMs: number
@@ -155,7 +155,7 @@ export function asked(link: Link): Link {
 }
 
 /** A server has thousands of links. Spreading would give each a hidden class of its own. */
-export const linkWith = (link: Link, parts: Partial<Link>): Link => Object.assign({}, link, parts)
+export const linkWith = (link: Link, changes: Partial<Link>): Link => Object.assign({}, link, changes)
 
 /** Throws if a transition is not allowed. That is a bug here: no message of a peer can cause it. */
 export function assertTransition(isAllowed: boolean, { state }: Sending | Receiving): asserts isAllowed {

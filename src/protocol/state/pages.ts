@@ -30,9 +30,10 @@ export const entriesMax = 16_000
 export const earlyPageEntries = 64
 export const earlyPagesMax = 200
 
+/** A *page* is a run of entries that is stored and kept in memory as one record. */
 export interface Page {
   readonly count: number
-  /** The join of its entries. */
+  /** A *join* is several entries, merged into one delta. This is the join of all its entries. */
   readonly delta: Delta<AnyCrdt>
   /** The dots of its rejected entries. */
   readonly voids: CausalContext

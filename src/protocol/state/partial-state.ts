@@ -133,8 +133,8 @@ export function hidesAll(groups: Groups, key: string, hidden: readonly string[])
   return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).every(name => isHidden(hidden, name))
 }
 
-export function partialWith(state: PartialState, parts: Partial<PartialState>): PartialState {
-  return { ...state, ...parts }
+export function partialWith(state: PartialState, changes: Partial<PartialState>): PartialState {
+  return { ...state, ...changes }
 }
 
 /** The fields that are stored under a key. */

@@ -189,7 +189,7 @@ export const mutants: readonly Mutant[] = [
     seed: 125,
     apply: replacing(
       checks,
-      'safeBlank',
+      'safePlaceholder',
       real => (inbound, before, change) =>
         real(inbound, before, settle.emptyChange(inbound.settings[inbound.of].type, change)),
     ),
@@ -197,7 +197,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'the placeholder of a rejected change keeps its content',
     seed: 1,
-    apply: replacing(checks, 'safeBlank', () => ({ settings, of }, before, delta) => ({
+    apply: replacing(checks, 'safePlaceholder', () => ({ settings, of }, before, delta) => ({
       delta,
       after: merge(settings[of].type, before, delta),
     })),

@@ -105,8 +105,8 @@ function joinOutboxes(
   const append = (to: Outbox, entries: readonly Entry[]): Outbox =>
     entries.reduce((all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)), to)
   const empty = emptyOutbox(endOf(first))
-  // A blank from an edge server is not final. The original entry must stay, so that its rejection is reported and later
-  // entries are rebased.
+  // A placeholder from an edge server is not final. The original entry must stay, so that its rejection is reported and
+  // later entries are rebased.
   if (!contextsDisjoint(first.voids, standingDots(second)))
     return append(empty, [...entriesOf(second), ...entriesOf(first)])
   const hasLeft = !contextLeq(commonDots(second.dots, decided), first.dots)
@@ -147,8 +147,8 @@ export function settledHere(
 }
 
 /**
- * Adds the voids among some imported dots to the ledger. It must precede their blanks. Only an empty store takes the
- * other voids too, such as markers, because another one may have their changes in another form.
+ * Adds the voids among some imported dots to the ledger. It must precede their placeholders. Only an empty store takes
+ * the other voids too, such as markers, because another one may have their changes in another form.
  */
 export function importVoids(
   context: StepContext,

@@ -1,5 +1,5 @@
 /**
- * Confirms a part of an upload from the sender's own copy, so that the server does not send it back.
+ * Confirms a portion of an upload from the sender's own copy, so that the server does not send it back.
  * `outbox/server/echo.ts` has the server's side.
  */
 
@@ -8,11 +8,11 @@ import { confirmedOf, contactOf } from '../../kernel/outbox-context'
 import type { BodyOf } from '../../wire/outbox-messages'
 import { flightsOf } from '../common/link-flights'
 import type { Outbound } from '../common/settings'
-import { endLinks } from './follow'
+import { detachPeers } from './follow'
 import { receive } from './receive'
 import { arrange } from './roles'
 
-/** Merges a part into confirmed state, with the same checks as if the server had sent it. */
+/** Merges a portion into confirmed state, with the same checks as if the server had sent it. */
 export function receiveConfirmed({ context, settings, to: server, of }: Outbound, { dots }: BodyOf<'confirmed'>): void {
   if (contextLeq(dots, confirmedOf(context, of).seen)) return
   const flight = flightsOf(contactOf(context, server)[of]).find(each => sameContexts(each.dots, dots))
@@ -20,7 +20,7 @@ export function receiveConfirmed({ context, settings, to: server, of }: Outbound
   const session = peers.get(server)?.out?.life
   if (flight?.join === undefined || session === undefined) {
     // A restart has dropped the copy. A new handshake shows the server what is missing here.
-    endLinks(context, settings)
+    detachPeers(context, settings)
     arrange(context, settings)
     return
   }

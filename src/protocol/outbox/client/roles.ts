@@ -28,7 +28,7 @@ import { partialWith } from '../../state/partial-state'
 import { isLong } from '../../sync/core/item-size'
 import type { Hello, Role } from '../../wire/outbox-messages'
 import type { OutboxSettings } from '../common/settings'
-import { endLink, follow, setUpstream, stopSync } from './follow'
+import { detachPeer, follow, setUpstream, stopSync } from './follow'
 import { isOpenTo } from './submit'
 
 /** Stands for a `hello` that a peer does not need to send, or cannot. */
@@ -125,8 +125,8 @@ export function forget(context: StepContext, settings: OutboxSettings, peer: str
   if (contact === undefined) return
   if (isFollower(context)) {
     const { length } = context.effects
-    endLink(context, settings, peer)
-    // Drop the messages of `endLink`, which would be sent on the next connection.
+    detachPeer(context, settings, peer)
+    // Drop the messages of `detachPeer`, which would be sent on the next connection.
     context.effects.push(...context.effects.splice(length).filter(({ kind }) => kind !== 'send'))
   } else if (contact.isDirect || contact.isSink) stopSync(context, settings, peer)
   setOutbox(context, { contacts: context.outbox.contacts.without(peer) })

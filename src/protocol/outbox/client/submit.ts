@@ -86,7 +86,7 @@ export function submitTo(
   if (isSlow) return
   const due = classes.filter(getsEntries)
   if (!upload && queue.length === 0 && due.every(of => submitIfShort({ context, settings, to, of }))) return
-  if (upload || mayLoad) uploadingIn(context, settings).sendParts(context, settings, to, due)
+  if (upload || mayLoad) uploadingIn(context, settings).sendPortions(context, settings, to, due)
   else startTimer(context, 'upload', 0)
 }
 

@@ -31,8 +31,12 @@ import { withoutMarkers } from '../../base/row-markers'
 import { haveSameEdition } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
 
-// Two servers may rewrite the same dots differently, and no merge would notice. So a rewrite leaves a marker, which is
-// stored as a void of the writer `~rewritten<server>#<writer>`, with the counters of the changes.
+/**
+ * A *marker* is a void that records that a server has rebased or restamped some dots. Two servers may rewrite the same
+ * dots differently, and no merge would notice. It has the writer `~rewritten<server>#<writer>`, and the counters of the
+ * changes.
+ */
+type Marker = readonly [id: ReplicaId, runs: Runs]
 
 /** Ids are hashed, because two of them do not fit into the id of a marker. */
 function hashOf(writer: ReplicaId): number {
@@ -50,8 +54,6 @@ export function markersOf(server: ReplicaId | undefined, dots: CausalContext): C
   const name = rewriteName + (server === undefined ? 0 : hashOf(server))
   return replicaMapOf(dots.ids.map((id, at) => [replicaId(name, hashOf(id)), dots.values[at] as Runs]))
 }
-
-type Marker = readonly [id: ReplicaId, runs: Runs]
 
 const markersByWriter = /* @__PURE__ */ memoByIdentity((voids: CausalContext): ReadonlyMap<number, Marker[]> => {
   const markers = new Map<number, Marker[]>()

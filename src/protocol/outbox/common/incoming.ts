@@ -84,8 +84,8 @@ export function limitError(problem: string): DecodeError {
  */
 export function submittedEntries(inbound: Inbound, bytes: Uint8Array): readonly Entry[] {
   const limits = limitsFor(inbound)
-  const parts = readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => from.head.list(from.blob))
-  return parts.flatMap(part => decodeEntries(typeOf(inbound), part, limits))
+  const pages = readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => from.head.list(from.blob))
+  return pages.flatMap(page => decodeEntries(typeOf(inbound), page, limits))
 }
 
 export const typeOf = ({ settings, of }: Inbound): AnyCrdt => settings[of].type

@@ -5,14 +5,14 @@ import { restarted, skippedTo } from './link-sending'
 
 export const flightsOf = ({ sending }: Link): readonly Flight[] => (sending.state === 'starting' ? [] : sending.flights)
 
-/** The last submit was a part of a long upload. */
+/** The last submit was a portion of a long upload. */
 export function launched(link: Link, flight: Flight): Link {
   const { sending } = link
   assertTransition(sending.state === 'streaming', sending)
   return linkWith(link, { sending: { ...sending, flights: [...sending.flights, flight] } })
 }
 
-/** The oldest part in flight has arrived. */
+/** The oldest portion in flight has arrived. */
 export function acknowledged(link: Link): Link {
   const { sending } = link
   assertTransition(sending.state !== 'starting' && sending.flights.length > 0, sending)

@@ -1,6 +1,6 @@
 /**
- * Separates the missing dots that single rows have returned from those that are still lost. Joins count returned dots
- * as seen, and other changes can edit their content. They stay missing until the server has all of their change again.
+ * Separates the two kinds of missing dots. Joins count returned dots as seen, and other changes can edit their content.
+ * They stay missing until the server has all of their change again.
  *
  * The ledger lists returned dots as markers (`agreement.ts`), so versions with and without them never merge.
  */
@@ -23,6 +23,7 @@ const isReturnMarker = (id: ReplicaId): boolean => id.startsWith(`${rewriteName}
 
 const returnMarkers = /* @__PURE__ */ memoByIdentity((voids: CausalContext) => filterWriters(voids, isReturnMarker))
 
+/** A missing dot is *returned* once a single row has brought its write back. */
 export const returnedIn: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
   markedDots(returnMarkers(ledger.voids), missingAnywhere(ledger)),
 )
@@ -30,6 +31,7 @@ export const returnedIn: (ledger: Ledger) => CausalContext = /* @__PURE__ */ mem
 export const withReturned = (ledger: Ledger, dots: CausalContext): Ledger =>
   hasDots(dots) ? withVoids(ledger, markersOf(undefined, dots)) : ledger
 
+/** A missing dot is *lost* unless it is returned. */
 export const lostIn = (ledger: Ledger, field: string): CausalContext =>
   subtractContexts(missingIn(ledger, field), returnedIn(ledger))
 

@@ -1,4 +1,4 @@
-/** Rolls back the part of a step that has failed, such as the handling of a malformed message. */
+/** Rolls back the work of a step that has failed, such as the handling of a malformed message. */
 
 import { DecodeError } from '../../../codec/format'
 import { ForkedReplicaError } from '../../../replica/chain'

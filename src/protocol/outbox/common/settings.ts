@@ -79,11 +79,11 @@ type Step<More extends unknown[], Result = void> = (
 type Verdicts = BodyOf<'answer'>['verdicts']
 
 export interface Uploading {
-  /** Sends a peer its waiting chunks, and the next parts of some classes. */
-  readonly sendParts: Step<[to: string, due: readonly DataClass[]]>
+  /** Sends a peer its waiting chunks, and the next portions of some classes. */
+  readonly sendPortions: Step<[to: string, due: readonly DataClass[]]>
   /** Measures the line, and stops joining the present entries for an authority that has asked for them again. */
   beforeResend(outbound: Outbound): void
-  /** Merges a part from this store's own copy, because the server has accepted it unchanged. */
+  /** Merges a portion from this store's own copy, because the server has accepted it unchanged. */
   receiveConfirmed(outbound: Outbound, body: BodyOf<'confirmed'>): void
 }
 
@@ -134,7 +134,7 @@ interface Submits {
   receiveChanges(inbound: Inbound, message: MessageOf<'changes'>): void
   /** Publishes the voids that a write has saved, and merges the changes that were parked behind them. */
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
-  /** Returns the entry if an edge allows it, its blank to ask for a void, or undefined to keep neither. */
+  /** Returns the entry if an edge allows it, its placeholder to ask for a void, or undefined to keep neither. */
   checkAtEdge(inbound: Inbound, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
 }
 
@@ -184,7 +184,7 @@ interface Repairs {
 }
 
 export interface Settling {
-  /** Replaces the void entries by their blanks, and rebases the later ones. */
+  /** Replaces the void entries by their placeholders, and rebases the later ones. */
   readonly settleOutbox: Step<[of: DataClass, base?: Base]>
   /** Removes entries that a server has refused without a verdict. */
   readonly dropEntry: Step<[from: string, drop: BodyOf<'drop'>]>

@@ -1,6 +1,6 @@
 /**
- * Merges the whole states of two servers that disagree, which can change the content of known changes. Such a dispute
- * leaves a void in the ledger, and every replica without that void then replaces its state.
+ * A *dispute* is the merge of the whole states of two servers that have decided differently. It can change the content
+ * of known changes. So it leaves a void in the ledger, and every replica without that void then replaces its state.
  */
 
 import {
@@ -71,7 +71,7 @@ export function joinedState(
   ] as const
   const isForgetting = forgetsRemoval(type, { replica, ledger }, ours.replica, version)
   const reports = [...(haveSameVerdicts(...versions) ? [] : [twoVerdicts]), ...(isForgetting ? [forgottenRemoval] : [])]
-  // If one server's disputes strictly include the other's, its content wins, and no new marker is needed.
+  // If one server's disputes strictly include the other's, its content wins, and no new dispute is recorded.
   const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
   const isNew = isForgetting || !haveSameDecisions(...versions) || (hasConflict && isTie)
   const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)

@@ -73,8 +73,8 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
   const { seen } = syncedOf(context, of)
   if (!contextsDisjoint(news, seen) || disputesIn(news).length > 0 || hasOtherForm({ seen, ledger }, news)) return false
   addAndPublishVoids(context, settings[of], news)
-  // The other server has saved these voids, and sends their blanks next. Those must not reach a follower before their
-  // voids.
+  // The other server has saved these voids, and sends their placeholders next. Those must not reach a follower before
+  // their voids.
   const savedThere = commonDots(unsavedVoids, voids)
   if (hasDots(savedThere)) {
     setClass(context, of, { unsavedVoids: subtractContexts(unsavedVoids, savedThere) })
@@ -153,7 +153,7 @@ function receiveStreamed(
     const joined = joinedState(context, settings, of, version, { ...emptyLedger, voids: dots })
     adoptState(context, settings, of, joined, other)
   } else if (!adoptVoids(context, settings, of, dots)) {
-    // The marker makes this server publish its state, from which the other servers detect the dispute.
+    // This void makes this server publish its state, from which the other servers detect the dispute.
     const marked = withVoids(ledgerIn(context, of), newDispute(context))
     adoptState(context, settings, of, { replica: syncedOf(context, of), ledger: marked, reports: [] }, other)
   }

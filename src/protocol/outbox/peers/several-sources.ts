@@ -42,7 +42,7 @@ import { lacksOf } from '../../state/partial-state'
 import { type SyncState, unknownPeer } from '../../sync/core/sync-state'
 import type { ClassMessage } from '../../wire/node-message'
 import type { Body, BodyOf } from '../../wire/outbox-messages'
-import { adoptLedger, claimOf, endLink, endLinks, sendRepair } from '../client/follow'
+import { adoptLedger, claimOf, detachPeer, detachPeers, sendRepair } from '../client/follow'
 import { awaitsTab } from '../client/queries'
 import { receiveAsFollower, showJoined } from '../client/receive'
 import { arrange, isFollowing } from '../client/roles'
@@ -103,7 +103,7 @@ function offerLost(context: StepContext, settings: OutboxSettings): boolean {
   const of = classes.find(each => hasDots(unknownTo(context, servers, each)))
   if (of === undefined) return false
   setFollower(context, of, { isOffering: true })
-  endLinks(context, settings)
+  detachPeers(context, settings)
   arrange(context, settings)
   return true
 }
@@ -143,8 +143,8 @@ function contradicts(context: StepContext, settings: OutboxSettings, name: strin
  * refuses.
  */
 function compareAgain(context: StepContext, settings: OutboxSettings, name: string): void {
-  if (isUpstream(context, name)) endLinks(context, settings)
-  else endLink(context, settings, name)
+  if (isUpstream(context, name)) detachPeers(context, settings)
+  else detachPeer(context, settings, name)
   arrange(context, settings)
 }
 
@@ -215,7 +215,7 @@ export function openMutual(
     // An empty store adopts the hidden fields of its neighbor. The other links have assumed the old ones.
     if (hasUpstream(context) || differing.some(of => hasDots(syncedOf(context, of).seen))) return
     for (const of of differing) setLacks(context, settings, of, verdicts[of].lacks)
-    endLinks(context, settings)
+    detachPeers(context, settings)
     return
   }
   // A merge would drop a removal whose target the source has lost. The link stays closed, since a retry would get the
@@ -225,7 +225,7 @@ export function openMutual(
   const stillFits = (of: DataClass): boolean =>
     canCombine(announced(verdicts[of].ledger), claimOf(context, settings[of]), verdicts[of].lacks)
   if (!classes.every(stillFits)) {
-    endLink(context, settings, from)
+    detachPeer(context, settings, from)
     return
   }
   for (const of of classes) addLedger(context, settings, from, of, verdicts[of].ledger)
@@ -241,7 +241,7 @@ function addLedger(context: StepContext, settings: OutboxSettings, from: string,
   const lacksMore = !haveSameMissing(ledger, ours.ledger)
   for (const [name, { source, isSink }] of context.outbox.contacts) {
     // Only `answer` carries missing dots, so this store's followers must repeat their handshake.
-    if (lacksMore && isSink && name !== from) endLink(context, settings, name)
+    if (lacksMore && isSink && name !== from) detachPeer(context, settings, name)
     else if (source?.ledgers?.[of] === undefined) noteLedger(context, name, of, ours.ledger)
   }
   adoptLedger(context, settings, of, ledger)

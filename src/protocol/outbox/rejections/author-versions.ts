@@ -30,7 +30,7 @@ import { dotsOf, type Entry } from '../../state/entry'
 export interface Versions {
   /** With each entry in its original form. */
   readonly was: Delta<AnyCrdt>
-  /** With the blank or the rebased form of each entry. */
+  /** With the placeholder or the rebased form of each entry. */
   readonly now: Delta<AnyCrdt>
   /** The last writes to plain registers in `was`, from the first void on. */
   readonly lastWrites?: unknown

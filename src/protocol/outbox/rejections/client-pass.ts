@@ -25,7 +25,7 @@ import type { Base } from '../common/settings'
 import { hasMissed } from './author-versions'
 import {
   advanced,
-  blanked,
+  asPlaceholder,
   isIn,
   keptAs,
   type Pass,
@@ -64,6 +64,10 @@ interface HiddenVoids {
   join: Delta<AnyCrdt>
 }
 
+/**
+ * Goes through the outbox in order. Each entry is dropped, becomes its placeholder, or is kept: rebased if it is still
+ * undecided, and vetoed if this store cannot rebase it.
+ */
 export function settleEntries(
   context: StepContext,
   { of, type }: ClassSettings,
@@ -98,7 +102,7 @@ export function settleEntries(
       else makeVoid(entry, form.reason)
     }
   }
-  // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a
+  // One reason covers a whole drop, also its placeholders. Without it, this store would take those entries back from a
   // neighbor.
   if (refused !== undefined) settled.reasons.push(refused)
   return settled
@@ -132,7 +136,7 @@ export function settleEntries(
     const why = known.get(keyOf(dots)) ?? { dots, reason, data: [] }
     if (!known.has(keyOf(dots))) settled.reasons.push(why)
     noteRejected(entry, why)
-    advance(entry, blanked(type, entry))
+    advance(entry, asPlaceholder(type, entry))
   }
 
   function drop(entry: Entry, why: Reason): void {

@@ -1,6 +1,6 @@
 /**
- * One step of settling, for clients and servers alike. An entry becomes its blank, or the change that its author would
- * have made without the rejected ones before it.
+ * One step of settling, for clients and servers alike. An entry becomes its placeholder, or the change that its author
+ * would have made without the rejected ones before it.
  */
 
 import {
@@ -28,6 +28,7 @@ import { lostIn } from '../common/returned-dots'
 import { isDecided, withoutDots } from '../common/seen-dots'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 
+/** *Settling* is the rebase of the entries that follow a rejected one. This is its state between two entries. */
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
   readonly now: Version
   /** Undefined while both versions are the same, and without `hasSeveralWriters`. */
@@ -140,7 +141,7 @@ function createsPrivateRow(
 
 /**
  * Like `rebased`, for a client. A failed rebase is not final: another user may have created the same row meanwhile, and
- * another tab may get the entry accepted. So the entry is only *vetoed*: it asks the server for a rejection, and stays
+ * another tab may get the entry accepted. So the entry is only vetoed: it asks the server for a rejection, and stays
  * until the verdict.
  *
  * An undo of a void change is void at once, unless it is vetoed or also reverts a change outside `decided`. Without the
@@ -162,11 +163,13 @@ export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
 }
 
-export function blanked(type: AnyCrdt, entry: Entry): Entry {
+export function asPlaceholder(type: AnyCrdt, entry: Entry): Entry {
   return { ...entry, delta: blankDelta(type, entry.delta), undoes: undefined, isVoid: true, isVetoed: false }
 }
 
 /**
+ * Returns the pass after one entry: `was` gains it as it was `made`, and `now` as it is `settled`.
+ *
  * @param settled undefined for an entry that is dropped.
  * @param next `now` with the settled entry, if the caller has merged them already.
  */
@@ -185,29 +188,33 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     : ((settled && sharing(type, { was, now, next }, delta, settled.delta)) ?? merge(type, was, delta))
   const isKept = settled?.isVoid === false
   const dots = dotsOf(delta)
-  const isRebased = settled?.delta.stamp === delta.stamp && settled.delta.state !== delta.state
-  const isAffected = isRebased || !contextsDisjoint(delta.ahead, voids)
-  const reveals = (kept: Entry): boolean => {
-    // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
-    const own = authorsVersions(type, pass, made)
-    if (own.was === own.now) return false
-    if (replacesVoidWrite(type, delta.state, own.lastWrites ?? type.bottom, voids)) return true
-    const ownAfter = own.was === was ? after : merge(type, own.was, delta)
-    const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
-    return undoRevealsVoid(type, delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
-  }
+  const isIrreversible = hasUndo && isKept && undoWouldReveal(type, pass, { was: after, now: next }, made, settled)
   return {
     was: after,
     now: next,
     trail: isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), pass, made, settled),
     hasSeveralWriters,
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
-    irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
+    irreversible: isIrreversible ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
     privateMaps: pass.privateMaps,
     loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, delta) } : loss,
     lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, delta.state) : undefined,
   }
+}
+
+/** Returns true if an undo of a kept entry would restore rejected content. `after` has the versions with the entry. */
+function undoWouldReveal(type: AnyCrdt, pass: Pass, after: Versions, made: Entry, kept: Entry): boolean {
+  const { delta } = made
+  // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
+  const own = authorsVersions(type, pass, made)
+  if (own.was === own.now) return false
+  if (replacesVoidWrite(type, delta.state, own.lastWrites ?? type.bottom, pass.voids)) return true
+  const ownWas = own.was === pass.was ? after.was : merge(type, own.was, delta)
+  const ownNow = own.now === pass.now ? after.now : merge(type, own.now, kept.delta)
+  const isRebased = kept.delta.stamp === delta.stamp && kept.delta.state !== delta.state
+  const isAffected = isRebased || !contextsDisjoint(delta.ahead, pass.voids)
+  return undoRevealsVoid(type, delta, [own.was, ownWas], [own.now, ownNow], isAffected)
 }
 
 /**
@@ -224,9 +231,9 @@ function sharing(
   if (!isPlain || !made.names || next === now || was.seen !== now.seen || made.seen !== settled.seen) return undefined
   const state = type.children.map(([, child], at): unknown => {
     const old = was.state[at]
-    const part = made.state[at]
-    if (old === now.state[at] && part === settled.state[at]) return next.state[at]
-    return part === child.bottom ? old : child.join(old, part, was.seen, namedSeen(made.seen), null)
+    const change = made.state[at]
+    if (old === now.state[at] && change === settled.state[at]) return next.state[at]
+    return change === child.bottom ? old : child.join(old, change, was.seen, namedSeen(made.seen), null)
   })
   return makeDelta<AnyCrdt>(false, next.seen, next.ahead, next.chains, next.stamp, state)
 }
@@ -242,9 +249,9 @@ export function settleAll(
   let pass = startPass(base, voids, entries, privateMaps)
   const settledForm = (entry: Entry): Entry => {
     if (entry.isVoid) return entry
-    if (isIn(voids, entry)) return blanked(type, entry)
+    if (isIn(voids, entry)) return asPlaceholder(type, entry)
     const form = rebasedOrVetoed(type, pass, entry, base.seen)
-    return form.kind === 'kept' ? form.entry : blanked(type, entry)
+    return form.kind === 'kept' ? form.entry : asPlaceholder(type, entry)
   }
   return entries.map(entry => {
     const settled = settledForm(entry)

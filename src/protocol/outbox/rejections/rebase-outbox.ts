@@ -70,8 +70,8 @@ export const currentBase = (node: OfNode & Pick<NodeState, 'partial'>, settings:
 })
 
 /**
- * Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a
- * blank.
+ * Replaces the entries that the ledger has voided by their placeholders, and rebases the later ones. `dropped` goes
+ * without a placeholder.
  */
 export function settleOutbox(
   context: StepContext,

@@ -23,7 +23,7 @@ import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
 import { hasRetiredWriters } from '../../storage/old-editions'
 import type { BodyOf, Verdict } from '../../wire/outbox-messages'
-import { claimOf, endLinks, follow, sendRepair } from '../client/follow'
+import { claimOf, detachPeers, follow, sendRepair } from '../client/follow'
 import type { OutboxSettings } from '../common/settings'
 import { hasTotalsOf } from '../rejections/overturned'
 import { withoutRepeatedRepair } from './client-last-reset'
@@ -37,7 +37,7 @@ export function repairOrReset(
   answered: BodyOf<'answer'>['verdicts'],
 ): void {
   const verdicts = byClass(of => withoutRepeatedRepair(context, from, of, answered[of]))
-  endLinks(context, settings)
+  detachPeers(context, settings)
   // No class resets while the other still has something to return.
   const hasRepair = classes.some(of => verdicts[of].action === 'repair')
   for (const of of classes) {

@@ -3,7 +3,7 @@
 import { classes } from '../../base/data-class'
 import { followerOf, setContact } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import { endLinks } from '../client/follow'
+import { detachPeers } from '../client/follow'
 import { arrange, isFollowing } from '../client/roles'
 import type { OutboxSettings } from '../common/settings'
 
@@ -14,7 +14,8 @@ import type { OutboxSettings } from '../common/settings'
 export function restartSync(context: StepContext, settings: OutboxSettings): void {
   const { stall, upstream, contacts } = context.outbox
   const isUndecided = classes.some(of => followerOf(context, of).hasPending)
-  if (upstream !== undefined && (isUndecided || !isFollowing(context) || stall.count > 1)) endLinks(context, settings)
+  if (upstream !== undefined && (isUndecided || !isFollowing(context) || stall.count > 1))
+    detachPeers(context, settings)
   else
     for (const [name, { source }] of contacts)
       if (source?.isOpen === false) setContact(context, name, { source: undefined })

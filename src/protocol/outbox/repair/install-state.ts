@@ -16,7 +16,7 @@ import { markDirty, setClass, setFollower, warn } from '../../kernel/outbox-cont
 import type { StepContext } from '../../kernel/part'
 import { keepOwn } from '../../replicated/class-data'
 import { newsFor } from '../../sync/core/receive-changes'
-import { adoptLedger, endLinks, replaceConfirmed } from '../client/follow'
+import { adoptLedger, detachPeers, replaceConfirmed } from '../client/follow'
 import { arrange } from '../client/roles'
 import { rebuildShown } from '../client/shown'
 import { haveSameMissing, listedFields, markedDots } from '../common/agreement'
@@ -65,10 +65,13 @@ export function adoptRepair(
     restartFollower(step, replica, joinContexts(follower.unverified, taken))
   }
 
-  // A client with a `read` list does not show which fields are incomplete. A later repair may.
-  const named = incompleteIn(oldLedger)
-  const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
-  if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
+  if (checksChanges && (hasDots(lost) || namesMoreFields(ledger, oldLedger))) warnOfLoss(context, ledger)
+}
+
+/** A client with a `read` list does not show which fields are incomplete. A later repair may. */
+function namesMoreFields(ledger: Ledger, before: Ledger): boolean {
+  const named = incompleteIn(before)
+  return incompleteIn(ledger).some(field => !named.includes(field))
 }
 
 /** Returns for each field the dots that are no longer missing there. */
@@ -97,7 +100,7 @@ function restartFollower(
   replica: Replica<AnyCrdt>,
   unverified: CausalContext,
 ): void {
-  endLinks(context, settings)
+  detachPeers(context, settings)
   setFollower(context, of, { unverified, isExact: false })
   markDirty(context, settings[of], true)
   replaceConfirmed(context, settings[of], replica)

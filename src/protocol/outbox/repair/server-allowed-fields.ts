@@ -122,10 +122,10 @@ function checkTogether(checking: Checking, some: readonly Gain[], before: Confir
   // The limits measure the delta, and the rules compare the two versions.
   let state: unknown = type.bottom
   for (const gain of some) state = withLeafField(state, leafAlong(type, [gain]), gain.parts[1])
-  const part = { ...offer.delta, state }
-  const problem = problemOf(inbound, before.replica, next.replica, part, false, { start: held.replica })
+  const change = { ...offer.delta, state }
+  const problem = problemOf(inbound, before.replica, next.replica, change, false, { start: held.replica })
   if (problem !== undefined) return { kind: 'refused', reason: problem.reason, reads: problem.reads ?? [] }
-  if (forgetsRemoval(type, next, part)) return { kind: 'refused', reason: needsLost, reads: [] }
+  if (forgetsRemoval(type, next, change)) return { kind: 'refused', reason: needsLost, reads: [] }
   return { kind: 'allowed', next }
 }
 

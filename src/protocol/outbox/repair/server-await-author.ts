@@ -40,7 +40,7 @@ export function awaitAuthor({ context, from, of }: Inbound): void {
   const now = nowMs(context)
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
-  // Only the timer asks for a restart. If the next part of an upload did, the two would loop until then.
+  // Only the timer asks for a restart. If the next portion of an upload did, the two would loop until then.
   moveLink(context, from, of, asked)
   startTimer(context, 'authors', untilMs - now)
 }

@@ -54,11 +54,11 @@ function takeAllowed(checking: Checking, rows: readonly NewerRow[]): number {
   const { replica } = result.confirmed
   const after = withRows(type, replica, map, rows)
   const offered = champOf(rows.map(({ key, offered }) => [key, offered]))
-  const part = { ...delta, state: withLeafField(type.bottom, leafAlong(type, [map]), offered) }
+  const change = { ...delta, state: withLeafField(type.bottom, leafAlong(type, [map]), offered) }
   const isJoined = rows.length > 1
   const problem: Problem | undefined = hasDots(aheadIn(map.type, offered))
     ? { reason: needsLost, data: [] }
-    : problemOf(inbound, replica, after, part, false, { isJoined, start: syncedOf(inbound.context, inbound.of) })
+    : problemOf(inbound, replica, after, change, false, { isJoined, start: syncedOf(inbound.context, inbound.of) })
   if (problem === undefined) {
     result.confirmed = { ...result.confirmed, replica: after }
     for (const row of rows) refused.delete(row)
@@ -70,8 +70,8 @@ function takeAllowed(checking: Checking, rows: readonly NewerRow[]): number {
     return 0
   }
   const half = rows.length >> 1
-  const parts = reason === checkSinglyReason ? oldestFirst(map, rows) : [rows.slice(0, half), rows.slice(half)]
-  return parts.reduce((sum, some) => sum + takeAllowed(checking, some), 0)
+  const groups = reason === checkSinglyReason ? oldestFirst(map, rows) : [rows.slice(0, half), rows.slice(half)]
+  return groups.reduce((sum, some) => sum + takeAllowed(checking, some), 0)
 }
 
 /** Returns each row by itself, in the order of their last writes. */

@@ -12,7 +12,7 @@ import { type Confirmed, confirmedWithLedger, withAllGains } from '../common/fie
 import { sendDrop, typeOf } from '../common/incoming'
 import { isDecided, replicaWithout } from '../common/seen-dots'
 import type { Inbound, Problem } from '../common/settings'
-import { missingCause, problemOf, safeBlank, withValidStamps } from '../server/checks'
+import { missingCause, problemOf, safePlaceholder, withValidStamps } from '../server/checks'
 import { adoptRepair } from './install-state'
 import { otherVerdicts } from './server-allowed-fields'
 import { awaitAuthor, mustAwaitAuthor } from './server-await-author'
@@ -67,16 +67,20 @@ function filled(
   isJoined = false,
 ): Filling {
   const type = typeOf(inbound)
-  // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
-  const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
+  // Later insertions may be anchored to the tombstones of a lost placeholder, so restoring one needs no permission.
+  const isPlaceholder = contextLeq(dotsOf(delta), held.ledger.voids)
   // The sender has altered a void or vetoed entry since it was accepted.
-  if (inbound.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
+  if (inbound.settings.options.isRelayed || ((isVoid || isVetoed) && !isPlaceholder))
     return { kind: 'refused', problem: { reason: otherVerdicts, data: [] } }
   const fitting = withValidStamps(inbound, held.replica, delta)
-  const offer = { delta: isBlank ? blankFor(inbound, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
+  const offer = {
+    delta: isPlaceholder ? placeholderFor(inbound, held, fitting) : fitting,
+    ledger: emptyLedger,
+    lacks: noFields,
+  }
   const known = withIncludedDots(inbound, held, offer.delta)
   const next = withAllGains(type, known, offer)
-  if (isBlank) return { kind: 'filled', next }
+  if (isPlaceholder) return { kind: 'filled', next }
   const problem =
     problemOf(inbound, held.replica, next.replica, delta, false, { isJoined }) ??
     missingCause(type, known.ledger, delta, next.replica)
@@ -84,9 +88,9 @@ function filled(
 }
 
 /**
- * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a
- * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
- * check costs a join.
+ * Restores an allowed run of entries before the first placeholder, or returns undefined. The server may have accepted
+ * such a run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because
+ * each check costs a join.
  */
 function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
   const type = typeOf(inbound)
@@ -101,6 +105,6 @@ function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Ent
 
 const shortRunMax = 8
 
-function blankFor(inbound: Inbound, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  return safeBlank(inbound, replicaWithout(replica, dotsOf(delta)), delta).delta
+function placeholderFor(inbound: Inbound, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return safePlaceholder(inbound, replicaWithout(replica, dotsOf(delta)), delta).delta
 }

@@ -1,49 +1,22 @@
-/**
- * The serving side of the handshake: compares a follower's confirmed state with this store's, starts the sync, and
- * publishes voids.
- */
+/** The serving side of the handshake: answers `follow`, starts the sync with the new sink, and sends it later voids. */
 
-import {
-  type CausalContext,
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../../clocks/causal-context'
+import { type CausalContext, contextLeq } from '../../../clocks/causal-context'
 import { emptyReplicaMap } from '../../../clocks/replica-map'
 import { show } from '../../../core/base/error'
 import { classes, type DataClass } from '../../base/data-class'
-import { covers, type FieldSet, hasField, historyOf, isEmpty, sameFields, unite } from '../../base/field-set'
-import {
-  commonDots,
-  emptyLedger,
-  hasDots,
-  hasMissing,
-  hasRewrite,
-  type Ledger,
-  missingAnywhere,
-  missingIn,
-  voidsOnlyIn,
-} from '../../base/ledger'
+import { isEmpty } from '../../base/field-set'
+import { commonDots, hasDots } from '../../base/ledger'
 import { hasMarkedMaps, markedMaps, withMarkedMaps } from '../../base/row-markers'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { partFor, reportRejected } from '../../kernel/effects'
 import {
   addVoids,
-  confirmedOf,
   contactOf,
-  hasUpstream,
   isAuthority,
   isEqualServer,
-  isVoter,
-  ledgerIn,
   noteOnLink,
-  ownerOf,
   post,
-  publishedLedger,
   setContact,
-  syncedOf,
   warn,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
@@ -53,15 +26,13 @@ import { notifyMachines, receiveSyncMessage } from '../../replicated/part'
 import { newLink } from '../../state/link'
 import { newContact } from '../../state/outbox-state'
 import { standingDots } from '../../state/pages'
-import { lacksOf } from '../../state/partial-state'
-import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
+import type { ByClass, Follow, Verdict } from '../../wire/outbox-messages'
 import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
-import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
-import { hiddenFrom, lacksFor } from '../common/hidden-fields'
-import { lostAnywhere } from '../common/returned-dots'
+import { hiddenFrom } from '../common/hidden-fields'
 import { lacksRuledMaps } from '../common/ruled-maps'
-import type { OutboxSettings } from '../common/settings'
+import type { Inbound, OutboxSettings } from '../common/settings'
+import { hasMore, reasonsFor, verdictOn } from './follow-verdict'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
@@ -86,7 +57,10 @@ function isLoadingRows({ outbox: { upstream }, partial, traffic }: StepContext):
   return upstream !== undefined && hasMarkedMaps(partial.lacks) && traffic.isBusy(upstream, 'data')
 }
 
-/** Answers `follow`. A follower that is still connecting to its own upstream answers later. */
+/**
+ * Answers `follow` with a verdict for each class, and starts the sync if both are `open`. If this store cannot answer
+ * yet, it keeps the request as `Contact.asked`.
+ */
 export function answerFollow(context: StepContext, settings: OutboxSettings, from: string, asked: Follow): void {
   closeSink(context, settings, from)
   if (!canAnswer(context, from)) {
@@ -95,31 +69,50 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   }
   const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
   if (eventual === undefined || causal === undefined) {
-    const text =
-      `Store: ${show(from)} has data from another server, whose history or read list differs. ` +
-      'It takes nothing from this one.'
-    if (isAuthority(context)) warn(context, text)
+    if (isAuthority(context)) warnOfOtherHistory(context, from)
     return
   }
   const verdicts = { eventual, causal }
-  // The rules for a repair need the rows, and so do those of an edge below this one.
-  const needsMaps = (of: DataClass): boolean =>
-    verdicts[of].action === 'repair' || contactOf(context, from).hello?.decides === true
-  const mustWait = (of: DataClass): boolean =>
-    (needsMaps(of) && lacksRuledMaps(context, settings, of)) ||
-    (!asked.isMutual && contactOf(context, from)[of].forwarded !== undefined) ||
-    (verdicts[of].action === 'repair' ? isLoadingRows(context) : awaitsRepair(context, settings, from, of, asked))
-  if (classes.some(mustWait)) {
+  if (classes.some(of => mustAnswerLater({ context, settings, from, of }, asked, verdicts[of]))) {
     setContact(context, from, { asked })
     return
   }
   if (context.outbox.isEdge) for (const of of classes) listTaken(context, from, of)
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
-  // A reset has the reasons why this store has refused the changes of a repair.
-  for (const { action, reasons } of [eventual, causal])
-    if (action === 'reset')
-      for (const { data, reason } of reasons) reportRejected(context, { peer: from, data, reason })
-  if (eventual.action !== 'open' || causal.action !== 'open') return
+  for (const of of classes) reportRefusals(context, from, verdicts[of])
+  if (eventual.action === 'open' && causal.action === 'open') openSink(context, settings, from, asked, verdicts)
+}
+
+function warnOfOtherHistory(context: StepContext, from: string): void {
+  const text =
+    `Store: ${show(from)} has data from another server, whose history or read list differs. ` +
+    'It takes nothing from this one.'
+  warn(context, text)
+}
+
+/** Returns true if something is on its way here that the verdict, or the follower's next message, depends on. */
+function mustAnswerLater({ context, settings, from, of }: Inbound, asked: Follow, { action }: Verdict): boolean {
+  const { hello, [of]: link } = contactOf(context, from)
+  // The rules for a repair need the rows, and so do those of an edge below this one.
+  if ((action === 'repair' || hello?.decides) && lacksRuledMaps(context, settings, of)) return true
+  // The follower may have the only copy of the repair that this store is forwarding, and a reset would end that.
+  if (!asked.isMutual && link.forwarded !== undefined) return true
+  return action === 'repair' ? isLoadingRows(context) : awaitsRepair(context, settings, from, of, asked)
+}
+
+/** Reports to this store's application why it has refused the changes of a repair. Only a reset has those reasons. */
+function reportRefusals(context: StepContext, peer: string, { action, reasons }: Verdict): void {
+  if (action === 'reset') for (const { data, reason } of reasons) reportRejected(context, { peer, data, reason })
+}
+
+/** Starts sending a follower confirmed state, and the rows that it asks for. */
+function openSink(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  asked: Follow,
+  verdicts: ByClass<Verdict>,
+): void {
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)
   if (classes.some(of => markedMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
@@ -182,126 +175,6 @@ export function awaitsRepair(
   return !contextLeq(deferred.news, ours.seen) || hasMore(claims[of], ours, withMarkedMaps(claims[of].lacks, of))
 }
 
-/** Returns true if a follower may have content that this server has lost, if only in single rows. */
-function hasLostContent(theirs: Claim, ours: Claim): boolean {
-  return (
-    hasMore(theirs, ours, theirs.lacks) ||
-    namesAny(voidsOnlyIn(theirs.ledger, ours.ledger), missingAnywhere(ours.ledger))
-  )
-}
-
-/** Returns true if the first state has content that the second lacks, in the fields outside `ignored`. */
-function hasMore(theirs: Claim, ours: Claim, ignored: FieldSet): boolean {
-  if (!contextLeq(theirs.seen, ours.seen)) return true
-  if (!hasMissing(ours.ledger)) return false
-  return listedFields(theirs.ledger, ours.ledger, ignored).some(field => {
-    const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
-    return !contextsDisjoint(fillable, theirs.seen)
-  })
-}
-
-/** Returns undefined if the two cannot sync, and the follower keeps its data. */
-function verdictOn(
-  context: StepContext,
-  settings: OutboxSettings,
-  from: string,
-  of: DataClass,
-  asked: Follow,
-): Verdict | undefined {
-  const theirs = asked.claims[of]
-  const lacks = lacksFor(context, settings[of], from)
-  const ledger = ledgerIn(context, of)
-  const ours = { ...claimOf(context, settings[of]), ledger, lacks }
-  // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
-  const none = emptyContext()
-  const verdict: Verdict = {
-    action: 'open',
-    seen: none,
-    ledger: emptyLedger,
-    lacks,
-    isEmpty: !hasDots(ours.seen),
-    reasons: [],
-    doubtful: none,
-  }
-  const hasNews = hasContentToReturn(context, of, asked, ours)
-  const canKeep = canKeepState(context, settings, of, asked, ours)
-  const published = publishedLedger(context, of)
-  const newVoids = voidsOnlyIn(published, theirs.ledger)
-  if (canKeep && !hasNews) {
-    const reasons = reasonsFor(context, of, from, newVoids)
-    const shown = withoutHidden(published, lacks)
-    const doubtful = hiddenDoubts(context, settings[of], shown)
-    return { ...verdict, ledger: shown, reasons, doubtful }
-  }
-  if (!asked.canReset) return undefined
-  if (hasNews && !asked.hasRepaired) {
-    // If this store has lost content, a delta is not enough, so the follower must send its whole state.
-    const known = hasMissing(ledger) ? emptyContext() : ours.seen
-    const voids = commonDots(newVoids, theirs.seen)
-    return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
-  }
-  const passedOn = sameFields(lacks, theirs.lacks) ? refusalsForTabs(context, of) : []
-  return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
-}
-
-/** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */
-function hasContentToReturn(context: StepContext, of: DataClass, { claims, isMutual }: Follow, ours: Claim): boolean {
-  const theirs = claims[of]
-  if (isAuthority(context) && !isMutual) return hasLostContent(theirs, ours)
-  if (isMutual && !hasUpstream(context)) return false
-  return hasMore(theirs, ours, withMarkedMaps(theirs.lacks, of))
-}
-
-/** Returns true if a follower can merge this store's changes into the confirmed state that it has. */
-function canKeepState(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  { claims, isMutual, canReset }: Follow,
-  ours: Claim,
-): boolean {
-  const theirs = claims[of]
-  const { seen } = theirs
-  const { lacks, ledger } = ours
-  const isEmpty = !hasDots(ours.seen)
-  const fits = hasDots(seen)
-    ? sameFields(lacks, theirs.lacks) &&
-      (isEmpty || agree(theirs, ours, lacks)) &&
-      (isMutual || !hasRewrite(voidsOnlyIn(theirs.ledger, ledger)))
-    : canReset || covers(lacks, theirs.lacks)
-  // A follower with several sources keeps its ledger, which may name dots that it has not received yet.
-  const fitsLedger =
-    !isMutual ||
-    (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !waitsForMissing(syncedOf(context, of), theirs.ledger))
-  const isStale =
-    canReset &&
-    hasField(lacks, historyOf(of)) &&
-    hasDots(seen) &&
-    settings.peers().needsReset(syncedOf(context, of), seen)
-  // `fits` skips the comparison for an empty store, which may already have voids.
-  const hasRejected = isEmpty && !contextsDisjoint(seen, ledger.voids)
-  return fits && fitsLedger && !isStale && !hasRejected
-}
-
-/** Returns the dots that a hidden field may lack, although the ledger that a follower gets has them as complete. */
-function hiddenDoubts(context: StepContext, settings: ClassSettings, shown: Ledger): CausalContext {
-  const { ledger, follower } = context.outbox[settings.of]
-  const own = subtractContexts(missingAnywhere(ledger), missingAnywhere(shown))
-  if (follower === undefined || isEmpty(lacksOf(context, settings))) return own
-  return joinContexts(own, commonDots(follower.doubtful, syncedOf(context, settings.of).seen))
-}
-
-/** Only the sender, the author and equal servers learn why a change was rejected. */
-function reasonsFor(context: StepContext, of: DataClass, name: string, voids: CausalContext): readonly Reason[] {
-  if (!hasDots(voids)) return []
-  const owner = ownerOf(name)
-  const isEqual = isEqualServer(context.outbox, contactOf(context, name)) && isVoter(context, name)
-  return context.outbox[of].reasons.filter(
-    ({ dots, sender }) =>
-      (isEqual || sender === name || dots.ids.some(id => ownerOf(id) === owner)) && contextLeq(dots, voids),
-  )
-}
-
 /** Sends new voids to all followers and equal servers. Call it before merging the placeholders of those changes. */
 export function publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void {
   for (const [name, contact] of context.outbox.contacts)
@@ -313,17 +186,4 @@ export function addAndPublishVoids(context: StepContext, settings: ClassSettings
   if (!hasDots(voids)) return
   addVoids(context, settings, voids)
   publishVoids(context, settings.of, voids)
-}
-
-/**
- * Returns the refusals of rows that are still lost. A tab without a socket needs them to report its own copies, because
- * the server's list of lost changes omits those of a repair that it has refused as a whole.
- */
-export function refusalsForTabs(context: StepContext, of: DataClass): readonly Reason[] {
-  const refusals = context.outbox[of].follower?.lastReset?.refusals
-  if (refusals === undefined || context.outbox.decides) return []
-  const restored = subtractContexts(confirmedOf(context, of).seen, lostAnywhere(ledgerIn(context, of)))
-  return refusals
-    .map(refusal => ({ ...refusal, dots: subtractContexts(refusal.dots, restored) }))
-    .filter(({ dots }) => hasDots(dots))
 }

@@ -43,7 +43,7 @@ type Version = Replica<AnyCrdt>
 interface Circumstances {
   /** True if the change may consist of several, which the caller can check one by one. */
   readonly isJoined?: boolean
-  /** The version before the repair that the change is a part of. */
+  /** The version before the repair that the change belongs to. */
   readonly start?: Version
 }
 
@@ -127,8 +127,8 @@ export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ..
  * only for its own changes. A peer with any write permission could consume them anyway, by forwarding a change under
  * them.
  *
- * An entry that the sender got from an edge is left to its author, unless it is a blank. The edge has then asked for
- * the rejection, and the sender's insertions may be anchored to its tombstones.
+ * An entry that the sender got from an edge is left to its author, unless it is a placeholder. The edge has then asked
+ * for the rejection, and the sender's insertions may be anchored to its tombstones.
  */
 export function mayVoid(inbound: Inbound, { delta, isForeign, isVoid }: Entry): boolean {
   const { context, from } = inbound
@@ -137,31 +137,31 @@ export function mayVoid(inbound: Inbound, { delta, isForeign, isVoid }: Entry): 
   return isAuthor || ((!isForeign || isVoid) && permissionProblem(inbound, []) === undefined)
 }
 
-/** Blanks take space too, and may exceed the limits by a quarter. */
+/** Placeholders take space too, and may exceed the limits by a quarter. */
 const voidShare = 1.25
 
 /**
- * Returns the blank of a change, and the version with it. A blank that would reveal content which no rule has seen is
- * replaced by the empty change.
+ * Returns the placeholder of a change, and the version with it. A placeholder that would reveal content which no rule
+ * has seen is replaced by the empty change.
  */
-export function safeBlank(
+export function safePlaceholder(
   inbound: Inbound,
   before: Version,
   change: Delta<AnyCrdt>,
 ): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
   const type = typeOf(inbound)
-  const blank = blankDelta(type, change)
-  const after = merge(type, before, blank)
-  // Comparing values costs O(size of the fields), so avoid it. A built-in blank changes a value only if content was
-  // waiting for its dots, or if it replaces initial content.
+  const placeholder = blankDelta(type, change)
+  const after = merge(type, before, placeholder)
+  // Comparing values costs O(size of the fields), so avoid it. A built-in placeholder changes a value only if content
+  // was waiting for its dots, or if it replaces initial content.
   const isSafe =
     after.state === before.state ||
-    (contextsDisjoint(before.ahead, blank.seen) &&
-      !meetsWaiting(type, blank.state, before.state) &&
-      !unwrittenSeeds(type, before.state).some(seed => omitsSeed(blank, seed)) &&
+    (contextsDisjoint(before.ahead, placeholder.seen) &&
+      !meetsWaiting(type, placeholder.state, before.state) &&
+      !unwrittenSeeds(type, before.state).some(seed => omitsSeed(placeholder, seed)) &&
       !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))
-  const delta = isSafe ? blank : emptyChange(type, change)
+  const delta = isSafe ? placeholder : emptyChange(type, change)
   const { fieldBytesMax, storeBytesMax, writersMax } = inbound.settings.limits
   const limits = {
     fieldBytesMax: voidShare * fieldBytesMax,
@@ -206,8 +206,8 @@ export function withValidStamps(inbound: Inbound, version: Delta<AnyCrdt>, delta
 }
 
 /**
- * Checks an entry at an edge, which cannot reject it for good. Returns the entry if it is allowed, or else its blank,
- * which asks the authority to reject it. Returns undefined if the edge keeps neither.
+ * Checks an entry at an edge, which cannot reject it for good. Returns the entry if it is allowed, or else its
+ * placeholder, which asks the authority to reject it. Returns undefined if the edge keeps neither.
  *
  * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of
  * permission counts.
@@ -218,31 +218,40 @@ export function checkAtEdge(
   entry: Entry,
   isAfterVeto: boolean,
 ): Entry | undefined {
-  const { context, settings, from, of } = inbound
-  const { type, judge } = settings[of]
+  const { context, from, of } = inbound
   const { delta } = entry
   const dots = checkedDots(entry)
   const isNew = contextsDisjoint(dots, shown.seen)
   const before = isNew ? shown : replicaWithout(shown, dots)
-  const written = namesHeld(type, delta.state)
-  const denied = entry.isVoid ? undefined : permissionProblem(inbound, written)
+  const denied = entry.isVoid ? undefined : permissionProblem(inbound, namesHeld(typeOf(inbound), delta.state))
   if (isAfterVeto && denied === undefined) return undefined
-  const after = merge(type, before, delta)
-  const tooLarge = growthProblem(inbound, before, after, delta)
-  const refusal = denied ?? tooLarge
-  const problem = entry.isVoid
-    ? { reason: needsVoid, data: [] }
-    : (judge?.(from, { before, after }, delta) ?? (refusal ? { reason: refusal, data: written } : undefined))
+  const problem = problemAtEdge(inbound, before, entry, denied)
   if (problem === undefined) return entry
   const isAbove = isUpstream(context, from)
   if (isAbove && !entry.isVoid) return undefined
   const reason = { dots, reason: problem.reason, data: problem.data }
-  if (!isAbove && !contextLeq(dots, ledgerIn(context, of).voids) && !(isNew && mayVoid(inbound, entry))) {
+  const mayAskForVoid = isAbove || contextLeq(dots, ledgerIn(context, of).voids) || (isNew && mayVoid(inbound, entry))
+  if (!mayAskForVoid) {
     post(context, from, { kind: 'drop', of, reason })
     return undefined
   }
-  const blank = safeBlank(inbound, before, delta).delta
-  if (entry.isVoid) return { ...entry, delta: blank }
+  const placeholder = safePlaceholder(inbound, before, delta).delta
+  if (entry.isVoid) return { ...entry, delta: placeholder }
   keepReasons(context, of, [{ ...reason, sender: from }])
-  return { delta: blank, undoes: undefined, isVoid: true, saw: entry.saw }
+  return { delta: placeholder, undoes: undefined, isVoid: true, saw: entry.saw }
+}
+
+/** Returns why an edge does not allow an entry: a rule comes first, then a permission, then the size. */
+function problemAtEdge(
+  inbound: Inbound,
+  before: Replica<AnyCrdt>,
+  { delta, isVoid }: Entry,
+  denied: string | undefined,
+): Pick<Problem, 'reason' | 'data'> | undefined {
+  const { type, judge } = inbound.settings[inbound.of]
+  const after = merge(type, before, delta)
+  if (isVoid) return { reason: needsVoid, data: [] }
+  const reason = denied ?? growthProblem(inbound, before, after, delta)
+  const refusal = reason ? { reason, data: namesHeld(type, delta.state) } : undefined
+  return judge?.(inbound.from, { before, after }, delta) ?? refusal
 }

@@ -36,7 +36,7 @@ import { parked as parkedAgain, released } from '../common/link-receiving'
 import { guarded } from '../common/rollback'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { addAndPublishVoids, publishVoids } from './answer-follow'
-import { safeBlank, withValidStamps } from './checks'
+import { safePlaceholder, withValidStamps } from './checks'
 import { addAwaited } from './saved-reports'
 import { defer, withinSlice } from './slices'
 import { type Decisions, isAcceptable } from './verdicts'
@@ -97,7 +97,7 @@ function reportVoids({ context, settings, from, of }: Inbound, { reasons, entrie
   }
 }
 
-/** Makes checked changes part of confirmed state. `after` is the replica with them. */
+/** Adds checked changes to confirmed state. `after` is the replica with them. */
 function mergeChecked(inbound: Inbound, changes: readonly Checked[], after: Version): void {
   const { context, settings, of } = inbound
   if (changes.length === 0) return
@@ -154,7 +154,7 @@ function stillAllowed(inbound: Inbound, parked: Parked, isSlice: boolean): Omit<
   for (const change of parked.changes) {
     if (isVoided(change) || !contextsDisjoint(dotsOf(change.delta), version.seen)) break
     const { after, ...form } = change.isVoid
-      ? safeBlank(inbound, version, withValidStamps(inbound, version, change.delta))
+      ? safePlaceholder(inbound, version, withValidStamps(inbound, version, change.delta))
       : { delta: change.delta, after: merge(type, version, change.delta) }
     refuseForged(type, version, after, form.delta)
     const check = (): boolean => change.isVoid || isAcceptable(inbound, version, after, form.delta, change.isJoined)

@@ -36,7 +36,7 @@ import { limitError } from '../common/incoming'
 import { otherVoters } from '../common/other-servers'
 import type { Inbound, OutboxSettings } from '../common/settings'
 
-/** Returns the durable part of `dots`. With several members, it also lists the part that each has saved. */
+/** Returns those of `dots` that are durable. With several members, it also lists those that each has saved. */
 function savedAmong(
   context: StepContext,
   settings: OutboxSettings,

@@ -29,7 +29,7 @@ import { hasEqualServers } from '../common/other-servers'
 import { isDecided } from '../common/seen-dots'
 import type { Escalations, Inbound, Problem } from '../common/settings'
 import { advanced, isCostly, needsVoid, type Pass, rebased, startPass, withLoss } from '../rejections/rebase-entry'
-import { mayVoid, problemOf, safeBlank, withValidStamps } from './checks'
+import { mayVoid, problemOf, safePlaceholder, withValidStamps } from './checks'
 import { type RunLengths, runLengths } from './run-lengths'
 import { isSliceOver } from './slices'
 
@@ -84,7 +84,7 @@ export interface Decisions {
   readonly mayDefer: boolean
   /** The confirmed state that `pass` has started from. */
   readonly base: { readonly replica: Version; readonly ledger: Ledger }
-  /** Set while only a part of a run is decided. */
+  /** Set while a run is only partly decided. */
   search: Search | undefined
   /** True if an earlier step has begun the parked changes. */
   readonly isLong: boolean
@@ -215,7 +215,7 @@ const singlesMax = 64
 /** Accepts a run of new entries, and rejects the one that ends it early. */
 function decideNew(inbound: Inbound, decisions: Decisions): Verdict {
   const { entries, lengths, search, count: start } = decisions
-  // A blank asks for its void.
+  // A placeholder asks for its void.
   if (nextEntry(decisions).isVoid) return reject(inbound, decisions, { reason: needsVoid, data: [] })
   const end = search?.end ?? lengths.endOf(start)
   const run = entries.slice(start, search?.isSingly ? Math.min(end, start + singlesMax) : end)
@@ -266,7 +266,10 @@ type Rebase =
   /** The first entry needs another form, or another server has a hold on it. */
   | { readonly kind: 'contested' }
 
-/** Rebases the leading entries that are new, and corrects their timestamps. The first one must be new and no blank. */
+/**
+ * Rebases the leading entries that are new, and corrects their timestamps. The first one must be new and no
+ * placeholder.
+ */
 function rebaseRun(inbound: Inbound, decisions: Decisions, entries: readonly Entry[]): Rebase {
   const type = typeOf(inbound)
   const { ledger, servers } = inbound.context.outbox[inbound.of]
@@ -339,16 +342,16 @@ function addVoid(inbound: Inbound, decisions: Decisions, entry: Entry, reason: R
   const { context, settings, from, of } = inbound
   const { type, isVolatile } = settings[of]
   const { now } = decisions.pass
-  const { after, ...form } = safeBlank(inbound, now, withValidStamps(inbound, now, entry.delta))
-  const blank = { ...form, undoes: undefined, isVoid: true }
-  const pass = advanced(type, decisions.pass, entry, blank, after)
-  refuseForged(type, now, pass.now, blank.delta)
+  const { after, ...form } = safePlaceholder(inbound, now, withValidStamps(inbound, now, entry.delta))
+  const placeholder = { ...form, undoes: undefined, isVoid: true }
+  const pass = advanced(type, decisions.pass, entry, placeholder, after)
+  refuseForged(type, now, pass.now, placeholder.delta)
   if (reason !== undefined) {
     decisions.reasons.push({ ...reason, sender: from })
     if (!entry.isVoid && !entry.isVetoed) noteFields(decisions.voided, reason.dots, namesHeld(type, entry.delta.state))
   }
   const isUnsaved = reason !== undefined || !contextsDisjoint(dotsOf(entry.delta), context.outbox[of].unsavedVoids)
-  addChecked(decisions, pass, blank, isUnsaved && !isVolatile)
+  addChecked(decisions, pass, placeholder, isUnsaved && !isVolatile)
   decisions.lengths.voided(decisions.count)
   decisions.count++
 }

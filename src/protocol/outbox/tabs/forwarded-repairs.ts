@@ -9,7 +9,7 @@ import { hasDots } from '../../base/ledger'
 import { contactOf, isServer, noteOnLink, post } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { Contact } from '../../state/outbox-state'
-import { endLinks, follow } from '../client/follow'
+import { detachPeers, follow } from '../client/follow'
 import { arrange, isFollowing } from '../client/roles'
 import { postInOrder } from '../client/submit'
 import type { OutboxSettings } from '../common/settings'
@@ -45,7 +45,7 @@ export function forwardRepairs(context: StepContext, settings: OutboxSettings): 
   }
   const nowMs = context.moment.monotonicMs
   if (links.every(({ dueMs }) => dueMs > nowMs)) return
-  endLinks(context, settings)
+  detachPeers(context, settings)
   post(context, upstream, { kind: 'unfollow' })
   for (const { repair } of links) postInOrder(context, settings, upstream, repair)
   follow(context, settings, upstream)

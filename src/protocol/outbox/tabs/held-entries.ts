@@ -37,7 +37,7 @@ export function listEntries(context: StepContext, name: string): void {
   }
 }
 
-/** Call it for each message of a peer. Returns true if it was part of the list. Any other message ends the wait. */
+/** Call it for each message of a peer. Returns true if it belongs to the list. Any other message ends the wait. */
 export function receiveList(context: StepContext, from: string, body: Body): boolean {
   const contact = contactOf(context, from)
   const wasListing = contact.isListing === true

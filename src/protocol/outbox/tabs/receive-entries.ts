@@ -53,7 +53,7 @@ interface Intake {
   hasPending: boolean
   received: CausalContext
   provisional: CausalContext
-  /** The first entry that this edge has replaced with its blank. The sender must wait for the verdict on it. */
+  /** The first entry that this edge has replaced with its placeholder. The sender must wait for the verdict on it. */
   vetoed: CausalContext | undefined
 }
 

@@ -201,7 +201,7 @@ describe('the stall timer', () => {
     (more: Partial<Contact>): Prepare =>
     ({ context }) =>
       setContact(context, 'server', more)
-  const upload = (dueMs: number) => server({ upload: { dueMs, partBytes: 1, bytesAfter: 0 } })
+  const upload = (dueMs: number) => server({ upload: { dueMs, portionBytes: 1, bytesAfter: 0 } })
 
   test.each<[string, Prepare, boolean]>([
     ['waits for a verdict', () => {}, true],

@@ -16,8 +16,8 @@ import {
   syncedOf,
 } from '../../../../src/protocol/kernel/outbox-context'
 import {
-  endLink,
-  endLinksAndResets,
+  detachAndEndResets,
+  detachPeer,
   receiveAnswer,
   requestSavedReports,
 } from '../../../../src/protocol/outbox/client/follow'
@@ -275,7 +275,7 @@ describe('a reset, which fetches the whole state again,', () => {
     finishReset(context, settings, of, 'server')
     expect(follower()).toMatchObject({ reset: { old: { seen: dots(1) }, isEmpty: false }, durable: none })
     expect([syncedOf(context, of).seen, effects('note')]).toMatchObject([none, [{ note: 'follower reset' }]])
-    endLinksAndResets(context, settings)
+    detachAndEndResets(context, settings)
     expect([follower().reset, syncedOf(context, of).seen]).toEqual([undefined, dots(1)])
   })
 
@@ -402,7 +402,7 @@ test.each([
   connect(name, role, contact)
   moveLink(context, name, of, link => split(skippedTo(link, 1)))
   noteOnLink(context, name, of, { awaits: dots(1), accepted: dots(1) })
-  endLink(context, settings, name)
+  detachPeer(context, settings, name)
   expect(sent().map(({ kind }) => kind)).toEqual(kinds)
   expect(contactOf(context, name)).toMatchObject({
     source: undefined,

@@ -9,7 +9,7 @@ import {
   setFollower,
   setOutbox,
 } from '../../../../src/protocol/kernel/outbox-context'
-import { bytesFrom, partFrom } from '../../../../src/protocol/outbox/client/upload-parts'
+import { bytesFrom, portionFrom } from '../../../../src/protocol/outbox/client/upload-portions'
 import { uploading } from '../../../../src/protocol/outbox/client/uploading'
 import { submittedEntries } from '../../../../src/protocol/outbox/common/incoming'
 import { flightsOf } from '../../../../src/protocol/outbox/common/link-flights'
@@ -52,7 +52,7 @@ function upload(count: number, role: Role = 'authority', level = 6) {
   /** Runs a step, and returns the changes in each part. */
   const send = () => {
     context.effects.length = 0
-    uploading.sendParts(context, settings, 'peer', [of])
+    uploading.sendPortions(context, settings, 'peer', [of])
     return step.sent('submit').map(body => dotsIn(body as Submit))
   }
   const setSending = (sending: object) =>
@@ -168,10 +168,10 @@ describe('an upload', () => {
     ['is at most 2 MiB', 9_000_000, 1000, 2 * 1024 * 1024],
   ])('has a part size that %s', (_, bytesUpTo, tookMs, expected) => {
     const step = upload(1)
-    setContact(step.context, 'peer', { upload: { partBytes: 100_000, bytesAfter: 0, dueMs: 0 } })
+    setContact(step.context, 'peer', { upload: { portionBytes: 100_000, bytesAfter: 0, dueMs: 0 } })
     step.setSending({ state: 'streaming', flights: [{ bytesUpTo, sentMs: -tookMs }] })
     uploading.beforeResend({ ...step.outbound, settings: { ...step.settings, messageBytes: 1e9 } })
-    expect(step.contact().upload?.partBytes).toBe(expected)
+    expect(step.contact().upload?.portionBytes).toBe(expected)
   })
 })
 
@@ -186,7 +186,7 @@ describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 
     setFollower(step.context, of, { outbox })
     /** Returns the numbers of pages and of entries, and where the part ends. */
     const part = (from: number, entriesMax: number, known = none) => {
-      const { pages, entries, upTo, isFull } = partFrom(step.outbound, 10 + from, entriesMax * entryBytes, known)
+      const { pages, entries, upTo, isFull } = portionFrom(step.outbound, 10 + from, entriesMax * entryBytes, known)
       return [pages.length, entries.length, upTo - 10, isFull]
     }
     return { ...step, part }
@@ -205,7 +205,7 @@ describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 
   ])('%s', (_, from, entriesMax, known, expected) => {
     const { part, outbound } = paging()
     expect(part(from, entriesMax, known)).toEqual(expected)
-    expect(partFrom(outbound, 10, Infinity, known).skipped).toEqual(known)
+    expect(portionFrom(outbound, 10, Infinity, known).skipped).toEqual(known)
   })
 
   test('opens a page with a rejected entry, and joins no page with such an entry', () => {
@@ -221,7 +221,7 @@ describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 
     const step = paging()
     step.setSending({ isSplit: true })
     const { pages } = step.follower().outbox
-    expect(partFrom(step.outbound, 13, Infinity, dots(7, 8)).bytes).toBe(pages[1]!.bytes.length)
+    expect(portionFrom(step.outbound, 13, Infinity, dots(7, 8)).bytes).toBe(pages[1]!.bytes.length)
     Object.assign(step.context, { schema: { stored: ['new'], own: { text: 'new' } } })
     expect(step.part(3, 99)).toEqual([1, 2, 8, false])
   })

@@ -12,12 +12,8 @@ import {
   setOutbox,
 } from '../../../../src/protocol/kernel/outbox-context'
 import { markersOf } from '../../../../src/protocol/outbox/common/agreement'
-import {
-  answerFollow,
-  awaitsRepair,
-  publishVoids,
-  refusalsForTabs,
-} from '../../../../src/protocol/outbox/server/answer-follow'
+import { answerFollow, awaitsRepair, publishVoids } from '../../../../src/protocol/outbox/server/answer-follow'
+import { refusalsForTabs } from '../../../../src/protocol/outbox/server/follow-verdict'
 import type { DeferredRepair } from '../../../../src/protocol/state/link'
 import type { Claim, Follow, Verdict } from '../../../../src/protocol/wire/outbox-messages'
 import {
