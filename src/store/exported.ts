@@ -71,7 +71,7 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
   return joined(3, [data, outbox])
 }
 
-/** Returns the fields that are hidden from a store, and a marker for each map of which it has only some rows. */
+/** Returns the fields that are hidden from a store, and a pseudo-field for each partial map. */
 const lacksIn = (context: StoreContext): readonly string[] =>
   context.state().partial.lacks.filter(name => classes.every(of => name !== historyOf(of)))
 
@@ -208,7 +208,7 @@ function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>
   const after = how === 'join' ? merge(type, replica, delta) : features.offer.get().offerAgain(type, replica, delta)[0]
   const seeds = subtractContexts(after.seen, replica.seen).ids.filter(id => isInitialWriter(id))
   const changed = fieldsAcross(type, replica.state, after.state).filter(
-    ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
+    ({ name, states: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
   context.rights.check(changed.map(({ name }) => name))
 }

@@ -8,7 +8,7 @@ import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { OtherVersions } from '../guarantees/strong/register/field-data'
 import { type ChangeFilter, type FilteredChange, type IncomingChange, LongCheck } from '../protocol/base/change-filter'
-import { markersFor } from '../protocol/base/row-markers'
+import { pseudoFieldsFor } from '../protocol/base/pseudo-fields'
 import type { ReadRule } from '../protocol/selection/rights'
 import type { Indexes } from '../protocol/selection/search'
 import { newSelector } from '../protocol/selection/selector'
@@ -174,7 +174,7 @@ export class RuledAccess implements Access {
     )
     const withheld = this.#withheld.filter(({ name, of }) => includes(read, name) && of !== 'weak')
     const weakRules = this.privateMaps.length > 0 ? weakRulesOf(this.#ruleSource(), user) : undefined
-    if (ruled.length + withheld.length === 0) return weakRules && { rules: { weakRules }, markers: none }
+    if (ruled.length + withheld.length === 0) return weakRules && { rules: { weakRules }, hidden: none }
     const ruleOf = readRulesOf(this.#ruleSource(), peer.given ?? everything)
     const readers = new Map<string, ReadRule>(ruled.map(field => [field.name, ruleOf(field)]))
     const hash = hashWriter(0)
@@ -183,10 +183,10 @@ export class RuledAccess implements Access {
       of === 'strong' || of === 'weak' ? [] : { of, name, datum: { guarantee: of } },
     )
     for (const { name } of local) readers.set(name, { field: name, read: () => false })
-    const markers = markersFor([...readers.keys()], [...plan.local, ...local], hash.hash())
+    const pseudoFields = pseudoFieldsFor([...readers.keys()], [...plan.local, ...local], hash.hash())
     return {
       rules: { readers, weakRules },
-      markers: markers.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))),
+      hidden: pseudoFields.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))),
     }
   }
 

@@ -286,14 +286,11 @@ describe('private maps', () => {
       ['notes', 'diary'],
       ['mood', 'here'],
     ])
-    expect([rows?.rules.readers?.get('diary')?.read?.('a', 1, undefined), rows?.markers.at(-1)]).toEqual([
-      false,
-      'safe',
-    ])
-    expect(access.rowsOf(join('cy', writer))?.markers).not.toEqual(rows?.markers)
+    expect([rows?.rules.readers?.get('diary')?.read?.('a', 1, undefined), rows?.hidden.at(-1)]).toEqual([false, 'safe'])
+    expect(access.rowsOf(join('cy', writer))?.hidden).not.toEqual(rows?.hidden)
     expect(access.rowsOf(join('di', grantOf({ read: [] })))).toEqual({
       rules: { weakRules: expect.any(Map) },
-      markers: [],
+      hidden: [],
     })
     expect(access.rowsOf(join('equal', peerServer))).toBeUndefined()
     const reasons = [

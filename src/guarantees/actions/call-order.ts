@@ -24,7 +24,7 @@ import { champGet } from '../../core/collections/champ'
 import { logItems } from '../../core/collections/log'
 import { classes, type DataClass } from '../../protocol/base/data-class'
 import { commonDots } from '../../protocol/base/ledger'
-import { hasMarkedMaps } from '../../protocol/base/row-markers'
+import { hasPartialMaps } from '../../protocol/base/pseudo-fields'
 import { followerOf, isFollower, setOutbox, shownOf } from '../../protocol/kernel/outbox-context'
 import { knownBy, unsentDots } from '../../protocol/outbox/client/queries'
 import { type Entry as Change, dotsOf } from '../../protocol/state/entry'
@@ -42,7 +42,7 @@ import type { Dots } from './messages'
 export function isBehindChanges(context: CallsContext, options: NodeOptions, { after }: Entry, tab?: string): boolean {
   return classes.some(of => {
     const { follower } = context.outbox[of]
-    const needsSaved = tab !== undefined && hasMarkedMaps(context.partial.lacks)
+    const needsSaved = tab !== undefined && hasPartialMaps(context.partial.lacks)
     if (after === undefined || follower === undefined || !(follower.hasPending || needsSaved)) return false
     const dots = tab === undefined ? after[of] : subtractContexts(after[of], knownBy(context as never, of, tab))
     const unsaved = () => subtractContexts(standingDots(follower.outbox), follower.durable)

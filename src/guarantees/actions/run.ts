@@ -182,7 +182,7 @@ interface Edits {
 }
 
 const reasonLengthMax = 1000
-/** The latest time for which `later` can schedule an action, since the time is part of its id: the year 9999. */
+/** The latest time for which `later` can schedule an action, since its id includes the time: the year 9999. */
 const atMsMax = 253_402_300_800_000
 /** A smaller `at` is probably a duration, or a time in seconds. */
 const year2001 = 1e12

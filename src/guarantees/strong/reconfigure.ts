@@ -185,4 +185,5 @@ function heldIn(context: StrongContext): readonly string[] {
   return [...registers, ...lost, ...transfersIn(context).flatMap(each => each.held(context))]
 }
 
-const transfersIn = ({ parts }: StrongContext): readonly Transfers[] => parts.flatMap(part => part.transfers ?? [])
+const transfersIn = (context: StrongContext): readonly Transfers[] =>
+  context.parts.flatMap(part => part.transfers ?? [])

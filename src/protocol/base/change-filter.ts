@@ -143,18 +143,18 @@ export function incomingOf(
   const writers = [...new Set(authoredDots(news).ids.map(id => (isInitialWriter(id) ? from : replicaIdParts(id).name)))]
   const fields = fieldsAcross(type, before.state, after.state, delta?.state ?? type.bottom)
   const changed = fields.map(
-    ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
+    ({ name, states: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
   const stored = (name: string): readonly StoredChange[] =>
     fieldsAcross(type, shownState(type, before.state), shownState(type, after.state))
       .filter(field => field.name === name)
-      .map(field => ({ type: field.type, before: field.parts[0], after: field.parts[1] }))
+      .map(field => ({ type: field.type, before: field.states[0], after: field.states[1] }))
   const changeOf = (are: readonly boolean[]): FilteredChange => {
     const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
     return { of, from, writers, data, value: shownBy(data, viewIn(type, after)), before: viewIn(type, before), stored }
   }
   if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
-  const named = fields.map(field => dotsIn(field.type, field.parts[2]))
+  const named = fields.map(field => dotsIn(field.type, field.states[2]))
   const touched = changed.map((is, at) => is || !contextsDisjoint(named[at]?.dots as CausalContext, news))
   const isVague = fields.some((field, at) => changed[at] && !(namesDots(field.type) && named[at]?.namesAll))
   // A peer that only forwards changes cannot have removed anything.

@@ -47,7 +47,7 @@ export interface LocalEnd {
 export const noTraffic: Traffic = { isBusy: () => false, isFull: () => false }
 
 /** A message that is one of several in a transfer may have this, for the progress in `status()`. It is not encoded. */
-export interface PartOfTransfer {
+export interface InTransfer {
   /** The estimated bytes of the messages that are still to be made. The last one has 0. */
   readonly bytesAfter?: number | undefined
 }

@@ -64,8 +64,8 @@ export interface RowsSettings extends Replicated {
   readonly allOnDemand: readonly string[]
   /** How long a filter stays after its last subscriber. */
   readonly keepMs: number
-  /** Returns the markers (`base/row-markers.ts`) that flag some maps as partly loaded. */
-  readonly markersOf: (maps: readonly string[]) => readonly string[]
+  /** Returns the pseudo-fields (`base/pseudo-fields.ts`) that declare some maps as partly loaded. */
+  readonly pseudoFieldsOf: (maps: readonly string[]) => readonly string[]
 }
 
 export const cellsIn = (table: readonly unknown[], { at }: RowMap): Cells => (table[at] as Cells) ?? emptyChamp()

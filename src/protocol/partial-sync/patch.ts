@@ -18,7 +18,7 @@ import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
 import { fieldSet } from '../base/field-set'
-import { markedMaps } from '../base/row-markers'
+import { partialMaps } from '../base/pseudo-fields'
 import { send } from '../kernel/effects'
 import { baseOf } from '../kernel/outbox-context'
 import { type Filter, isSameCut } from '../selection/filter'
@@ -317,8 +317,8 @@ function streamAfter(
 
 /** Clears the private maps that this schema lacks. The follower's rows may be those of an earlier user. */
 function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
-  const marked = markedMaps(fieldSet(hiddenFor(context, peer)), of)
-  return marked.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
+  const partial = partialMaps(fieldSet(hiddenFor(context, peer)), of)
+  return partial.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
 }
 
 function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {

@@ -5,7 +5,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import { classes, type DataClass } from '../base/data-class'
 import { hasField, isHidden } from '../base/field-set'
 import { commonDots } from '../base/ledger'
-import { markedMaps, withMarkedMaps } from '../base/row-markers'
+import { partialMaps, withPartialMaps } from '../base/pseudo-fields'
 import {
   byClass,
   contactOf,
@@ -58,13 +58,13 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
   // Mark a map as partly loaded for the peer only if this store has all of it. Marking any other would stop the two
   // stores from exchanging pending changes.
   const isWhole = ({ name, of }: RowMap): boolean =>
-    !settings.onDemand.includes(name) && !hasField(withMarkedMaps(lacksOf(context, settings[of]), of), name)
+    !settings.onDemand.includes(name) && !hasField(withPartialMaps(lacksOf(context, settings[of]), of), name)
   const names = settings.maps.flatMap(map =>
     want.onDemand.includes(map.name) && !isHidden(hidden, map.name) && isWhole(map) ? map.name : [],
   )
-  const markers = settings.markersOf(names).filter(marker => !hidden.includes(marker))
-  if (markers.length > 0) {
-    setContact(context, peer, { event: { ...event, hidden: [...hidden, ...markers] } })
+  const added = settings.pseudoFieldsOf(names).filter(name => !hidden.includes(name))
+  if (added.length > 0) {
+    setContact(context, peer, { event: { ...event, hidden: [...hidden, ...added] } })
     setOutbox(context, { hidesFields: true })
   }
   // The request stays in memory, so a peer must not fill it with maps and dots that do not exist.
@@ -137,7 +137,7 @@ export function endServing(context: RowsContext, peer: string): void {
 }
 
 /**
- * Returns the marked maps that a peer may read. Undefined if neither store has a marker, so that it needs no patches.
+ * Returns the partial maps that a peer may read. Undefined if neither store has one, so that it needs no patches.
  */
 function mapsSentAsRows(
   context: RowsContext,
@@ -146,7 +146,7 @@ function mapsSentAsRows(
   of: DataClass,
 ): RowMap[] | undefined {
   const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
-  const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
+  const names = [...partialMaps(hidden, of), ...partialMaps(lacksOf(context, settings[of]), of)]
   if (names.length === 0) return undefined
   return mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
 }

@@ -6,7 +6,7 @@
 import { joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { DataClass } from '../base/data-class'
-import { markedMaps } from '../base/row-markers'
+import { partialMaps } from '../base/pseudo-fields'
 import { confirmedOf, isServer, ledgerIn, upstreamOf } from '../kernel/outbox-context'
 import { staleHashOf } from '../kernel/row-hooks'
 import { lostAnywhere } from '../outbox/common/returned-dots'
@@ -55,5 +55,5 @@ export function staleRowsAfter(draft: Draft, isLive: boolean): StaleRows | undef
 function followsWholeMaps({ context, of }: Draft): boolean {
   const contact = upstreamOf(context)
   if (!contact?.hello || !isCurrent(context, { from: contact.event.peer, round: context.rows[of].round })) return false
-  return isServer(context.outbox, contact) && markedMaps(contact.hello.lacks[of], of).length === 0
+  return isServer(context.outbox, contact) && partialMaps(contact.hello.lacks[of], of).length === 0
 }

@@ -113,7 +113,7 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   const { type, before, after, elsewhere } = growth
   const { writersMax } = limits
   const usages = fieldsAcross(type, before.state, after.state).map(
-    ({ name, parts }): Usage => [show(name), 'a field', 'fieldBytesMax', heapSize(parts[0]), heapSize(parts[1])],
+    ({ name, states }): Usage => [show(name), 'a field', 'fieldBytesMax', heapSize(states[0]), heapSize(states[1])],
   )
   const total = (stateBytes: number, { seen }: Delta<AnyCrdt>): number => stateBytes + historyBytes(seen) + elsewhere
   usages.push(['All data', 'this store', 'storeBytesMax', total(heapSize(before.state), before), total(bytes, after)])
@@ -141,7 +141,7 @@ type Usage = readonly [subject: string, holder: string, option: keyof HeldLimits
 function isRemoval({ type, before, after }: Growth): boolean {
   const news = diff(type, after, before)
   return fieldsAcross(type, news.state).every(
-    ({ type: child, parts: [part] }) => part === child.bottom || removesOnly(writer => child.write(writer, part)),
+    ({ type: child, states: [state] }) => state === child.bottom || removesOnly(writer => child.write(writer, state)),
   )
 }
 

@@ -2,7 +2,7 @@
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../base/data-class'
-import type { PartOfTransfer } from '../base/traffic'
+import type { InTransfer } from '../base/traffic'
 import { cutText, type Filter, parseCut, parseFilter } from '../selection/filter'
 import { writeText } from './blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from './formats'
@@ -160,7 +160,7 @@ export type RowsBody =
   | Compare
   | Compared
 
-export interface RowsMessage extends PartOfTransfer {
+export interface RowsMessage extends InTransfer {
   readonly to: 'rows'
   readonly body: RowsBody
 }

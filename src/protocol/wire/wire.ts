@@ -25,7 +25,7 @@ const syncKinds = ['hello', 'changes', 'ack', 'fragment', 'had', 'ask', 'answer'
 
 /**
  * Numbers 14 to 30: a name, and the kind of message if the part has several numbers. Only 0ea9a66 sends `partial` and
- * `retired`.
+ * `retired`. `part` is the public name for a chunk of a fragment.
  */
 const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['strong', 'ask'],

@@ -21,8 +21,8 @@ import type { PrivateMap } from './private-maps'
 /** The rows and weak values that a peer may read. */
 export interface RowAccess {
   readonly rules: Pick<Connected, 'readers' | 'weakRules'>
-  /** Additions to the peer's hidden fields: the markers of filtered maps, and the withheld strong maps. */
-  readonly markers: readonly string[]
+  /** Additions to the peer's hidden fields: the pseudo-fields of filtered maps, and the withheld strong maps. */
+  readonly hidden: readonly string[]
 }
 
 /** The rules of a store with `authorize`, `canApply` or private maps. */

@@ -381,7 +381,7 @@ export class Peers implements LinkEvents, ShellPeers {
     const last = this.known.get(name)
     const rows = this.access?.rowsOf(peer)
     const hiddenFields = hiddenOf(peer, plan)
-    const hidden = hiddenFields.concat(rows?.markers ?? [])
+    const hidden = hiddenFields.concat(rows?.hidden ?? [])
     // The readable rows depend on these, and both sides must start over together.
     const view = JSON.stringify([
       peer.life,

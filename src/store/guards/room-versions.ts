@@ -4,7 +4,7 @@ import { getOrAdd } from '../../core/base/objects'
 import type { WithSelections } from '../../guarantees/strong/selections/state'
 import type { FilteredChange } from '../../protocol/base/change-filter'
 import { hasField, isHidden } from '../../protocol/base/field-set'
-import { withMarkedMaps } from '../../protocol/base/row-markers'
+import { withPartialMaps } from '../../protocol/base/pseudo-fields'
 import { contentOf } from '../../protocol/partial-sync/fields'
 import type { WithRows } from '../../protocol/partial-sync/state'
 import type { Indexes } from '../../protocol/selection/search'
@@ -19,7 +19,7 @@ import { hasValidator } from './invalid-values'
 export function holdsWhole(node: NodeState, plan: Plan, field: Field): boolean {
   const { of, name } = field as LocalField
   if (of === undefined) return !isHidden(node.partial.lacks, name)
-  return !hasField(withMarkedMaps(lacksOf(node, { of, type: plan[of] }), of), name)
+  return !hasField(withPartialMaps(lacksOf(node, { of, type: plan[of] }), of), name)
 }
 
 /** Returns the indexes with which a node serves a map, once a client has asked for rows. */

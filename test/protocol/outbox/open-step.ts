@@ -5,7 +5,7 @@ import { type CausalContext, emptyContext, rangeContext } from '../../../src/clo
 import { replicaId } from '../../../src/clocks/replica-id'
 import { noFields } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
-import { rowsMarker } from '../../../src/protocol/base/row-markers'
+import { rowsPseudoField } from '../../../src/protocol/base/pseudo-fields'
 import type { Traffic } from '../../../src/protocol/base/traffic'
 import { followerOf, setContact, setFollower, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import type { StepContext } from '../../../src/protocol/kernel/part'
@@ -37,7 +37,7 @@ export const reasonFor = (from: number, to = from) => ({ dots: dots(from, to), r
 /** Return the ledgers of a server that has rejected or lost some of Ann's changes. */
 export const rejecting = (from: number, to = from) => ({ ...emptyLedger, voids: dots(from, to) })
 export const losing = (from: number, to = from) => ({ ...emptyLedger, missingElsewhere: dots(from, to) })
-export const someRows = rowsMarker(of, 'cells')
+export const someRows = rowsPseudoField(of, 'cells')
 export const openSource = { round: 1, isOpen: true, hasHello: true, isMutual: false }
 export const asAuthority = { role: 'authority', decides: true } as const
 export const followWith = (claim: Partial<Claim> = {}, more: Partial<Follow> = {}): Follow => ({

@@ -216,7 +216,7 @@ test('a client has caught up once it has the rows of its neighbors, and no patch
   setCache(context, of, cacheOf({}, 1, all))
   setRows(context, { patches: [{ portions: [1, 2] } as never] })
   expect([part.isCaughtUp(context), part.hasAllRows(context, of, 'cells')]).toEqual([false, true])
-  expect(part.receivedParts(context)).toEqual([2])
+  expect(part.receivedPortions(context)).toEqual([2])
 })
 
 test.each(['connected', 'disconnected'] as const)('a peer that has %s is forgotten, and no other peer is', event => {

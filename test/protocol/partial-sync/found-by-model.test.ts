@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { emptyContext } from '../../../src/clocks/causal-context'
 import { fieldSet } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
-import { rowsMarker } from '../../../src/protocol/base/row-markers'
+import { rowsPseudoField } from '../../../src/protocol/base/pseudo-fields'
 import { withoutHidden } from '../../../src/protocol/outbox/common/agreement'
 import { slow } from '../../support/depth'
 import { type Story, story } from '../outbox/stories'
@@ -31,7 +31,7 @@ test(
 test('the ledger for a read list does not take a marker for a field with missing changes', () => {
   const missingElsewhere = { ...emptyContext(), ids: ['ann#1'], values: [[1, 1]] } as never
   const ledger = { ...emptyLedger, missing: new Map([['orders', emptyContext()]]), missingElsewhere }
-  const hidden = fieldSet(['orders', rowsMarker('eventual', 'orders')], true)
+  const hidden = fieldSet(['orders', rowsPseudoField('eventual', 'orders')], true)
   expect(withoutHidden(ledger, hidden).missing.size).toBe(0)
 })
 

@@ -1,7 +1,7 @@
 // A node in the middle of a step, with the state of partial sync. The causal map `cells` syncs row by row.
 
 import { type AnyCrdt, change, type Delta, decode, type Replica, replica } from 'meldkit'
-import { rowsMarker } from '../../../src/protocol/base/row-markers'
+import { rowsPseudoField } from '../../../src/protocol/base/pseudo-fields'
 import { byClass, contactOf, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import { setReplica } from '../../../src/protocol/outbox/client/shown'
 import { contentOf, eachCell, type RowMap, type RowsSettings } from '../../../src/protocol/partial-sync/fields'
@@ -70,7 +70,15 @@ export const noise = new Uint8Array(66_000).map(() => {
 })
 
 type Hook = 'message' | 'timer' | 'request' | 'connected' | 'disconnected' | 'start' | 'intercept'
-type Query = 'isHeld' | 'isCaughtUp' | 'hasRowsOf' | 'hasAllRows' | 'hasPatch' | 'receivedParts' | 'backup' | 'handOver'
+type Query =
+  | 'isHeld'
+  | 'isCaughtUp'
+  | 'hasRowsOf'
+  | 'hasAllRows'
+  | 'hasPatch'
+  | 'receivedPortions'
+  | 'backup'
+  | 'handOver'
 
 function rowsStep(id: 'server' | 'client', more: Partial<RowsSettings>) {
   const step = openStep(id, id === 'client' ? { topology: asClient } : {})
@@ -79,7 +87,7 @@ function rowsStep(id: 'server' | 'client', more: Partial<RowsSettings>) {
   const settings: RowsSettings = {
     ...(step.settings as unknown as RowsSettings),
     ...{ maps: [map], onDemand, allOnDemand: onDemand, keepMs: keepMsDefault },
-    markersOf: names => names.map(name => rowsMarker(of, name)),
+    pseudoFieldsOf: names => names.map(name => rowsPseudoField(of, name)),
     ...more,
   }
   const part = rowsPart(settings) as unknown as Record<Hook | Query, (...all: unknown[]) => unknown>
@@ -115,7 +123,7 @@ export const connection = (peer: string, more: Partial<Contact['event']> = {}): 
 export function client(more: Partial<RowsSettings> = {}) {
   const step = rowsStep('client', more)
   const { context } = step
-  context.partial = { ...context.partial, lacks: [rowsMarker(of, 'cells')] }
+  context.partial = { ...context.partial, lacks: [rowsPseudoField(of, 'cells')] }
   /** Sets the state of the handshake with a server. */
   const sync = (round: number, isOpen = true, peer = 'server', level = 6) =>
     step.connect(peer, 'authority', {

@@ -18,7 +18,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { fieldSet, historyOf } from '../../../src/protocol/base/field-set'
-import { allDotsMarker, rowsMarker } from '../../../src/protocol/base/row-markers'
+import { allDotsPseudoField, rowsPseudoField } from '../../../src/protocol/base/pseudo-fields'
 import { setReplica } from '../../../src/protocol/outbox/client/shown'
 import { growCopies, joinCopy, notifyCopy } from '../../../src/protocol/replicated/partial-copies'
 import { copyFor } from '../../../src/protocol/state/partial-state'
@@ -27,7 +27,7 @@ import { absentNames } from '../../../src/protocol/sync/sending/parking'
 import { of, openStep } from '../outbox/open-step'
 
 const Doc = openStruct({ items: list(text()), notes: text(), rows: lwwMap<string>(), secret: lwwMap<string>() })
-const [noHistory, someRows] = [historyOf(of), rowsMarker(of, 'rows')]
+const [noHistory, someRows] = [historyOf(of), rowsPseudoField(of, 'rows')]
 
 function server() {
   const { context, settings, connect } = openStep('server', { causal: Doc })
@@ -82,7 +82,7 @@ test('peers with the same permissions share a copy without the hidden fields, un
 
 test.each([
   [['secret'], true, undefined],
-  [[someRows, allDotsMarker(of)], true, true],
+  [[someRows, allDotsPseudoField(of)], true, true],
   [[someRows], false, true],
 ])('a copy without %j learns of a change that has no content for it: %s', (hidden, learns, isUnsplit) => {
   const step = server()

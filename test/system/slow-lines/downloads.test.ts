@@ -1,6 +1,6 @@
 import { type AnyCrdt, encode, lwwMap, openStruct, type SyncOptions, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { PartOfTransfer } from '../../../src/protocol/base/traffic'
+import type { InTransfer } from '../../../src/protocol/base/traffic'
 import type { SyncState } from '../../../src/protocol/sync/core/sync-state'
 import { deltaOf } from '../../../src/replica/replica'
 import { type Envelope, network } from '../../protocol/sync/support/by-hand'
@@ -37,7 +37,7 @@ function served(options: Partial<SyncOptions<typeof Room>> = {}) {
     },
     /** Lets a client catch up, and returns the messages with data. */
     finish(name: string) {
-      const sent: ({ kind: string; bytes: Uint8Array } & PartOfTransfer)[] = []
+      const sent: ({ kind: string; bytes: Uint8Array } & InTransfer)[] = []
       net.pass(3000, ({ message }) => 'bytes' in message && sent.push(message) < 0)
       const bytesAt = (node: string) => encode(Room, deltaOf(net.replica(node)))
       expect(Buffer.compare(bytesAt(name), bytesAt('hub'))).toBe(0)

@@ -251,7 +251,11 @@ function hasSameRows({ rows: a }: FieldRequest, { rows: b }: FieldRequest): bool
 }
 
 /** Returns the signal of a call that began at `startMs`, and the rest of its deadline. */
-export function remainingOptions({ clock }: StoreContext, { deadline, signal }: AskOptions, startMs: number): AskOptions {
+export function remainingOptions(
+  { clock }: StoreContext,
+  { deadline, signal }: AskOptions,
+  startMs: number,
+): AskOptions {
   const leftMs = deadline && Math.max(0, duration(deadline) - (clock.monotonicMs() - startMs))
   return { ...(signal && { signal }), ...(leftMs !== undefined && { deadline: leftMs }) }
 }

@@ -44,25 +44,25 @@ export function nonEmptyLeaves(type: AnyCrdt, state: unknown): LeafField[] {
   return leafFieldsOf(type, state).filter(leaf => leaf.get(state) !== leaf.type.bottom)
 }
 
-/** A top-level field, with its part of each of some states. */
-export interface FieldParts extends FieldKey {
-  readonly parts: readonly unknown[]
+/** A top-level field, with its state in each of several versions. */
+export interface FieldStates extends FieldKey {
+  readonly states: readonly unknown[]
 }
 
 /** Returns the declared fields of a record, and then those that any of `states` carries. */
-export function fieldsAcross(record: AnyCrdt, ...states: readonly unknown[]): readonly FieldParts[] {
+export function fieldsAcross(record: AnyCrdt, ...states: readonly unknown[]): readonly FieldStates[] {
   const all = states as readonly ProductState[]
-  const fields = record.children.map(([name, type], at) => ({ name, type, parts: all.map(state => state[at]) }))
+  const fields = record.children.map(([name, type], at) => ({ name, type, states: all.map(state => state[at]) }))
   const carried = all.map(state => carriedIn(record, state))
   const keys = carried.flat().sort(compareFields)
   for (const key of keys.filter((key, i) => i === 0 || compareFields(keys[i - 1] as FieldKey, key) !== 0))
-    fields.push({ name: key.name, type: key.type, parts: carried.map(list => carriedState(list, key)) })
+    fields.push({ name: key.name, type: key.type, states: carried.map(list => carriedState(list, key)) })
   return fields
 }
 
 /** Returns the names of the top-level fields that hold something. */
 export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
-  return fieldsAcross(record, state).flatMap(({ name, type, parts }) => (parts[0] === type.bottom ? [] : [name]))
+  return fieldsAcross(record, state).flatMap(({ name, type, states }) => (states[0] === type.bottom ? [] : [name]))
 }
 
 /**

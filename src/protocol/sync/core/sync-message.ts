@@ -86,7 +86,7 @@ export type SyncMessage =
       /** The whole fragment, for peers that do not support chunks. Undefined in a received message. */
       readonly whole: Uint8Array | undefined
     }
-  /** Acknowledges the received bytes of a fragment. */
+  /** Acknowledges the received chunks of a fragment, in bytes. */
   | {
       readonly kind: 'had part'
       readonly session: SyncSession

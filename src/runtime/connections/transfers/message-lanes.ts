@@ -1,6 +1,6 @@
 /** Decides how each kind of message travels. */
 
-import type { Lane, PartOfTransfer } from '../../../protocol/base/traffic'
+import type { InTransfer, Lane } from '../../../protocol/base/traffic'
 import type { ClassMessage, NodeMessage } from '../../../protocol/wire/node-message'
 import type { OutboxMessage } from '../../../protocol/wire/outbox-messages'
 
@@ -35,12 +35,12 @@ export function laneOf({ to, kind, notice }: LaneHints, isLong: boolean): Lane |
 /** The lanes of requests and their answers. Backpressure cannot shorten them, and a break repeats them. */
 export const requestLanes: readonly Lane[] = ['calls', 'votes']
 
-type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'sync'> & Pick<OutboxMessage, 'body'>>
+type AnyMessage = NodeMessage & InTransfer & Partial<Pick<ClassMessage, 'sync'> & Pick<OutboxMessage, 'body'>>
 
 /** Returns true if a message may be sent again after a break, although all of it has arrived. */
 export function mayRepeat({ to, sync, body }: AnyMessage): boolean {
   // A client that fetches the confirmed state again drops the changes of an unfinished download.
-  if (sync?.kind === 'changes') return (sync as PartOfTransfer).bytesAfter !== undefined
+  if (sync?.kind === 'changes') return (sync as InTransfer).bytesAfter !== undefined
   // A server decides about a join at once. For single entries it may first have to ask other servers.
   return to !== 'weak' && !(body?.kind === 'submit' && body.isJoined)
 }
@@ -52,6 +52,6 @@ export function estimateIn({
   bytesAfter,
 }: AnyMessage): { readonly transfer: string; readonly bytes: number } | undefined {
   if (bytesAfter !== undefined) return { transfer: sync === undefined ? to : 'outbox', bytes: bytesAfter }
-  const ofSync = (sync as PartOfTransfer | undefined)?.bytesAfter
+  const ofSync = (sync as InTransfer | undefined)?.bytesAfter
   return ofSync === undefined ? undefined : { transfer: to, bytes: ofSync }
 }

@@ -4,7 +4,7 @@ import { type CausalContext, decode } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { fieldSet, noFields } from '../../../../src/protocol/base/field-set'
 import { emptyLedger, type Ledger, withVoids } from '../../../../src/protocol/base/ledger'
-import { rowsMarker } from '../../../../src/protocol/base/row-markers'
+import { rowsPseudoField } from '../../../../src/protocol/base/pseudo-fields'
 import { byClass, contactOf, ledgerIn, setOutbox } from '../../../../src/protocol/kernel/outbox-context'
 import {
   isSecondServer,
@@ -52,7 +52,7 @@ test('a second server is one beside the upstream, unless both are members or row
     return ['one', 'two', 'tab'].filter(name => isSecondServer(context, name))
   }
   expect([seconds(), seconds('one'), seconds('two'), seconds('one', 'two')]).toEqual([['two'], ['two'], ['two'], []])
-  context.partial = { ...context.partial, lacks: [rowsMarker(of, 'cells')] }
+  context.partial = { ...context.partial, lacks: [rowsPseudoField(of, 'cells')] }
   expect(seconds()).toEqual([])
 })
 

@@ -4,7 +4,7 @@ import { encode } from 'meldkit'
 import { describe, expect, test, vi } from 'vitest'
 import { fieldSet, noFields } from '../../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../../src/protocol/base/ledger'
-import { userMarker } from '../../../../src/protocol/base/row-markers'
+import { userPseudoField } from '../../../../src/protocol/base/pseudo-fields'
 import {
   contactOf,
   noteOnLink,
@@ -277,7 +277,7 @@ describe('a new tab', () => {
   ])('gives up on a holder that is %s after %i ticks', (state, count) => {
     const step = waiting(state === 'absent' ? () => {} : undefined)
     let ticks = 0
-    step.setRowsHooks({ receivedParts: () => [state === 'slow' ? ticks : 0] })
+    step.setRowsHooks({ receivedPortions: () => [state === 'slow' ? ticks : 0] })
     for (; step.isWaiting() && ticks < 50; ticks++) {
       setOutbox(step.context, { timers: { tab: false } })
       tickFirstCopy(step.context)
@@ -317,7 +317,7 @@ describe('the list of entries that two followers exchange', () => {
 })
 
 describe('a pending change', () => {
-  const user = userMarker(of, 1)
+  const user = userPseudoField(of, 1)
 
   test.each<[Partial<Hello>, Event, Partial<Contact>, string[], boolean]>([
     [{}, {}, {}, [], true],
@@ -329,7 +329,7 @@ describe('a pending change', () => {
     [{}, { role: 'client' }, { isSink: true }, [], true],
     [lacking('other'), {}, {}, [], false],
     [lacking(user), {}, {}, [user], true],
-    [{ lacks: { eventual: fieldSet([userMarker('eventual', 2)]), causal: noFields } }, {}, {}, [], false],
+    [{ lacks: { eventual: fieldSet([userPseudoField('eventual', 2)]), causal: noFields } }, {}, {}, [], false],
   ])('goes only to a neighbor that is ready, and may read as much (%#)', (hello, event, more, lacks, isSent) => {
     const step = openClient()
     step.add('other', hello, event, more)

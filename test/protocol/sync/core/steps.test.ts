@@ -420,7 +420,7 @@ describe('a transfer in fragments', () => {
     return opened
   }
 
-  test('of one change leaves the window open, and uses chunks only for a long fragment on a reliable connection', () => {
+  test('of one change leaves the window open, and splits only a long fragment on a reliable connection', () => {
     const whole = started({})
     const { length } = Reflect.get(whole.sent()[0]!, 'bytes')
     expect([whole.peer.out.flights, whole.peer.transfer]).toMatchObject([[{ bytes: 0 }], { count: 1 }])
