@@ -43,8 +43,8 @@ export interface RowsHooks {
   hasPatch(context: StepContext, of: DataClass): boolean
   /** Returns true if no patch waits, and this store has the rows of every tab that knows its filters. */
   isCaughtUp(context: StepContext): boolean
-  /** Returns how many parts have arrived of each patch that has not taken effect yet. */
-  receivedParts(context: StepContext): readonly number[]
+  /** Returns how many portions have arrived of each patch that has not taken effect yet. */
+  receivedPortions(context: StepContext): readonly number[]
 }
 
 /** Returns undefined if the node has not added the plug-in for partly loaded maps. */

@@ -6,7 +6,7 @@ import { declaredField } from '../../types/struct'
 import type { DataClass } from '../base/data-class'
 import { type FieldSet, fieldSet, hasField, historyOf, isHidden, noFields, parseList, unite } from '../base/field-set'
 import { membersKey } from '../base/members'
-import { rowsMarker } from '../base/row-markers'
+import { rowsPseudoField } from '../base/pseudo-fields'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/core/sync'
 import { none } from '../sync/core/sync-state'
 import type { ClassState } from './class-state'
@@ -119,7 +119,7 @@ export function lacksOf(node: Pick<OfNode, 'partial'>, settings: OfClass): Field
 
 /** Returns true if this node holds only some rows of a map. */
 export function hasSomeRows(node: Pick<OfNode, 'partial'>, of: DataClass, map: string): boolean {
-  return node.partial.lacks.includes(rowsMarker(of, map))
+  return node.partial.lacks.includes(rowsPseudoField(of, map))
 }
 
 /** The fields of registers whose name is not that of a field. */

@@ -17,7 +17,7 @@ import type { AnyCrdt, Schemas } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { commonDots, hasDots, hasMissing, type Ledger } from '../../base/ledger'
-import { privateMapsIn } from '../../base/row-markers'
+import { privateMapsIn } from '../../base/pseudo-fields'
 import {
   addIrreversible,
   addVoids,

@@ -13,7 +13,7 @@ import {
 import { encode, encodeQuickly } from '../../../replica/encode'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
-import { knowsTransfers, type PartOfTransfer } from '../../base/traffic'
+import { type InTransfer, knowsTransfers } from '../../base/traffic'
 import { send } from '../../kernel/effects'
 import {
   confirmedOf,
@@ -102,7 +102,7 @@ function sendQueue(context: StepContext, to: string, sentBefore: number): number
     const body = queue[count] as Body
     sent += lengthOf(body)
     bytesAfter -= lengthOf(body)
-    send<OutboxMessage & PartOfTransfer>(context, to, { to: 'outbox', body, bytesAfter })
+    send<OutboxMessage & InTransfer>(context, to, { to: 'outbox', body, bytesAfter })
   }
   if (count > 0) setContact(context, to, { queue: queue.slice(count) })
   return sent

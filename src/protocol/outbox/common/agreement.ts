@@ -27,7 +27,7 @@ import {
   rewriteName,
   voidsOnlyIn,
 } from '../../base/ledger'
-import { withoutMarkers } from '../../base/row-markers'
+import { withoutPseudoFields } from '../../base/pseudo-fields'
 import { haveSameEdition } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
 
@@ -134,7 +134,7 @@ const fieldsOfBoth = (a: Ledger, b: Ledger): string[] => [...a.missing.keys(), .
 
 /** Returns the fields outside `lacks` for which two ledgers may differ. Undefined stands for all unlisted ones. */
 export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (string | undefined)[] {
-  if (lacks.isInverse) return [...withoutMarkers(lacks).names]
+  if (lacks.isInverse) return [...withoutPseudoFields(lacks).names]
   return [undefined, ...fieldsOfBoth(a, b).filter(field => !hasField(lacks, field))]
 }
 
@@ -204,7 +204,7 @@ export function ledgerWithin(ledger: Ledger, dots: CausalContext): Ledger {
 export function withoutHidden(ledger: Ledger, hidden: FieldSet): Ledger {
   if (ledger.missing.size === 0 && !hasDots(ledger.missingElsewhere)) return ledger
   const fields = hidden.isInverse
-    ? withoutMarkers(hidden).names
+    ? withoutPseudoFields(hidden).names
     : [...ledger.missing.keys()].filter(field => !hasField(hidden, field))
   return ledgerOf(ledger.voids, fields, field =>
     field === undefined && hidden.isInverse ? emptyContext() : missingIn(ledger, field),

@@ -30,7 +30,7 @@ import {
   unionOf,
 } from '../../base/ledger'
 import { ledgerIn, type OfNode, syncedOf } from '../../kernel/outbox-context'
-import { type FieldParts, fieldsAcross, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
+import { type FieldStates, fieldsAcross, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
 import { knownIn, lostIn, returnedIn, withReturned } from './returned-dots'
 
 /** Confirmed state with its ledger. */
@@ -54,7 +54,7 @@ export interface Offer {
 }
 
 /** A field that an offer would change, and its state afterwards. */
-export type Gain = FieldParts & { readonly next: unknown }
+export type Gain = FieldStates & { readonly next: unknown }
 
 export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
   subtractContexts(seen, missingIn(ledger, field))
@@ -81,8 +81,8 @@ export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly 
     if (!hasNewDots(held, offer, field.name)) return []
     const { ours, theirs } = contextsIn(held, offer, field.name)
     const seen = delta.names ? namedSeen(theirs) : theirs
-    const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
-    return next === field.parts[0] ? [] : [{ ...field, next }]
+    const next: unknown = field.type.join(field.states[0], field.states[1], ours, seen, null)
+    return next === field.states[0] ? [] : [{ ...field, next }]
   })
 }
 
@@ -100,7 +100,7 @@ export function forcedGains(
   const gains = fieldsAcross(type, held.replica.state, offer.delta.state).flatMap(field => {
     const { ours, theirs } = contextsIn(held, offer, field.name)
     const { type } = field
-    const [own, offered] = field.parts
+    const [own, offered] = field.states
     const kept: unknown = type.join(own, offered, ours, theirs, null)
     const taken: unknown = type.join(offered, own, theirs, ours, null)
     const differs = kept !== taken && hashOfState(type, kept) !== hashOfState(type, taken)
@@ -177,7 +177,7 @@ function ledgerAfter({ replica, ledger }: Confirmed, offer: Offer, { fields, unt
 function returnedBy({ ledger }: Offer, gains: readonly Gain[]): CausalContext {
   const returned = returnedIn(ledger)
   if (!hasDots(returned)) return returned
-  return unionOf(gains, ({ type, parts }) => commonDots(returned, heldDots(type, parts[1])))
+  return unionOf(gains, ({ type, states }) => commonDots(returned, heldDots(type, states[1])))
 }
 
 /**
@@ -195,7 +195,7 @@ function withoutRemovals(
   return fieldsAcross(type, state).reduce((all, field) => {
     const dots = commonDots(removed, lostIn(ledger, field.name))
     if (!hasDots(dots)) return all
-    const next = field.type.join(field.parts[0], field.type.bottom, knownIn(seen, ledger, field.name), dots, null)
+    const next = field.type.join(field.states[0], field.type.bottom, knownIn(seen, ledger, field.name), dots, null)
     return withLeafField(all, leafAlong(type, [field]), next)
   }, state)
 }

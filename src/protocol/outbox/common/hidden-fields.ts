@@ -1,7 +1,7 @@
 /** Finds the fields that a peer does not get from this store. */
 
 import { type FieldSet, fieldSet, historyOf, minus, noFields, unite } from '../../base/field-set'
-import { withoutUser } from '../../base/row-markers'
+import { withoutUser } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import type { StepContext } from '../../kernel/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../../state/partial-state'

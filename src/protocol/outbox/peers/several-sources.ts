@@ -17,7 +17,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { hasDots, type Ledger, withVoids } from '../../base/ledger'
-import { hasMarkedMaps } from '../../base/row-markers'
+import { hasPartialMaps } from '../../base/pseudo-fields'
 import {
   byClass,
   contactOf,
@@ -62,7 +62,7 @@ import type { OutboxSettings } from '../common/settings'
 /** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
 export function isSecondServer(context: StepContext, name: string): boolean {
   // Single rows come from the upstream, and must not fall behind the other fields.
-  if (hasMarkedMaps(context.partial.lacks) || awaitsTab(context)) return false
+  if (hasPartialMaps(context.partial.lacks) || awaitsTab(context)) return false
   const { upstream = name } = context.outbox
   const areMembers = isVoter(context, name) && isVoter(context, upstream)
   return name !== upstream && isAuthorityPeer(contactOf(context, name)) && !areMembers

@@ -12,7 +12,7 @@ import { type Delta, emptyDelta, type Seed } from '../../../replica/replica'
 import { neighborsOf, omitsSeed, rebasesAlone } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import { type FieldSet, hasField, isEmpty } from '../../base/field-set'
-import { privateMapsIn } from '../../base/row-markers'
+import { privateMapsIn } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { followerOf, hasUpstream, unknownReason } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
@@ -168,7 +168,7 @@ export function settleEntries(
 function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly string[] {
   if (made.delta === settled.delta) return []
   return fieldsAcross(type, made.delta.state, settled.delta.state)
-    .filter(({ type: field, parts }) => !contextLeq(neighborsOf(field, parts[0]), neighborsOf(field, parts[1])))
+    .filter(({ type: field, states }) => !contextLeq(neighborsOf(field, states[0]), neighborsOf(field, states[1])))
     .map(({ name }) => name)
 }
 
@@ -197,7 +197,7 @@ export function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: reado
 export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: Entry, lacks: FieldSet): boolean {
   if (rejected.state === type.bottom) return false
   return fieldsAcross(type, delta.state, rejected.state).some(
-    ({ name, type: field, parts }) => hasField(lacks, name) && !rebasesAlone(field, parts[0], parts[1]),
+    ({ name, type: field, states }) => hasField(lacks, name) && !rebasesAlone(field, states[0], states[1]),
   )
 }
 

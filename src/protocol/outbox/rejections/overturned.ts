@@ -20,7 +20,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import { showsSame } from '../../../types/shows-same'
 import { commonDots, hasDots, voidsOnlyIn } from '../../base/ledger'
 import { dotsOf, type Entry } from '../../state/entry'
-import { type FieldParts, fieldsAcross } from '../../sync/core/leaf-fields'
+import { type FieldStates, fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Base } from '../common/settings'
 import { asSeenBy } from './author-versions'
 import { undecidedIn } from './rebase-entry'
@@ -93,14 +93,14 @@ function dependentInOrder(
 export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
   return (
     writers.length > 0 &&
-    fieldsAcross(type, state).some(field => hasTotals(field.type, field.parts[0]) && namesWriter(field, writers))
+    fieldsAcross(type, state).some(field => hasTotals(field.type, field.states[0]) && namesWriter(field, writers))
   )
 }
 
 /** Returns true if the state of a field refers to one of these writers. */
-export function namesWriter({ type, parts }: FieldParts, writers: readonly ReplicaId[]): boolean {
+export function namesWriter({ type, states }: FieldStates, writers: readonly ReplicaId[]): boolean {
   const named = new Set<ReplicaId>()
-  collectIds(named, writer => type.write(writer, parts[0]))
+  collectIds(named, writer => type.write(writer, states[0]))
   return writers.some(id => named.has(id))
 }
 
@@ -110,7 +110,7 @@ export function namesWriter({ type, parts }: FieldParts, writers: readonly Repli
  */
 function hasSameEffect(type: AnyCrdt, forms: readonly Version[], results: readonly Version[]): boolean {
   return fieldsAcross(type, ...[...forms, ...results].map(({ state }): unknown => state)).every(
-    ({ type: field, parts: [made, rebased, actual, ideal] }) =>
+    ({ type: field, states: [made, rebased, actual, ideal] }) =>
       made === field.bottom || ((made === rebased || !hasTotals(field, made)) && showsSame(field, actual, ideal)),
   )
 }

@@ -86,8 +86,8 @@ export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger)
 
 function needsMissing(type: AnyCrdt, { loss, now }: Pass, { delta }: Entry): boolean {
   if (loss === undefined) return false
-  return fieldsAcross(type, delta.state, loss.rejected.state, now.state).some(({ name, type: field, parts }) =>
-    removesMissing(field, parts[0], parts.slice(1), lostIn(loss.ledger, name)),
+  return fieldsAcross(type, delta.state, loss.rejected.state, now.state).some(({ name, type: field, states }) =>
+    removesMissing(field, states[0], states.slice(1), lostIn(loss.ledger, name)),
   )
 }
 
@@ -132,9 +132,9 @@ function createsPrivateRow(
   made: Delta<AnyCrdt>,
   settled: Delta<AnyCrdt>,
 ): boolean {
-  return fieldsAcross(type, made.state, settled.state).some(({ name, type: map, parts }) => {
+  return fieldsAcross(type, made.state, settled.state).some(({ name, type: map, states }) => {
     if (!privateMaps.includes(name) || !map.isKeyed || !hasProperties(map.children[0]?.[1])) return false
-    const [edits, rebased] = parts as [Champ<string, Row>, Champ<string, Row>]
+    const [edits, rebased] = states as [Champ<string, Row>, Champ<string, Row>]
     return [...champEntries(edits)].some(([key, edit]) => !isCreated(edit) && isCreated(champGet(rebased, key) ?? edit))
   })
 }

@@ -158,7 +158,7 @@ function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old
     .slice(entries.findIndex(entry => isIn(voids, entry)))
     .filter(({ delta, isVoid }) => !isVoid && isDecided(type, version.seen, next.ledger, delta))
     .flatMap(({ delta }) => fieldsAcross(type, delta.state))
-    .flatMap(field => (hasTotals(field.type, field.parts[0]) ? field.name : []))
+    .flatMap(field => (hasTotals(field.type, field.states[0]) ? field.name : []))
   return { ...old, version, ledger: next.ledger, lacks: unite(next.lacks, fieldSet(covered)) }
 }
 

@@ -10,7 +10,7 @@ import {
 import type { DataClass } from '../../base/data-class'
 import { isEmpty } from '../../base/field-set'
 import { commonDots, filterWriters, hasDots, type Ledger, missingAnywhere } from '../../base/ledger'
-import { markedMaps } from '../../base/row-markers'
+import { partialMaps } from '../../base/pseudo-fields'
 import { followerOf } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
@@ -64,7 +64,7 @@ export function doubtfulAfter(
 /** Reports the rows with content that neither the new state nor the outbox has. */
 export function reportLostRows(context: StepContext, of: DataClass, old: Base, { refusals, ledger }: Reset): void {
   const { outbox } = followerOf(context, of)
-  const unexplained = markedMaps(old.lacks, of).map(map => ({ dots: lostIn(ledger, map), reason: '', data: [map] }))
+  const unexplained = partialMaps(old.lacks, of).map(map => ({ dots: lostIn(ledger, map), reason: '', data: [map] }))
   const losses = [...refusals, ...unexplained].map(loss => ({
     ...loss,
     dots: [outbox.dots, old.ledger.voids, returnedIn(ledger)].reduce(subtractContexts, loss.dots),

@@ -11,7 +11,7 @@ import { getOf } from '../../../clocks/replica-map'
 import type { DataClass } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
 import { emptyLedger } from '../../base/ledger'
-import { markedMaps } from '../../base/row-markers'
+import { partialMaps } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { note } from '../../kernel/effects'
 import {
@@ -92,7 +92,7 @@ function endReset(context: StepContext, of: DataClass, reset: Reset, base: Base,
   const reasons = context.outbox[of].reasons.filter(({ dots }) => contextsDisjoint(dots, lostVoids))
   setClass(context, of, { ledger, reasons })
 
-  const maps = markedMaps(base.lacks, of)
+  const maps = partialMaps(base.lacks, of)
   const namesRows = ({ data }: Reason): boolean => data.some(field => maps.includes(field))
   const ofFields = refusals.filter(refusal => !namesRows(refusal))
   const { seen } = context[of].sync.replica

@@ -121,7 +121,7 @@ function checkTogether(checking: Checking, some: readonly Gain[], before: Confir
   const next = withGainsOnly(checking, some)
   // The limits measure the delta, and the rules compare the two versions.
   let state: unknown = type.bottom
-  for (const gain of some) state = withLeafField(state, leafAlong(type, [gain]), gain.parts[1])
+  for (const gain of some) state = withLeafField(state, leafAlong(type, [gain]), gain.states[1])
   const change = { ...offer.delta, state }
   const problem = problemOf(inbound, before.replica, next.replica, change, false, { start: held.replica })
   if (problem !== undefined) return { kind: 'refused', reason: problem.reason, reads: problem.reads ?? [] }

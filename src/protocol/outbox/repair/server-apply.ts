@@ -6,7 +6,7 @@ import { emptyDelta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { type FieldSet, hasField } from '../../base/field-set'
 import { commonDots, hasDots } from '../../base/ledger'
-import { markedMaps } from '../../base/row-markers'
+import { partialMaps } from '../../base/pseudo-fields'
 import { note } from '../../kernel/effects'
 import { contactOf, isFollower, noteOnLink, setContact } from '../../kernel/outbox-context'
 import { namesHeld } from '../../sync/core/leaf-fields'
@@ -43,7 +43,7 @@ export function applyRepair(
   }
   if (next !== held) refuseForgedFields(typeOf(inbound), received, fields)
 
-  const maps = markedMaps(repair.lacks, of)
+  const maps = partialMaps(repair.lacks, of)
   const rows = takeReturnedRows(inbound, next, offer, maps, map => mapRefusal(received, next, map))
   keepRowVersions(inbound, rows.versions)
 

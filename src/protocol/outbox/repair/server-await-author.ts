@@ -3,7 +3,7 @@
 import { contextsDisjoint } from '../../../clocks/causal-context'
 import { classes } from '../../base/data-class'
 import { hasDots } from '../../base/ledger'
-import { markedMaps } from '../../base/row-markers'
+import { partialMaps } from '../../base/pseudo-fields'
 import { nowMs } from '../../kernel/effects'
 import { findContact, ledgerIn, moveLink, serversOf, setServers, startTimer } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
@@ -32,7 +32,7 @@ export function mustAwaitAuthor({ context, settings, from, of }: Inbound, { reas
   if (reason !== needsLost && !lacksRows) return false
   const { forAuthors } = serversOf(context, of)
   if (forAuthors !== undefined && forAuthors.untilMs <= nowMs(context)) return false
-  return markedMaps(lacksFor(context, settings[of], from), of).length > 0
+  return partialMaps(lacksFor(context, settings[of], from), of).length > 0
 }
 
 /** Makes the sender wait for the author of a lost row (`mustAwaitAuthor`). It resubmits its entries afterwards. */

@@ -9,7 +9,7 @@ import { checkSinglyReason } from '../../base/change-filter'
 import { hasDots } from '../../base/ledger'
 import { syncedOf } from '../../kernel/outbox-context'
 import { latestStampIn } from '../../sync/core/change-filter'
-import { type FieldParts, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
+import { type FieldStates, leafAlong, withLeafField } from '../../sync/core/leaf-fields'
 import type { Confirmed } from '../common/field-join'
 import { typeOf } from '../common/incoming'
 import type { Inbound, Problem } from '../common/settings'
@@ -24,7 +24,7 @@ export interface Checking extends Comparison {
   /** Gains the allowed rows. All maps of a repair share it. */
   readonly result: { confirmed: Confirmed }
   readonly delta: Delta<AnyCrdt>
-  readonly map: FieldParts
+  readonly map: FieldStates
   /** Gains the reason for each refused row. */
   readonly refused: Map<NewerRow, Refusal>
 }
@@ -75,7 +75,7 @@ function takeAllowed(checking: Checking, rows: readonly NewerRow[]): number {
 }
 
 /** Returns each row by itself, in the order of their last writes. */
-function oldestFirst({ type }: FieldParts, rows: readonly NewerRow[]): (readonly NewerRow[])[] {
+function oldestFirst({ type }: FieldStates, rows: readonly NewerRow[]): (readonly NewerRow[])[] {
   return rows
     .map(row => ({ row, stamp: latestStampIn(cellOf(type) as AnyCrdt, row.offered) }))
     .sort((a, b) => a.stamp - b.stamp)
@@ -85,7 +85,7 @@ function oldestFirst({ type }: FieldParts, rows: readonly NewerRow[]): (readonly
 function withRows(
   type: AnyCrdt,
   replica: Replica<AnyCrdt>,
-  map: FieldParts,
+  map: FieldStates,
   rows: readonly NewerRow[],
 ): Replica<AnyCrdt> {
   const leaf = leafAlong(type, [map])

@@ -12,7 +12,7 @@ import { showsSame } from '../../../types/shows-same'
 import { heldDots } from '../../base/held-dots'
 import { commonDots, hasDots, missingIn } from '../../base/ledger'
 import { rowsHooks, staleHashOf } from '../../kernel/row-hooks'
-import type { FieldParts } from '../../sync/core/leaf-fields'
+import type { FieldStates } from '../../sync/core/leaf-fields'
 import type { Confirmed, Offer } from '../common/field-join'
 import { knownIn, lostIn } from '../common/returned-dots'
 import type { Inbound } from '../common/settings'
@@ -40,12 +40,12 @@ export function compareRows(
   inbound: Inbound,
   { replica, ledger }: Confirmed,
   offer: Offer,
-  map: FieldParts,
+  map: FieldStates,
 ): Comparison {
   const { context, from, of } = inbound
   const { name, type } = map
   const cellType = cellOf(type) as AnyCrdt
-  const [ours, theirs] = map.parts as [Cells, Cells]
+  const [ours, theirs] = map.states as [Cells, Cells]
   const { seen } = offer.delta
   const stale = rowsHooks(context)?.staleRowsOf(context, from, of)
   const staleKeys = new Set(stale?.keyHashes)

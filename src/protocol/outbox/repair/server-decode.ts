@@ -10,7 +10,7 @@ import {
 } from '../../../clocks/causal-context'
 import { type FieldSet, sameFields, unite } from '../../base/field-set'
 import { commonDots, filterWriters, hasDots, voidsOnlyIn } from '../../base/ledger'
-import { withMarkedMaps, withoutMarkers } from '../../base/row-markers'
+import { withoutPseudoFields, withPartialMaps } from '../../base/pseudo-fields'
 import { contactOf, isFollower, ownerOf } from '../../kernel/outbox-context'
 import { hasConflictingEdition, inEditionOf } from '../../storage/old-editions'
 import type { Repair } from '../../wire/outbox-messages'
@@ -65,7 +65,7 @@ export function decodeRepair(
   const held = withIncludedDots(inbound, before, delta)
   // A sender without edit history still has the visible content. One with only some rows of a map returns those one by
   // one (`server-take-rows.ts`).
-  const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
+  const lacked = withoutPseudoFields(withPartialMaps(repair.lacks, of))
   const offer = offerOf(inbound, repair, held, delta, lacked)
   const news = subtractContexts(delta.seen, seen)
   const { offered } = contactOf(context, from)[of]
@@ -96,7 +96,7 @@ function offerOf(
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
+  const lacks = unite(lacked, withoutPseudoFields(lacksFor(context, settings[of], from)))
   if (!sameFields(lacks, lacked)) return { delta, ledger, lacks }
   // A client of an earlier release could not change the fields that it lacked.
   const complete = filterWriters(repair.unverified, id => ownerOf(id) === ownerOf(from))

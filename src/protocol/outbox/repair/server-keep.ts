@@ -13,7 +13,7 @@ import { decode, encode } from '../../../replica/encode'
 import { deltaOf } from '../../../replica/replica'
 import { classes } from '../../base/data-class'
 import { type FieldSet, fieldSet, unite } from '../../base/field-set'
-import { withMarkedMaps, withoutMarkers } from '../../base/row-markers'
+import { withoutPseudoFields, withPartialMaps } from '../../base/pseudo-fields'
 import { nowMs, persist } from '../../kernel/effects'
 import { isAuthority, markDirty, serversOf, setServers, startTimer, warn } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
@@ -164,5 +164,5 @@ function offerIn(step: ClassStep, record: Uint8Array): Offer | DecodeError {
 
 /** Returns the fields that an edge server does not hold completely. */
 function ownLacks({ context, settings, of }: ClassStep): FieldSet {
-  return withoutMarkers(withMarkedMaps(lacksOf(context, settings[of]), of))
+  return withoutPseudoFields(withPartialMaps(lacksOf(context, settings[of]), of))
 }

@@ -62,10 +62,10 @@ export function withIncludedDots(inbound: Inbound, held: Confirmed, delta: Delta
   const { context, settings, of } = inbound
   if (serversOf(context, of).rowVersions === undefined) return held
   const included: CausalContext[] = []
-  for (const { name, type, parts } of fieldsAcross(settings[of].type, delta.state)) {
+  for (const { name, type, states } of fieldsAcross(settings[of].type, delta.state)) {
     const cellType = cellOf(type)
     if (cellType === undefined) continue
-    champEach(parts[0] as Champ<string, unknown>, (cell, key) => {
+    champEach(states[0] as Champ<string, unknown>, (cell, key) => {
       const version = versionOfRow(inbound, name, key)
       if (version) included.push(commonDots(heldDots(cellType, cell), version))
     })

@@ -48,14 +48,14 @@ export function takeReturnedRows(
   const result: ReturnedRows = { confirmed: held, versions: [], refusals: [], reads: new Set() }
   const checkings: Checking[] = []
   for (const map of fieldsAcross(typeOf(inbound), held.replica.state, offer.delta.state)) {
-    const { name, type, parts } = map
-    if (!maps.includes(name) || cellOf(type) === undefined || parts[1] === type.bottom) continue
+    const { name, type, states } = map
+    if (!maps.includes(name) || cellOf(type) === undefined || states[1] === type.bottom) continue
     const reason = refusalOf(name) ?? mapProblem(inbound, name)
     if (reason === undefined) {
       const comparison = compareRows(inbound, held, offer, map)
       checkings.push({ ...comparison, inbound, result, delta: offer.delta, map, refused: new Map() })
     } else {
-      const dots = subtractContexts(heldDots(type, parts[1]), knownIn(held.replica.seen, held.ledger, name))
+      const dots = subtractContexts(heldDots(type, states[1]), knownIn(held.replica.seen, held.ledger, name))
       result.refusals.push({ dots, reason, data: [name] })
     }
   }

@@ -111,6 +111,6 @@ export function isWorthRetrying(inbound: Inbound, { needs }: DeferredRepair): bo
   const { context, of } = inbound
   if (needs === undefined || nowMs(context) < needs.fromMs) return false
   return fieldsAcross(typeOf(inbound), needs.state, syncedOf(context, of).state).some(
-    ({ name, parts }) => parts[0] !== parts[1] && needs.fields.includes(name),
+    ({ name, states }) => states[0] !== states[1] && needs.fields.includes(name),
   )
 }

@@ -6,7 +6,7 @@ import { show } from '../../../core/base/error'
 import { classes, type DataClass } from '../../base/data-class'
 import { isEmpty } from '../../base/field-set'
 import { commonDots, hasDots } from '../../base/ledger'
-import { hasMarkedMaps, markedMaps, withMarkedMaps } from '../../base/row-markers'
+import { hasPartialMaps, partialMaps, withPartialMaps } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import { partFor, reportRejected } from '../../kernel/effects'
 import {
@@ -54,7 +54,7 @@ export function canAnswer(context: StepContext, from: string): boolean {
  * only the rows that the neighbor holds.
  */
 function isLoadingRows({ outbox: { upstream }, partial, traffic }: StepContext): boolean {
-  return upstream !== undefined && hasMarkedMaps(partial.lacks) && traffic.isBusy(upstream, 'data')
+  return upstream !== undefined && hasPartialMaps(partial.lacks) && traffic.isBusy(upstream, 'data')
 }
 
 /**
@@ -115,7 +115,7 @@ function openSink(
 ): void {
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)
-  if (classes.some(of => markedMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
+  if (classes.some(of => partialMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
   rowsHooks(context)?.serve(context, from, asked, isAuthority(context) ? restarterOf(settings, from, asked) : undefined)
 }
 
@@ -139,7 +139,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
 
   // The role `client` makes the sync machine send all changes in one message. That matches the rows of partly loaded
   // maps, which also arrive in one update.
-  const isClient = isAuthority(context) || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
+  const isClient = isAuthority(context) || (hasPartialMaps(context.partial.lacks) && !asked.isMutual)
   const connected = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) noteOnLink(context, from, of, { deferred: undefined })
@@ -172,7 +172,7 @@ export function awaitsRepair(
   if (deferred === undefined) return false
   if (deferred.needs) return true
   const ours = claimOf(context, settings[of])
-  return !contextLeq(deferred.news, ours.seen) || hasMore(claims[of], ours, withMarkedMaps(claims[of].lacks, of))
+  return !contextLeq(deferred.news, ours.seen) || hasMore(claims[of], ours, withPartialMaps(claims[of].lacks, of))
 }
 
 /** Sends new voids to all followers and equal servers. Call it before merging the placeholders of those changes. */

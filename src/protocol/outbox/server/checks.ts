@@ -76,7 +76,7 @@ export function problemOf(
 /** A row that the server has lost looks like a deleted one, but its author may still return it. */
 function lostRowCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>, before: Version): Rejection | undefined {
   const maps = fieldsAcross(type, delta.state, before.state).filter(
-    ({ name, type: map, parts: [edits, rows] }) =>
+    ({ name, type: map, states: [edits, rows] }) =>
       hasDots(lostIn(ledger, name)) && somePart(map, edits, [rows], (cell, _, [row]) => !cell.alive(row)),
   )
   return maps.length === 0 ? undefined : { reason: needsLost, data: maps.map(({ name }) => name) }
@@ -97,7 +97,7 @@ export function missingCause(
 ): Rejection | undefined {
   if (!hasMissing(ledger) && !staysWaiting(type, delta.state, after.state)) return undefined
   const fields = fieldsAcross(type, delta.state, after.state).filter(
-    ({ name, type: field, parts: [change, merged] }) => {
+    ({ name, type: field, states: [change, merged] }) => {
       if (staysWaiting(field, change, merged)) return true
       const missing = subtractContexts(lostIn(ledger, name), delta.seen)
       if (contextsDisjoint(delta.ahead, missing)) return false
@@ -114,10 +114,10 @@ export function missingCause(
  */
 export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
   return inputs.some(({ state, ahead }) =>
-    fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
+    fieldsAcross(type, state, replica.state).some(({ name, type: field, states }) => {
       const dots = subtractContexts(commonDots(ahead, lostIn(ledger, name)), ledger.voids)
       // Texts and lists keep such a deletion, so check whether the merge has really dropped it.
-      return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
+      return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, states[0])), aheadIn(field, states[1]))
     }),
   )
 }

@@ -23,7 +23,7 @@ import {
   missingIn,
   voidsOnlyIn,
 } from '../../base/ledger'
-import { withMarkedMaps } from '../../base/row-markers'
+import { withPartialMaps } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import {
   confirmedOf,
@@ -98,7 +98,7 @@ function hasContentToReturn(context: StepContext, of: DataClass, { claims, isMut
   const theirs = claims[of]
   if (isAuthority(context) && !isMutual) return hasLostContent(theirs, ours)
   if (isMutual && !hasUpstream(context)) return false
-  return hasMore(theirs, ours, withMarkedMaps(theirs.lacks, of))
+  return hasMore(theirs, ours, withPartialMaps(theirs.lacks, of))
 }
 
 /** Returns true if a follower may have content that this server has lost, if only in single rows. */

@@ -110,8 +110,8 @@ function hasCaughtUp(context: Context, settings: OutboxSettings, donor: string):
 /** Continues the wait after its timer, unless the holder is frozen or too slow. */
 export function tickFirstCopy(context: StepContext): void {
   const { donor, ...last } = copyIn(context)
-  const parts = rowsHooks(context)?.receivedParts(context)
-  const mark = `${classes.map(of => context[of].sync.peers.get(donor ?? '')?.heardMs)} ${parts}`
+  const portions = rowsHooks(context)?.receivedPortions(context)
+  const mark = `${classes.map(of => context[of].sync.peers.get(donor ?? '')?.heardMs)} ${portions}`
   const ticks = last.ticks + 1
   const silentTicks = mark === last.mark ? last.silentTicks + 1 : 1
   setCopy(context, { donor, ticks, silentTicks, mark })

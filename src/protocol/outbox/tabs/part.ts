@@ -16,7 +16,7 @@ import { invariant } from '../../../core/base/error'
 import { classes, type DataClass } from '../../base/data-class'
 import { covers } from '../../base/field-set'
 import { hasDots } from '../../base/ledger'
-import { hasMarkedMaps } from '../../base/row-markers'
+import { hasPartialMaps } from '../../base/pseudo-fields'
 import { knowsTransfers } from '../../base/traffic'
 import { partFor, send, setTimer } from '../../kernel/effects'
 import { byClass, findContact, savedOf, shownOf } from '../../kernel/outbox-context'
@@ -225,7 +225,7 @@ function followHolder(context: Context, before: NodeState & Partial<WithTabs>): 
   const hasHolder = holderOf(context) !== undefined
   if (awaited && (!hasHolder || isWithin(awaited, saved ?? byClass(emptyContext))))
     setTabs(context, { awaited: undefined })
-  if (isAskTimed || !hasHolder || !hasMarkedMaps(context.partial.lacks)) return
+  if (isAskTimed || !hasHolder || !hasPartialMaps(context.partial.lacks)) return
   const isSame = classes.every(of => context.outbox[of].follower === before.outbox[of].follower)
   if (isSame && siblings === before.tabs?.siblings) return
   setTabs(context, { isAskTimed: true })

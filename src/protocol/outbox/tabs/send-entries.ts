@@ -13,7 +13,7 @@ import { getOf } from '../../../clocks/replica-map'
 import { classes, type DataClass } from '../../base/data-class'
 import { covers } from '../../base/field-set'
 import { commonDots, hasDots } from '../../base/ledger'
-import { hasMarkedMaps, usersIn } from '../../base/row-markers'
+import { hasPartialMaps, usersIn } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
 import {
   contactOf,
@@ -45,7 +45,11 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
     if (isSlow) continue
     if (source?.isOpen && passesOn) passOn(context, settings, name)
     // The server's anti-entropy does not know about the dots that came with single rows, so they would be sent back.
-    if (name === upstream && hasMarkedMaps(context.partial.lacks) && isServer(context.outbox, contactOf(context, name)))
+    if (
+      name === upstream &&
+      hasPartialMaps(context.partial.lacks) &&
+      isServer(context.outbox, contactOf(context, name))
+    )
       for (const of of classes) stopSending(context, settings, name, of)
     if (isSink && isFollower(context)) for (const of of classes) sendAccepted(context, settings, name, of)
     submitTo(context, settings, name, of => isFollower(context) && getsEntries(context, settings[of], name))
@@ -91,7 +95,7 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
  * may be the only copy of a change to a row that neither holds.
  */
 export function needsDecided(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
-  if (context.outbox.decides || contactOf(context, name).hello?.decides || !hasMarkedMaps(context.partial.lacks))
+  if (context.outbox.decides || contactOf(context, name).hello?.decides || !hasPartialMaps(context.partial.lacks))
     return false
   return !contextLeq(dots, followerOf(context, of).durable) && contextsDisjoint(dots, ledgerIn(context, of).voids)
 }
