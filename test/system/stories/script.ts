@@ -13,7 +13,10 @@ const commands: readonly (readonly [RegExp, Command])[] = [
   [/^(\w+) (?:starts|crashes and restarts)$/, (world, name) => world.start(name)],
   [/^(\w+) connects$/, (world, name) => world.connect(name)],
   [/^(\w+) disconnects$/, (world, name) => world.disconnect(name)],
-  [/^(\w+) sets (\w+)\.(\w+)$/, (world, name, map, key) => world.change(name, edit => edit[map].set(key, name))],
+  [
+    /^(\w+) sets (\w+)\.(\w+)$/,
+    (world, name, map, key) => world.change(name, edit => edit[map as 'cells'].set(key, name)),
+  ],
   [
     /^(\w+) sets (\d+) cells of (\d+) bytes$/,
     (world, name, count, bytes) => {

@@ -1,6 +1,8 @@
-// One server and its clients. Nothing happens by itself: the caller chooses each message, timer and write.
+// Real nodes with simulated connections, disks and clocks. Nothing happens by itself: the caller chooses each message,
+// timer and write.
 
-import { lwwMap, operationId, struct, text } from 'meldkit'
+import { type Edit, lwwMap, operationId, struct, text } from 'meldkit'
+import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from '../../protocol/support/full-node'
 import { asClient, decodeMessage, encodeMessage, node, unicasts } from '../../protocol/support/full-node'
 
@@ -8,6 +10,17 @@ export const Doc = struct({ cells: lwwMap<string>(), locked: lwwMap<string>(), n
 export const of = 'causal'
 export const server = 'server'
 
+/** Two equal servers. */
+const members = ['east', 'west']
+
+/** The name of a node determines its kind. */
+export function kindOf(name: string): 'server' | 'edge' | 'tab' | 'client' {
+  if (name === server || members.includes(name)) return 'server'
+  if (name === 'edge') return 'edge'
+  return name.endsWith('~tab') ? 'tab' : 'client'
+}
+
+/** A node event without its time. */
 type Happening = { readonly kind: NodeEvent['kind']; readonly [name: string]: unknown }
 export type Observer = (name: string, event: Happening, effects: readonly NodeEffect[]) => void
 
@@ -15,17 +28,18 @@ interface Host {
   state: NodeState
   readonly machine: NodeMachine
   readonly disk: Map<string, Uint8Array>
-  /** The writes of one step are atomic. */
+  /** The writes in progress. Those of one step are atomic. */
   readonly writes: Extract<NodeEffect, { kind: 'persist' }>[][]
   readonly timers: Map<string, { readonly atMs: number; readonly detail: unknown }>
 }
 
 export function createWorld(observe: Observer) {
   const hosts = new Map<string, Host>()
-  /** The messages in flight, by `from to`. */
+  /** The messages in flight, by `from to`. Each connection has two lines. */
   const lines = new Map<string, NodeMessage[]>()
+  const sendOrder = new WeakMap<NodeMessage, number>()
   const rules = { isLocked: true, readers: new Set<string>(), skewMs: new Map<string, number>() }
-  let [nowMs, steps] = [0, 0]
+  let [nowMs, steps, sent] = [0, 0, 0]
   const wallMsAt = (name: string) => 1e12 + nowMs + (rules.skewMs.get(name) ?? 0)
   const host = (name: string) => hosts.get(name)!
 
@@ -38,11 +52,16 @@ export function createWorld(observe: Observer) {
     const batch = effects.filter(effect => effect.kind === 'persist')
     if (batch.length > 0) writes.push(batch)
     for (const effect of effects)
-      if (effect.kind === 'send') lines.get(`${name} ${effect.to}`)?.push(overWire(effect.message))
+      if (effect.kind === 'send') send(name, effect.to, overWire(effect.message))
       else if (effect.kind === 'cancel') timers.delete(effect.timer)
       else if (effect.kind === 'timer')
         timers.set(effect.timer, { atMs: nowMs + Math.ceil(effect.afterMs), detail: effect.detail })
     observe(name, event, effects)
+  }
+
+  function send(from: string, to: string, message: NodeMessage): void {
+    sendOrder.set(message, sent++)
+    lines.get(`${from} ${to}`)?.push(message)
   }
 
   function changeFilter({ from, data }: { from: string; data: readonly string[] }): string | undefined {
@@ -50,34 +69,60 @@ export function createWorld(observe: Observer) {
     return rules.isLocked && data.includes('locked') ? 'locked is read-only' : undefined
   }
 
+  function machineOf(name: string): NodeMachine {
+    const options = {
+      server: { changeFilter },
+      edge: { changeFilter, topology: { dials: 1 } },
+      client: { topology: asClient },
+      tab: { topology: { decides: false, mayDial: true }, isVolatile: true },
+    }[kindOf(name)]
+    const sync = { isReliable: true, clockAheadMs: 300_000 }
+    return node({ eventual: struct({}), causal: Doc, strong: [], sync, ...options })({ id: name }) as never
+  }
+
+  function deliverOldest(): boolean {
+    const orderOf = (line: string) => sendOrder.get(lines.get(line)![0]!)!
+    const [oldest] = [...lines.keys()]
+      .filter(line => lines.get(line)!.length > 0)
+      .sort((a, b) => orderOf(a) - orderOf(b))
+    return oldest !== undefined && world.deliver(...(oldest.split(' ') as [string, string]))
+  }
+
   const world = {
     rules,
     hosts,
     lines,
+    /** The nodes whose disks finish no write. */
     stalled: new Set<string>(),
-    /** Starts a node from its disk. A running one crashes first. */
-    start(name: string) {
-      for (const client of hosts.keys()) if (name === server || name === client) world.disconnect(client)
-      const own = name === server ? { changeFilter } : { topology: asClient }
-      const sync = { isReliable: true, clockAheadMs: 300_000 }
-      const machine = node({ eventual: struct({}), causal: Doc, strong: [], sync, ...own })({ id: name }) as never
-      const disk = hosts.get(name)?.disk ?? new Map()
-      hosts.set(name, { machine, state: (machine as NodeMachine).initial, disk, writes: [], timers: new Map() })
-      const members = name === server ? [server] : []
-      dispatch(name, { kind: 'start', members, epoch: members.length, records: new Map(disk), damaged: [] })
+    /** Starts a node from its disk, or from a backup. A running one crashes first. */
+    start(name: string, disk = hosts.get(name)?.disk ?? new Map<string, Uint8Array>()) {
+      for (const peer of hosts.keys()) world.disconnect(peer, name)
+      const machine = machineOf(name)
+      hosts.set(name, { machine, state: machine.initial, disk, writes: [], timers: new Map() })
+      const voters = members.includes(name) ? members : name === server ? [server] : []
+      const epoch = voters.length > 0 ? 1 : 0
+      dispatch(name, { kind: 'start', members: voters, epoch, records: new Map(disk), damaged: [] })
     },
-    connect(client: string) {
-      lines.set(`${client} ${server}`, []).set(`${server} ${client}`, [])
-      dispatch(server, { kind: 'connected', peer: client, role: 'client', hasOutbox: true })
-      dispatch(client, { kind: 'connected', peer: server, role: 'server', hasOutbox: true })
+    /** Connects a client to its server, or two nodes of equal rank: tabs or servers. */
+    connect(client: string, peer = server) {
+      lines.set(`${client} ${peer}`, []).set(`${peer} ${client}`, [])
+      const isTab = kindOf(client) === 'tab'
+      const isEqual = isTab || kindOf(client) === 'server'
+      const connected = { kind: 'connected', hasOutbox: true, level: ownLevel, isTab } as const
+      dispatch(peer, { ...connected, peer: client, ...(!isEqual && { role: 'client' }) })
+      dispatch(client, { ...connected, peer, ...(!isEqual && { role: 'server', isDialed: true }) })
     },
-    disconnect(client: string) {
-      if (!lines.delete(`${client} ${server}`) || !lines.delete(`${server} ${client}`)) return
-      dispatch(server, { kind: 'disconnected', peer: client })
-      dispatch(client, { kind: 'disconnected', peer: server })
+    /** Closes a connection. Its messages in flight are lost. */
+    disconnect(client: string, peer = server) {
+      if (!lines.delete(`${client} ${peer}`) || !lines.delete(`${peer} ${client}`)) return
+      dispatch(peer, { kind: 'disconnected', peer: client })
+      dispatch(client, { kind: 'disconnected', peer })
     },
-    // biome-ignore lint/suspicious/noExplicitAny: a script names its field in text
-    change(name: string, recipe: (edit: any) => unknown) {
+    /** Reports backpressure to a sender, which then holds its changes back. */
+    congest(from: string, to: string) {
+      dispatch(from, { kind: 'pressed', peer: to, isSlow: true })
+    },
+    change(name: string, recipe: (edit: Edit<typeof Doc>) => unknown) {
       dispatch(name, {
         kind: 'request',
         operation: operationId('app', steps + 1),
@@ -106,14 +151,19 @@ export function createWorld(observe: Observer) {
       dispatch(next.name, { kind: 'timer', timer: next.timer, detail: next.detail })
       return true
     },
-    /** Runs until only timers of more than `withinMs` are left. */
-    settle(withinMs = 500) {
+    /** Moves all clocks forward. The timers that become due do not fire by themselves. */
+    passTime(ms: number) {
+      nowMs += ms
+    },
+    /**
+     * Runs until only timers of more than `withinMs` are left, or until `isDone`. Messages arrive in the order in which
+     * they were sent. They are faster than writes, and those are faster than timers.
+     */
+    settle(withinMs = 500, isDone = () => false) {
       const names = [...hosts.keys()]
-      const next = () =>
-        [...lines.keys()].some(line => world.deliver(...(line.split(' ') as [string, string]))) ||
-        names.some(world.finishWrite) ||
-        world.fireTimer(names, withinMs)
-      for (let count = 0; next(); count++) if (count > 1000) throw new Error('The nodes never become quiet.')
+      const next = () => deliverOldest() || names.some(world.finishWrite) || world.fireTimer(names, withinMs)
+      for (let count = 0; !isDone() && next(); count++)
+        if (count > 1000) throw new Error('The nodes never become quiet.')
     },
   }
   return world
