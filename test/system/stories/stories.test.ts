@@ -1,12 +1,33 @@
-// Each `.story` file holds events, and the indented output that they cause. `npx vitest -u system/stories` records it.
+// Plays each story, and compares the result with its file. README.md explains how to record one.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { runScript } from './script'
+import { pathOf, readStory, storyNames } from './files'
+import { play } from './script'
 
-const stories = readdirSync(import.meta.dirname).filter(name => name.endsWith('.story'))
+test.each(storyNames)('%s', async name => {
+  const { text, failures, strayComments } = play(readStory(name))
+  // These come first, so that a new recording can neither accept a wrong result nor lose a comment.
+  expect(failures, text).toEqual([])
+  expect(strayComments, text).toEqual([])
+  await expect(text).toMatchFileSnapshot(pathOf(name))
+})
 
-test.each(stories)('%s', async name => {
-  const path = `${import.meta.dirname}/${name}`
-  await expect(runScript(readFileSync(path, 'utf8').replace(/^ .*\n/gm, ''))).toMatchFileSnapshot(path)
+test('README.md lists every story', () => {
+  const readme = readFileSync(`${import.meta.dirname}/README.md`, 'utf8')
+  expect([...readme.matchAll(/\]\((.+?)\.story\)/g)].map(([, name]) => name)).toEqual(storyNames)
+})
+
+test('a result that differs from a `should` line is a failure', () => {
+  const { failures } = play('ann sets cells.a=1\nann should show cells.a=2\nrun until server merges\n')
+  expect(failures).toEqual([
+    'ann should show cells.a=2, but found: cells.a=1',
+    'run until server merges, but found: no such line',
+  ])
+})
+
+test('a comment stays above its line in a new recording, and is reported once that line is gone', () => {
+  const { text, strayComments } = play('ann connects\n    # Kept.\n    ann → server: follow\n    # Stray.\n    gone\n')
+  expect(text).toBe('ann connects\n    # Kept.\n    ann → server: follow\n')
+  expect(strayComments).toEqual(['# Stray.'])
 })

@@ -2,6 +2,7 @@
 // timer and write.
 
 import { type Edit, lwwMap, operationId, struct, text } from 'meldkit'
+import type { IncomingChange } from '../../../src/protocol/base/change-filter'
 import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from '../../protocol/support/full-node'
 import { asClient, decodeMessage, encodeMessage, node, unicasts } from '../../protocol/support/full-node'
@@ -38,7 +39,13 @@ export function createWorld(observe: Observer) {
   /** The messages in flight, by `from to`. Each connection has two lines. */
   const lines = new Map<string, NodeMessage[]>()
   const sendOrder = new WeakMap<NodeMessage, number>()
-  const rules = { isLocked: true, readers: new Set<string>(), skewMs: new Map<string, number>() }
+  const rules = {
+    /** True while no client may write to `locked`, except at the servers in `unlockedAt`. */
+    isLocked: true,
+    unlockedAt: new Set<string>(),
+    readers: new Set<string>(),
+    skewMs: new Map<string, number>(),
+  }
   let [nowMs, steps, sent] = [0, 0, 0]
   const wallMsAt = (name: string) => 1e12 + nowMs + (rules.skewMs.get(name) ?? 0)
   const host = (name: string) => hosts.get(name)!
@@ -64,12 +71,15 @@ export function createWorld(observe: Observer) {
     lines.get(`${from} ${to}`)?.push(message)
   }
 
-  function changeFilter({ from, data }: { from: string; data: readonly string[] }): string | undefined {
+  function problemAt(name: string, { from, data }: IncomingChange): string | undefined {
+    if (members.includes(from)) return undefined
     if (rules.readers.has(from)) return `${from} may only read`
-    return rules.isLocked && data.includes('locked') ? 'locked is read-only' : undefined
+    const isLocked = rules.isLocked && !rules.unlockedAt.has(name)
+    return isLocked && data.includes('locked') ? 'locked is read-only' : undefined
   }
 
   function machineOf(name: string): NodeMachine {
+    const changeFilter = (change: IncomingChange) => problemAt(name, change)
     const options = {
       server: { changeFilter },
       edge: { changeFilter, topology: { dials: 1 } },
@@ -118,9 +128,9 @@ export function createWorld(observe: Observer) {
       dispatch(peer, { kind: 'disconnected', peer: client })
       dispatch(client, { kind: 'disconnected', peer })
     },
-    /** Reports backpressure to a sender, which then holds its changes back. */
-    congest(from: string, to: string) {
-      dispatch(from, { kind: 'pressed', peer: to, isSlow: true })
+    /** Starts or ends backpressure, under which a sender holds its changes back. */
+    setCongested(from: string, to: string, isSlow: boolean) {
+      dispatch(from, { kind: 'pressed', peer: to, isSlow })
     },
     change(name: string, recipe: (edit: Edit<typeof Doc>) => unknown) {
       dispatch(name, {
@@ -128,6 +138,10 @@ export function createWorld(observe: Observer) {
         operation: operationId('app', steps + 1),
         request: { kind: 'change', of, recipe, now: wallMsAt(name) },
       })
+    },
+    /** Sends the changes that wait for the next batch. */
+    flush(name: string) {
+      dispatch(name, { kind: 'request', operation: operationId('app', steps + 1), request: { kind: 'flush' } })
     },
     deliver(from: string, to: string): boolean {
       const message = lines.get(`${from} ${to}`)?.shift()
