@@ -46,7 +46,7 @@ function eventsIn({ world, lines }: Recorder): readonly Command[] {
       `the connection from ${node} to ${node} (is congested|clears)`,
       (from, to, word) => world.setCongested(from, to, word !== 'clears'),
     ],
-    [`${node} (?:crashes and restarts|reloads)`, world.start],
+    [`${node} (?:crashes and restarts|reloads)`, name => world.start(name)],
     [`the disk of ${node} stalls`, name => stalled.add(name)],
     [`the disk of ${node} resumes`, name => stalled.delete(name)],
     [`${node} is backed up`, name => (backup = new Map(hosts.get(name)!.disk))],
@@ -76,7 +76,7 @@ function eventsIn({ world, lines }: Recorder): readonly Command[] {
 function checksIn({ world, lines, notation, describeOutbox }: Recorder): readonly Command[] {
   const stateOf = (name: string) => world.hosts.get(name)!.state
   const unless = (expected: string, found: string) => (found === expected ? undefined : found)
-  const recipientsOf = (line: string) => /→ (.+?): /.exec(line)?.[1]!.split(', ') ?? []
+  const recipientsOf = (line: string) => /→ (.+?): /.exec(line)?.[1]?.split(', ') ?? []
   function statusOf(name: string, writer: string, counter: number): string {
     const id = notation.findWriter(writer) as ReplicaId
     const kind = fateIn(stateOf(name), { eventual: Doc, causal: Doc }, of, { id, counter })?.kind
