@@ -1,4 +1,4 @@
-// The lines that a script may have: events, and checks of their results. README.md lists them.
+// The lines that a script may have: events, and checks of their results.
 
 import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { fateIn } from '../../../src/protocol/outbox/client/queries'
@@ -20,11 +20,11 @@ export function createInterpreter(recorder: Recorder): (line: string) => string 
       const found = command[1](...words)
       return checks.includes(command) ? (found as string | undefined) : undefined
     }
-    throw new Error(`A story has the unknown line "${line}". Use one that README.md lists.`)
+    throw new Error(`A story has the unknown line "${line}". Use one of commands.ts.`)
   }
 }
 
-function eventsIn({ world, lines }: Recorder): readonly Command[] {
+function eventsIn({ world }: Recorder): readonly Command[] {
   const { rules, hosts, stalled } = world
   let backup = new Map<string, Uint8Array>()
   function started(name: string): string {
@@ -32,10 +32,8 @@ function eventsIn({ world, lines }: Recorder): readonly Command[] {
     return name
   }
   function fillCells(name: string, count: string, bytes: string): void {
-    const { length } = lines
     for (let at = 0; at < +count; at++)
       world.change(started(name), ({ cells }) => cells.set(`${at}`, 'x'.repeat(+bytes)))
-    lines.splice(length, lines.length - length - 1)
   }
   return [
     ['run', () => world.settle()],

@@ -19,7 +19,7 @@ describe('in a bundle with the faults', slow, () => {
   let withFault: WithMutant<typeof players>
   beforeAll(async () => {
     withFault = await loadMutants('test/system/stories/players.ts', faults)
-  }, 60_000)
+  })
 
   test('all stories play as recorded while no fault is on', async () => {
     for (const text of storyNames.map(readStory))

@@ -44,7 +44,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'the handshake reveals unsaved rejections',
-    path: 'protocol/outbox/server/answer-follow.ts',
+    path: 'protocol/outbox/server/follow-verdict.ts',
     original: 'publishedLedger(context, of)',
     mutated: 'ledgerIn(context, of)',
     story: '03-rejection-is-saved-first',
@@ -52,7 +52,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'a server never asks for lost changes',
-    path: 'protocol/outbox/server/answer-follow.ts',
+    path: 'protocol/outbox/server/follow-verdict.ts',
     original: 'hasLostContent(theirs, ours)',
     mutated: 'false',
     story: '08-crash',
@@ -91,7 +91,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'every client learns the reasons',
-    path: 'protocol/outbox/server/answer-follow.ts',
+    path: 'protocol/outbox/server/follow-verdict.ts',
     original: 'isEqualServer(context.outbox, contactOf(context, name)) && isVoter(context, name)',
     mutated: 'true',
     story: '02-rejection',

@@ -77,5 +77,5 @@ function describeReport(effect: NodeEffect): string | [] {
   // The wording of warnings is no part of a story.
   if (effect.kind === 'warning') return 'logs a warning'
   if (effect.kind === 'error') return `fails: ${effect.text}`
-  return effect.kind === 'disconnect' ? `disconnects ${effect.peer}: ${effect.reason}` : []
+  return effect.kind === 'disconnect' ? `fails, and disconnects ${effect.peer}: ${effect.reason}` : []
 }

@@ -6,7 +6,7 @@ import { createRecorder } from './recorder'
 export interface Played {
   /** The story with a new recording. */
   readonly text: string
-  /** The `should` lines that have failed, with what they have found. */
+  /** The checks that have failed, with what they have found, and the errors of nodes. */
   readonly failures: readonly string[]
   /** The comments whose recorded lines no longer appear. */
   readonly strayComments: readonly string[]
@@ -20,22 +20,26 @@ export function play(story: string): Played {
   const text: string[] = []
   const failures: string[] = []
   const strayComments: string[] = []
+  function perform(line: string): void {
+    const found = interpret(line)
+    if (found !== undefined) failures.push(`${line}, but found: ${found}`)
+  }
   for (const step of story.trimEnd().split(/\n(?! )/)) {
     const [line = '', ...oldLines] = step.split(`\n${indent}`)
     text.push(line)
     if (line === '' || line.startsWith('#')) continue
     if (line.startsWith('given ')) {
-      for (const event of line.slice('given '.length).split(', ')) interpret(event)
+      line.slice('given '.length).split(', ').forEach(perform)
       recorder.world.settle()
       continue
     }
     const { length } = recorder.lines
-    const found = interpret(line)
-    if (found !== undefined) failures.push(`${line}, but found: ${found}`)
+    perform(line)
     const { lines, stray } = withComments(recorder.lines.slice(length), oldLines)
     text.push(...lines.map(each => indent + each))
     strayComments.push(...stray)
   }
+  failures.push(...recorder.lines.filter(line => /^\S+ fails\b/.test(line)))
   return { text: `${text.join('\n')}\n`, failures, strayComments }
 }
 

@@ -27,7 +27,8 @@ test('a result that differs from a `should` line is a failure', () => {
 })
 
 test('a comment stays above its line in a new recording, and is reported once that line is gone', () => {
-  const { text, strayComments } = play('ann connects\n    # Kept.\n    ann → server: follow\n    # Stray.\n    gone\n')
-  expect(text).toBe('ann connects\n    # Kept.\n    ann → server: follow\n')
+  const kept = 'ann connects\n    # Kept.\n    ann → server: follow\n'
+  const { text, strayComments } = play(`${kept}    # Stray.\n    ann → server: hello\n`)
+  expect(text).toBe(kept)
   expect(strayComments).toEqual(['# Stray.'])
 })
