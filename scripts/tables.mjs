@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { conformanceRows, readConformance, triedEngines } from './conformance.mjs'
 import { combinedTable, matrixTables } from './matrix-tables.mjs'
+import { outboxTerms } from './outbox-terms.mjs'
 
 const reads = {
   value: '`value`',
@@ -61,6 +62,7 @@ export function tableMaker(root, meldkit) {
       ...each((name, { mechanism }) => [link(name), mechanism]),
     ],
     figures: () => headlineFigures(root),
+    'outbox-terms': () => outboxTerms(root),
     'guarantees-costs': () => costs(meldkit),
     engines: () => conformanceRows(readConformance(root)),
     telemetry: () => [

@@ -1,5 +1,6 @@
 /**
- * A dot identifies one write by its replica and a counter, like an ID in Yjs. Each replica counts 1, 2, 3 without gaps.
+ * A *dot* identifies one write by its replica and a counter, like an ID in Yjs. Each replica counts 1, 2, 3 without
+ * gaps.
  *
  * In memory, the two fields are stored directly on the write. The text form `3@alice` is for JSON, errors and docs.
  */

@@ -1,6 +1,5 @@
 /**
- * Notices between servers that share a stream (`docs/internals/outbox.md`). A void is the id of a rejected change. A
- * hold announces that a server is about to accept or reject a change that another server may also have received.
+ * Notices between servers that share a stream. They carry voids and holds (`docs/internals/outbox.md`).
  *
  * A notice is a message whose last chunk is never sent, so earlier releases skip it. Snapshots store voids in the same
  * form.

@@ -1,10 +1,4 @@
-/**
- * The *ledger* records the changes that were rejected (*voids*), and those whose content a server has lost in some
- * fields (*missing*).
- *
- * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before
- * they sync.
- */
+/** The ledger of a class, and helpers for sets of dots. */
 
 import {
   type CausalContext,
@@ -18,10 +12,14 @@ import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, mapReplicas } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
 
+/**
+ * The *ledger* lists the voids and the missing dots of a class. Two versions with the same dots have the same content
+ * only if their ledgers agree, so peers compare ledgers before they sync.
+ */
 export interface Ledger {
-  /** The dots of rejected changes. They are listed here before their empty placeholders are merged. */
+  /** A *void* is a rejected change, whose dots stay used. It is listed here before its placeholder is merged. */
   readonly voids: CausalContext
-  /** By field, the dots that count as seen although their content is lost. */
+  /** A dot is *missing* in a field if it counts as seen, although the server has lost its content there. */
   readonly missing: ReadonlyMap<string, CausalContext>
   /** The same for every field that `missing` does not list. */
   readonly missingElsewhere: CausalContext

@@ -1,7 +1,7 @@
 /**
  * The messages of the outbox protocol. They need an ordered, lossless connection. A short join of entries travels as a
- * `changes` message of the sync protocol instead, which connections compress. docs/internals/outbox.md explains the
- * terms.
+ * `changes` message of the sync protocol instead, which connections compress. The stories in test/system/stories
+ * show them in order.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -12,9 +12,9 @@ import type { FieldSet } from '../base/field-set'
 import type { Ledger } from '../base/ledger'
 
 /**
- * - `authority`: decides about changes, alone or with its equal servers.
- * - `follower`: keeps its changes in the outbox until an authority has saved them. One with clients is an *edge*.
- * - `equal`: has given up its outbox, because no peer knows of a server. Its changes are final at once.
+ * - An *authority* is a server that decides about changes, alone or with its equal servers.
+ * - A *follower* keeps its changes in the outbox until an authority has saved them.
+ * - An *equal* has given up its outbox, because no peer knows of a server. Its changes are final at once.
  */
 export type Role = 'authority' | 'follower' | 'equal'
 
@@ -68,7 +68,7 @@ export interface Follow extends Terms {
    * the dots.
    */
   readonly sessions: ByClass<number>
-  /** True if the sender has just sent a repair. */
+  /** True if the sender follows again after a repair or a reset. The answer then asks for no further repair. */
   readonly hasRepaired: boolean
 }
 
@@ -99,11 +99,11 @@ export interface Verdict extends Claim {
   readonly doubtful: CausalContext
 }
 
-/** Entries of the sender's outbox, in order: their join, or each of them. */
+/** A *submit* is a message with entries of the sender's outbox, in order: their join, or each of them. */
 export interface Submit {
   readonly kind: 'submit'
   readonly of: DataClass
-  /** True if it starts with the sender's first undecided entry. */
+  /** A *restart* is a submit that begins with the sender's first undecided entry. */
   readonly isRestart: boolean
   readonly isJoined: boolean
   /** For a neighbor: the confirmed dots that the entries depend on, beyond those of earlier submits. */
@@ -118,7 +118,7 @@ export interface Submit {
   readonly bytes: Uint8Array
 }
 
-/** Confirmed state that the receiver lacks. An equal server sends its whole state. */
+/** A *repair* returns confirmed changes to a server that has lost them. An equal server sends its whole state. */
 export interface Repair extends Omit<Claim, 'seen'> {
   readonly kind: 'repair'
   readonly of: DataClass
@@ -189,7 +189,7 @@ export type Body =
   | { readonly kind: 'taken'; readonly of: DataClass; readonly dots: CausalContext }
   /** The sender has ignored submits, and waits for a restart. */
   | { readonly kind: 'resend'; readonly of: DataClass; readonly isSplit: boolean }
-  /** The authority refuses an entry without recording a void, so another sender can still get it accepted. */
+  /** A *drop* refuses an entry without recording a void, so another sender can still get it accepted. */
   | { readonly kind: 'drop'; readonly of: DataClass; readonly reason: Reason }
   /** Asks for `saved` about dots that were not submitted to the authority. */
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }

@@ -117,7 +117,7 @@ function joinOutboxes(
 }
 
 /**
- * Without a server, or with `isMerged`, pending changes are part of the version. Stores with equal content then export
+ * Without a server, or with `isMerged`, pending changes are in the version. Stores with equal content then export
  * equal bytes.
  */
 export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMerged: boolean): Exported {
