@@ -1,6 +1,6 @@
 /**
  * The messages of the outbox protocol. They need an ordered, lossless connection. A short join of entries travels as a
- * `changes` message of the sync protocol instead, which connections compress. The stories in test/system/stories
+ * `changes` message of the sync protocol instead, which connections compress. The stories in docs/internals/stories.md
  * show them in order.
  */
 

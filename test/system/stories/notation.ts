@@ -1,4 +1,4 @@
-// Writes messages, dots and data as the stories show them. README.md explains the notation.
+// Writes messages, dots and data as the stories show them. docs/internals/stories.md explains the notation.
 
 import { type CausalContext, emptyContext, joinContexts } from '../../../src/clocks/causal-context'
 import { filterWriters, hasDots, type Ledger, rewriteName } from '../../../src/protocol/base/ledger'

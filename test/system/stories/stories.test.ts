@@ -1,8 +1,8 @@
-// Plays each story, and compares the result with its file. README.md explains how to record one.
+// Plays each story, and compares the result with its file. docs/internals/stories.md explains how to record one.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { pathOf, readStory, storyNames } from './files'
+import { folder, pathOf, readStory, storyNames } from './files'
 import { play } from './script'
 
 test.each(storyNames)('%s', async name => {
@@ -13,9 +13,9 @@ test.each(storyNames)('%s', async name => {
   await expect(text).toMatchFileSnapshot(pathOf(name))
 })
 
-test('README.md lists every story', () => {
-  const readme = readFileSync(`${import.meta.dirname}/README.md`, 'utf8')
-  expect([...readme.matchAll(/\]\((.+?)\.story\)/g)].map(([, name]) => name)).toEqual(storyNames)
+test('their page lists every story', () => {
+  const page = readFileSync(`${folder}.md`, 'utf8')
+  expect([...page.matchAll(/\]\(stories\/(.+?)\.story\)/g)].map(([, name]) => name)).toEqual(storyNames)
 })
 
 test('a result that differs from a `should` line is a failure', () => {

@@ -43,7 +43,7 @@ run
     bob shows cells.a=1 cells.b=1
     server saves bob:1
     server saves ann:1-2
-    # Decided entries are not sent again. Ann only asks to be told when they are saved.
+    # Decided entries are not sent again. Ann only asks for a report once they are saved.
     ann → server: await ann:1-2
     ann → server: submit ann:3 (split, restart)
     server merges ann:3

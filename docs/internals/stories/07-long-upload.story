@@ -36,7 +36,7 @@ run
     server → ann: answer open
     # Ann gets the portion whose confirmation she has missed, like any other confirmed change.
     server → ann: changes ann:49-143
-    # She skips what the server has, and only asks to be told when it is saved.
+    # She skips what the server has, and only asks for a report once it is saved.
     ann → server: await ann:1-143
     ann → server: submit ann:144-160 (joined, restart)
     server merges ann:144-160

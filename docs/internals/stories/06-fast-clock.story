@@ -11,7 +11,7 @@ run until server merges
     ann → server: submit ann:1 (split, restart)
     # The server accepts the entry with its own time, under the same dot.
     server merges ann:1
-    # This tells Ann the server's time, for her next changes.
+    # Ann gets the server's time, for her next changes.
     server → ann: clock
     # The marker records that ann:1 now has another form than Ann gave it.
     server → ann: voids (marker for ann:1)

@@ -10,13 +10,13 @@ ann~tab sets cells.a=1
     ann~tab → ann: submit ann~tab:1 (split, restart)
 run
     ann → server: await ann~tab:1
-    # The entry is now in both outboxes. `taken` is no verdict: it only tells the sender not to repeat it.
+    # The entry is now in both outboxes. `taken` is no verdict: it only keeps the sender from repeating it.
     ann shows cells.a=1, and keeps ann~tab:1
     ann → ann~tab: taken ann~tab:1
     ann → server: submit ann~tab:1 (joined, restart)
     server merges ann~tab:1
     server saves ann~tab:1
-    # The confirmation and the report travel back the same way.
+    # The confirmation and the report travel back through Ann.
     server → ann: changes ann~tab:1
     ann → ann~tab: changes ann~tab:1
     server → ann: saved ann~tab:1

@@ -1,6 +1,6 @@
 # A rejection is saved first
 #
-# Nobody learns of a void before it is on the server's disk. So no crash reverses a rejection that a client knows.
+# No client learns of a void before it is on the server's disk. So no crash reverses a rejection that a client knows.
 
 given ann connects
 the disk of server stalls

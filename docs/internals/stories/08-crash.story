@@ -36,7 +36,7 @@ the disk of server resumes
 bob connects
     bob → server: follow (has ann:1-2)
 run
-    # Bob has more than the server, so sync does not start yet. The answer tells him what to leave out.
+    # Bob has more than the server, so sync does not start yet. The answer lists what he can leave out.
     server → bob: answer repair (has ann:1)
     bob → server: repair ann:2
     bob → server: follow (has ann:1-2, retry)

@@ -22,7 +22,7 @@ run
     bob~tab → ann: await bob~tab:1
     bob~tab → ann: submit bob~tab:1 (split, restart)
     ann → server: await bob~tab:1
-    # The tab has no other way to the server, so it drops the entry too.
+    # The tab has no other connection to the server, so it drops the entry too.
     ann → bob~tab: drop bob~tab:1 ("ann may only read")
     bob~tab reports a rejection in cells ("ann may only read")
     bob~tab shows nothing, and keeps nothing

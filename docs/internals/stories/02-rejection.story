@@ -43,7 +43,7 @@ run
 bob should show "acb"
 bob should not have received "locked is read-only"
 
-# The server cannot tell whether a later submit was made before that rebase. So it takes only a restart.
+# The server cannot know whether a later submit was made before that rebase. So it takes only a restart.
 ann types "!" at 3
     ann shows "acb!", and keeps ann:7
     ann → server: submit ann:7 (split)
