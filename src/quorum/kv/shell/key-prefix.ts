@@ -2,8 +2,8 @@
  * Chooses whether a backend uses the `keyPrefix` of node-redis, which that driver does not add to raw commands.
  *
  * Earlier releases ignored it, so their data has none. A server on which the prefix is used gets a pin, so that data
- * without the prefix cannot change the choice later. An emptied server follows the other servers: if two clients chose
- * differently, it would vote twice.
+ * without the prefix cannot change the choice later. A server without a pin follows the other servers. All clients must
+ * choose the same for it, or it would vote twice. So a client that lacks the answers to be certain does not use it.
  */
 
 import { show } from '../../../core/base/error'
@@ -47,23 +47,45 @@ function keyPrefixOf(client: AnyRedisClient): string {
   return 'call' in client ? '' : String(_keyPrefix ?? options?.keyPrefix ?? '')
 }
 
-/** Resolves to true if a server without a pin should use the prefix, or to `undefined` if too few peers answer. */
+/**
+ * Returns true if a server without a pin uses the prefix, given the evidence of all its peers.
+ *
+ * An empty server uses the prefix, and one with data without the prefix keeps that data. Only more than `spare` peers
+ * can overrule that, so a majority that does not object can choose without the rest. Acting on the result never changes
+ * it, for this server or another.
+ */
+function usesPrefix(own: Evidence, peers: readonly Evidence[], spare: number): boolean {
+  const bare = [own, ...peers].filter(each => each.hasBare && !each.isPinned).length
+  if (!own.hasBare) return bare <= spare
+  // A pin shows that the data without the prefix belongs to another store only if its server has such data too.
+  const pinned = peers.filter(each => each.hasBare && each.isPinned).length
+  return pinned > spare && pinned > bare
+}
+
+/** The answers that count most for the prefix, and most against it. */
+const mostFor: Evidence = { isPinned: true, hasBare: true }
+const mostAgainst: Evidence = { isPinned: false, hasBare: true }
+
+/**
+ * Resolves to the result of `usesPrefix` as soon as the missing answers cannot change it, so their order does not
+ * matter. Resolves to `undefined` if it depends on a peer that has failed.
+ */
 function vote(own: Evidence, peers: readonly PrefixChoice[], spare: number): Promise<boolean | undefined> {
   const [decided, decide] = deferred<boolean | undefined>()
-  const found = [own]
-  function count(): void {
-    // A pin is evidence against data without the prefix only if its server has such data too.
-    const pinned = found.filter(each => each.isPinned && (each.hasBare || !own.hasBare)).length
-    const bare = found.filter(each => each.hasBare && !each.isPinned).length
-    const missing = peers.length + 1 - found.length
-    const isClear = pinned === 0 || bare === 0 || missing === 0 || Math.abs(pinned - bare) > missing
-    if (missing <= spare && isClear) decide(bare === 0 || pinned > bare)
+  const answers = new Map<PrefixChoice, Evidence>()
+  function resultIfMissingAre(assumed: Evidence): boolean {
+    const all = peers.map(peer => answers.get(peer) ?? assumed)
+    return usesPrefix(own, all, spare)
+  }
+  function decideIfCertain(): void {
+    const result = resultIfMissingAre(mostFor)
+    if (result === resultIfMissingAre(mostAgainst)) decide(result)
   }
   const probes = peers.map(async peer => {
-    found.push(await peer.probe())
-    count()
+    answers.set(peer, await peer.probe())
+    decideIfCertain()
   })
-  count()
+  decideIfCertain()
   void Promise.allSettled(probes).then(() => decide(undefined))
   return decided
 }
@@ -95,7 +117,10 @@ export function prefixChoice(client: AnyRedisClient, prefix: string): PrefixChoi
   async function choose(): Promise<string> {
     const own = await probe()
     const isUsed = own.isPinned || (await vote(own, ...group))
-    if (isUsed === undefined) throw new Error('Too few other backends answered to show if the data has the keyPrefix.')
+    if (isUsed === undefined)
+      throw new Error(
+        'Too few other backends answered to show if the data has the keyPrefix. Retry when the other servers are up.',
+      )
     if (!isUsed) warnOnce()
     else if (keyPrefix.includes('\ufffd')) throw new Error('The keyPrefix is not valid UTF-8. Use a string.')
     else if (!own.isPinned) await send(client, pinKey, 'set', pinKey, 'meldkit-prefix-1', 'NX')
