@@ -166,6 +166,9 @@ export interface RoomCopy {
   readonly records: Records
 }
 
+/** The eventual and causal states of copies. Their fields are never identical to a running store's, even if equal. */
+const copiedStates = /* @__PURE__ */ new WeakSet<StructState>()
+
 /**
  * Rejects if the schema cannot open the records. A store reads them, so that migrations apply as they do in a server.
  */
@@ -178,7 +181,9 @@ export async function openCopy(schema: Schema, { records: given, exported }: Loa
   const { store, context } = await openWithParts(schema, options, identityIn(records))
   try {
     if (exported !== undefined) store.import(exported)
-    return { context, content: contentOf(context), records }
+    const content = contentOf(context)
+    copiedStates.add(content.eventual as StructState).add(content.causal as StructState)
+    return { context, content, records }
   } finally {
     await store.close()
   }
@@ -219,12 +224,12 @@ export function rowIn(view: unknown, key: Scalar): unknown {
 }
 
 /**
- * Returns the keys of the rows that differ. O(changed rows) if both states come from one store, and it never builds a
- * long text.
+ * Returns the keys of the rows that differ. If both states come from one store, it is O(changed rows) and never builds
+ * a long text: a field that is one row then counts as changed by every write to it.
  */
 export function changedKeys(context: StoreContext, field: Field, before: Content, after: Content): readonly Scalar[] {
   if (isUnchanged(context, field, before, after)) return []
-  if (isLocal(field)) {
+  if (isLocal(field) && isKnownToBeWritten(field, before, after)) {
     const type = context.plan[field.of]
     if (!isKeyed(fieldView(type, type.bottom, field.at))) return [wholeKey]
   }
@@ -243,4 +248,9 @@ function isUnchanged({ plan }: StoreContext, field: Field, before: Content, afte
   const [old, now] = [before[field.of], after[field.of]] as [StructState, StructState]
   // A migration can derive a field from other fields.
   return old === now || (old[field.at] === now[field.at] && !plan[field.of].children[field.at]?.[1].viewIn)
+}
+
+function isKnownToBeWritten({ of, at }: LocalField, before: Content, after: Content): boolean {
+  const [old, now] = [before[of], after[of]] as [StructState, StructState]
+  return old[at] !== now[at] && !copiedStates.has(old)
 }

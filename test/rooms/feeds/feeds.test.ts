@@ -220,8 +220,8 @@ describe('a feed receives the whole room', () => {
   })
 })
 
-test('a journal lists at least the rows since each position that it knows, and stays small', slow, () => {
-  const steps = fc.array(fc.record({ key: fc.nat(9), isAcknowledged: fc.nat(60), reopens: fc.nat(20) }), {
+test('a journal lists exactly the rows since each position that it knows, and stays small', slow, () => {
+  const steps = fc.array(fc.record({ key: fc.nat(99), isAcknowledged: fc.nat(60), reopens: fc.nat(20) }), {
     minLength: 150,
     maxLength: 150,
   })
@@ -234,7 +234,8 @@ test('a journal lists at least the rows since each position that it knows, and s
       const changed = new Set<number>()
       all.forEach(({ key, isAcknowledged, reopens }, i) => {
         if (reopens === 20) journal = openJournal('sql', 'shape', `life${i}`, records, true)
-        applyChanges(records, journal.append(new Map([['rows', new Set([key])]]), at.number))
+        // The room often does not know how far its feed is.
+        applyChanges(records, journal.append(new Map([['rows', new Set([key])]]), i % 50 === 0 ? at.number : undefined))
         changed.add(key)
         expect(journal.numberOf(at.position)).toBe(at.number)
         expect(journal.between(at.number, journal.last().number).get('rows')).toEqual(changed)
@@ -301,7 +302,8 @@ describe('a journal', () => {
     const { number } = first.last()
     for (const journal of [first, reopen('second')]) {
       expect(journal.between(1, number)).toEqual(rows(1, 2, ...keys))
-      expect(journal.between(number - 20, number)).toEqual(rows(...keys.slice(-20)))
+      for (const count of [20, 33, 100, 149])
+        expect(journal.between(number - count, number)).toEqual(rows(...keys.slice(-count)))
     }
     expect(records.size).toBeLessThan(40)
     expect(sizes.reduce((a, b) => a + b)).toBeLessThan(1.5 * keys.length * sizes[0]!)
