@@ -6,6 +6,9 @@
  *
  * So the server checks each repair as usual, and saves the state that it would have afterwards in the record
  * `repairs/<class>`. Once the other servers are back, it takes from that state what none of them has delivered.
+ *
+ * After a rollback, the server may be unable to read that record. It then leaves it for a later start, and keeps new
+ * repairs in `repairs/<class>/<number>`. It can always read its own record, so each schema or release adds at most one.
  */
 
 import { DecodeError } from '../../../codec/format'
@@ -36,19 +39,20 @@ import { refuseForgedFields, withMarkers } from './server-apply'
 import { decodeRepair, disputedFields } from './server-decode'
 import { pollMs, reachesAll, shortWaitMs, syncsWithAll, waitsForTransfer } from './server-wait'
 
-/** The checksum seed of the record: `rep1` in ASCII. */
+/** The checksum seed of a record: `rep1` in ASCII. A newer format must keep it, or its records count as damaged. */
 const mark = 0x72657031
 
 /**
  * Adds the allowed fields of a repair to the record. Rules and limits see the earlier repairs as applied, so the record
  * is no larger than the state may be.
  *
- * @throws DecodeError if the repair is forged.
+ * @throws DecodeError if the repair is forged, or would make the record unreadable.
  */
 export function keepRepair(inbound: Inbound, repair: Repair): void {
-  const { context, settings, of } = inbound
+  const { context, of } = inbound
   const type = typeOf(inbound)
-  const received = decodeRepair(inbound, repair, withKept(inbound, confirmedWithLedger(context, of)).next)
+  const joined = withKept(inbound, confirmedWithLedger(context, of))
+  const received = decodeRepair(inbound, repair, joined.next)
   const { held, offer, isRestamped } = received
   const fields = allowedFields(inbound, received, gainsOf(type, held, offer))
   if (fields.next.replica.state === held.replica.state && haveSameMissing(fields.next.ledger, held.ledger)) return
@@ -61,8 +65,33 @@ export function keepRepair(inbound: Inbound, repair: Repair): void {
     lacksFormat.write(to, ownLacks(inbound))
     to.blob(encode(type, deltaOf(replica)))
   })
-  const token = settings[of].isVolatile ? 0 : persist(context, keptRepairsKey(of), record)
-  setServers(context, of, { kept: { stage: 'kept', record, token } })
+  const readBack = offerIn(inbound, record)
+  if (readBack instanceof DecodeError) throw readBack
+  reportProblems(inbound, joined)
+  replaceRecords(inbound, record)
+}
+
+/** Writes a record in place of all others, except the unreadable ones. */
+function replaceRecords(step: ClassStep, record: Uint8Array): void {
+  const { context, settings, of } = step
+  const { unreadableKeys = [] } = serversOf(context, of)
+  let number = 0
+  while (unreadableKeys.includes(keptRepairsKey(of, number))) number++
+  const key = keptRepairsKey(of, number)
+  const token = settings[of].isVolatile ? 0 : persist(context, key, record)
+  const others = replaceableKeys(step).filter(other => other !== key)
+  deleteRecords(step, others)
+  setServers(context, of, { kept: { stage: 'kept', records: new Map([[key, record]]), token } })
+}
+
+function replaceableKeys({ context, of }: ClassStep): readonly string[] {
+  const { kept, unreadableKeys = [] } = serversOf(context, of)
+  const keys = kept?.stage === 'kept' ? [...kept.records.keys()] : (kept?.keys ?? [])
+  return keys.filter(key => !unreadableKeys.includes(key))
+}
+
+function deleteRecords({ context, settings, of }: ClassStep, keys: readonly string[]): void {
+  if (!settings[of].isVolatile) for (const key of keys) persist(context, key, undefined)
 }
 
 export function isKeptOnDisk({ context, of }: ClassStep): boolean {
@@ -79,14 +108,14 @@ export function resumeKept(context: StepContext, settings: OutboxSettings): void
   for (const of of classes) resumeClass({ context, settings, of })
 }
 
-/** Waits for the other servers as a repair does (`server-wait.ts`), restores the rest, and deletes the record. */
+/** Waits for the other servers as a repair does (`server-wait.ts`), restores the rest, and deletes the records. */
 function resumeClass(step: ClassStep): void {
   const { context, settings, of } = step
   const { kept } = serversOf(context, of)
   if (kept === undefined) return
   if (kept.stage === 'restored') {
     if (context.outbox[of].disk.isLedgerDirty) return
-    if (!settings[of].isVolatile) persist(context, keptRepairsKey(of), undefined)
+    deleteRecords(step, kept.keys)
     setServers(context, of, { kept: undefined })
     return
   }
@@ -107,39 +136,70 @@ function getsAllChanges(context: StepContext, settings: OutboxSettings): boolean
 function restore(step: ClassStep): void {
   const { context, settings, of } = step
   const before = confirmedWithLedger(context, of)
-  const { next, problem } = withKept(step, before)
-  if (problem !== undefined)
-    warn(context, `Store: clients returned lost changes while this server was cut off. ${problem.reason}`)
-  setServers(context, of, { kept: problem?.isForLaterStart ? undefined : { stage: 'restored' } })
+  const joined = withKept(step, before)
+  reportProblems(step, joined)
+  setServers(context, of, { kept: { stage: 'restored', keys: replaceableKeys(step) } })
   markDirty(context, settings[of], true)
-  adoptRepair(step, before, next)
+  adoptRepair(step, before, joined.next)
+}
+
+/** Says why some of a record cannot be taken. */
+interface Problem {
+  readonly reason: string
+  /** The record's key, if another schema or release may be able to read it. */
+  readonly unreadableKey?: string
 }
 
 interface Joined {
   readonly next: Confirmed
-  /** Set if some of the record cannot be taken. */
-  readonly problem?: { readonly reason: string; readonly isForLaterStart?: boolean }
+  readonly problems: readonly Problem[]
 }
 
-/** Joins the record with a state. The rules have allowed its changes, but later verdicts and removals count more. */
-function withKept(step: ClassStep, held: Confirmed): Joined {
-  const { context, settings, of } = step
-  const { type } = settings[of]
-  const { kept } = serversOf(context, of)
-  if (kept?.stage !== 'kept') return { next: held }
-  const offer = offerIn(step, kept.record)
-  if (offer instanceof DecodeError) {
-    const reason = `It cannot read the record ${keptRepairsKey(of)}. ${offer.message}`
-    return { next: held, problem: { reason, isForLaterStart: offer.code !== 'checksum' } }
+/** Warns about the problems, and protects the unreadable records. Call it before the records are replaced. */
+function reportProblems({ context, of }: ClassStep, { problems }: Joined): void {
+  for (const { reason, unreadableKey } of problems) {
+    warn(context, `Store: clients returned lost changes while this server was cut off. ${reason}`)
+    const { unreadableKeys = [] } = serversOf(context, of)
+    if (unreadableKey !== undefined) setServers(context, of, { unreadableKeys: [...unreadableKeys, unreadableKey] })
   }
-  const problem = { reason: 'It cannot restore all of them, because they conflict with later decisions.' }
+}
+
+/** Joins all records with a state. */
+function withKept(step: ClassStep, held: Confirmed): Joined {
+  const { kept } = serversOf(step.context, step.of)
+  let all: Joined = { next: held, problems: [] }
+  for (const [key, record] of kept?.stage === 'kept' ? kept.records : []) {
+    const offer = offerIn(step, record)
+    const { next, problems } =
+      offer instanceof DecodeError
+        ? { next: all.next, problems: [readingProblem(key, offer)] }
+        : withOffer(step, all.next, offer)
+    all = { next, problems: [...all.problems, ...problems] }
+  }
+  return all
+}
+
+/** Nothing can read a record with a wrong checksum, so that one may be replaced. */
+function readingProblem(key: string, { code, message }: DecodeError): Problem {
+  const reason = `It cannot read the record ${key}. ${message}`
+  if (code === 'checksum') return { reason }
+  return {
+    reason: `${reason} To restore them, start it with the schema and release that wrote it.`,
+    unreadableKey: key,
+  }
+}
+
+/** Joins one record with a state. The rules have allowed its changes, but later verdicts and removals count more. */
+function withOffer(step: ClassStep, held: Confirmed, offer: Offer): Joined {
+  const { type } = step.settings[step.of]
+  const problems = [{ reason: 'It cannot restore all of them, because they conflict with later decisions.' }]
   const disputed = disputedFields(step, held, offer)
-  if (disputed === undefined || !haveSameEdition(held.replica.seen, offer.delta.seen)) return { next: held, problem }
+  if (disputed === undefined || !haveSameEdition(held.replica.seen, offer.delta.seen)) return { next: held, problems }
   const gains = gainsOf(type, held, offer).filter(({ name }) => !disputed.includes(name))
   const joined = withGains(type, held, offer, gains, fieldSet(disputed))
-  if (forgetsRemoval(type, joined, held.replica, offer.delta)) return { next: held, problem }
+  if (forgetsRemoval(type, joined, held.replica, offer.delta)) return { next: held, problems }
   const next = withMarkers(step, held, joined, offer.ledger.voids, 'whole')
-  return disputed.length > 0 ? { next, problem } : { next }
+  return { next, problems: disputed.length > 0 ? problems : [] }
 }
 
 function offerIn(step: ClassStep, record: Uint8Array): Offer | DecodeError {

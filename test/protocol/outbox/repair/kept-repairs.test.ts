@@ -1,60 +1,9 @@
 // A server loses a change while it is cut off from the other servers. Only clients with private rows still have it.
 
-import { eventual, pnCounter } from 'meldkit'
-import type { Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import type { Disk } from '../../../support/world/disk'
-import type { OpenOptions } from '../../../support/world/world'
-import { authorize, rules, schema as shop } from '../../partial-sync/stories'
 import { type Story, story } from '../stories'
-
-const schema = { ...shop, total: eventual(pnCounter()) }
-type Shop = Store<typeof schema>
-
-interface Servers {
-  readonly startOther: (disk: Disk) => Promise<Shop>
-  /** Starts the server that clients reach at `w.at`. */
-  readonly start: (options: OpenOptions & { readonly disk: Disk }) => Promise<Shop>
-  readonly cut: () => void
-  readonly heal: () => void
-}
-
-const admitting =
-  (clients = authorize): typeof authorize =>
-  (line, peer) =>
-    ['server', 'other'].includes(peer.name) ? { write: true, members: true, forward: true } : clients(line, peer)
-const asOther = { replica: 'other', rules, authorize: admitting() }
-const asServer = (options: OpenOptions) => ({
-  ...options,
-  replica: 'server',
-  rules,
-  authorize: admitting(options.authorize),
-})
-
-const topologies: Record<string, (w: Story) => Servers> = {
-  'a member'(w) {
-    const [between, members] = [w.channel(), ['server', 'other']]
-    return {
-      startOther: disk => w.open(schema, { ...asOther, disk, members, peers: [between] }),
-      start: options => w.open(schema, { ...asServer(options), members, peers: [w.at, between] }),
-      cut: () => between.cut('other'),
-      heal: () => between.heal('other'),
-    }
-  },
-  'an edge server'(w) {
-    const central = w.address()
-    const line = central.line()
-    return {
-      startOther: disk => w.open(schema, { ...asOther, disk, members: ['other'], peers: [central] }),
-      start: options => w.open(schema, { ...asServer(options), peers: [w.at, line] }),
-      cut: line.cut,
-      heal: line.heal,
-    }
-  },
-}
-
-const shownBy = ({ tags, note }: Shop): string => `${[...tags.value].sort().join()}|${note.value}`
-const recordsOf = ({ records }: Disk): string[] => [...records.keys()].filter(key => key.startsWith('repairs/')).sort()
+import { recordsOf, type Shop, schema, shownBy, topologies } from './two-servers'
 
 function write({ tags, note }: Shop): void {
   tags.change(set => set.add('lost'))
