@@ -273,6 +273,16 @@ describe('the report names', () => {
     expect(await server.purge('a')).toEqual({ skipped: ['record eventual/99'] })
     expect(storage.records().get('eventual/99')).toEqual(newer)
   })
+
+  test('the records of kept repairs', slow, async () => {
+    const { server, room, storage } = await withSecret({ idle: 0 })
+    await room.close()
+    await until(() => server.openRooms().length === 0)
+    const changes = ['repairs/eventual', 'repairs/eventual/1'].map(key => ({ key, value: Uint8Array.of(1) }))
+    const session = await storage.open()
+    if ('records' in session) await session.write(changes).then(session.close)
+    expect(await server.purge('a')).toEqual({ skipped: changes.map(({ key }) => `record ${key}`) })
+  })
 })
 
 describe('a purge changes nothing', () => {
