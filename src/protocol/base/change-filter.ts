@@ -1,5 +1,5 @@
 /**
- * Filters incoming changes before any part of them is applied.
+ * Filters incoming changes before they have any effect.
  *
  * One filter serves all guarantees, so a rule holds whether a change arrives alone, in a snapshot, or through another
  * peer.
@@ -60,13 +60,13 @@ export interface StoredChange {
   readonly type: AnyCrdt
   readonly before: unknown
   readonly after: unknown
-  /** True if equal parts need not be identical, because the two states may have been decoded separately. */
+  /** True if equal subtrees need not be identical, because the two states may have been decoded separately. */
   readonly mayBeCopies?: boolean
   /** True if rules see the old value even if it is invalid, as that of a strong register. */
   readonly showsInvalid?: boolean
 }
 
-/** The reason to reject a change that would leave only a part of a private row. */
+/** The reason to reject a change that would leave a private row incomplete. */
 export const splitRowReason = 'This row was deleted and edited at the same time, so its read rule cannot be checked.'
 
 /** The answer to joined changes if a rule reads a field that they change. No client receives it. */
@@ -138,23 +138,23 @@ export function incomingOf(
   delta?: Delta<AnyCrdt>,
 ): FilteredChange {
   const news = subtractContexts(after.seen, before.seen)
-  // Initial content is part of the edit that brings it, so it needs the same permissions.
+  // Initial content belongs to the edit that brings it, so it needs the same permissions.
   const seeds = news.ids.filter(id => isInitialWriter(id))
   const writers = [...new Set(authoredDots(news).ids.map(id => (isInitialWriter(id) ? from : replicaIdParts(id).name)))]
   const fields = fieldsAcross(type, before.state, after.state, delta?.state ?? type.bottom)
   const changed = fields.map(
-    ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
+    ({ name, states: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
   const stored = (name: string): readonly StoredChange[] =>
     fieldsAcross(type, shownState(type, before.state), shownState(type, after.state))
       .filter(field => field.name === name)
-      .map(field => ({ type: field.type, before: field.parts[0], after: field.parts[1] }))
+      .map(field => ({ type: field.type, before: field.states[0], after: field.states[1] }))
   const changeOf = (are: readonly boolean[]): FilteredChange => {
     const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
     return { of, from, writers, data, value: shownBy(data, viewIn(type, after)), before: viewIn(type, before), stored }
   }
   if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
-  const named = fields.map(field => dotsIn(field.type, field.parts[2]))
+  const named = fields.map(field => dotsIn(field.type, field.states[2]))
   const touched = changed.map((is, at) => is || !contextsDisjoint(named[at]?.dots as CausalContext, news))
   const isVague = fields.some((field, at) => changed[at] && !(namesDots(field.type) && named[at]?.namesAll))
   // A peer that only forwards changes cannot have removed anything.

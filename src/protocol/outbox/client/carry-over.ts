@@ -17,7 +17,7 @@ import type { AnyCrdt, Schemas } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { commonDots, hasDots, hasMissing, type Ledger } from '../../base/ledger'
-import { privateMapsIn } from '../../base/row-markers'
+import { privateMapsIn } from '../../base/pseudo-fields'
 import {
   addIrreversible,
   addVoids,
@@ -117,7 +117,7 @@ function joinOutboxes(
 }
 
 /**
- * Without a server, or with `isMerged`, pending changes are part of the version. Stores with equal content then export
+ * Without a server, or with `isMerged`, pending changes are in the version. Stores with equal content then export
  * equal bytes.
  */
 export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMerged: boolean): Exported {
