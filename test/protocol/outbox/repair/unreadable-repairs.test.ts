@@ -137,7 +137,7 @@ describe.each(Object.keys(topologies))('%s', name => {
       const { disk, other, receiveFrom, restart, heal } = await keepFirstRepair(w, name, withBuiltIn)
       const newer = Uint8Array.of(...disk.records.get(key)!, 1)
       putUint32(newer, 0, checksum(newer, 4, newer.length, 0x72657031))
-      disk.records.set(key, newer)
+      ;(disk.records as Map<string, Uint8Array>).set(key, newer)
       await restart(withBuiltIn)
       await receiveFrom('bob')
       await heal()

@@ -111,13 +111,13 @@ describe.each([
   test('using one server changes the choice for none', depth, async () => {
     const choicesIn = (all: readonly State[]) =>
       Promise.all(all.map((own, at) => choiceOf({ own, answering: all.filter((_, other) => other !== at) })))
-    const used = {
-      prefixed: { empty: 'pinned', bare: 'both', pinned: 'pinned', both: 'both' },
-      bare: { empty: 'bare', bare: 'bare' },
-    } as Record<string, Record<State, State>>
+    function afterUse(state: State, choice: string | undefined): State {
+      if (choice === 'bare') return 'bare'
+      return state === 'bare' || state === 'both' ? 'both' : 'pinned'
+    }
     for (const [own = 'empty', ...peers] of listsOf(size)) {
       const before = await choicesIn([own, ...peers])
-      expect(await choicesIn([used[before[0]!]![own], ...peers]), `${own} ${peers}`).toEqual(before)
+      expect(await choicesIn([afterUse(own, before[0]), ...peers]), `${own} ${peers}`).toEqual(before)
     }
   })
 
@@ -130,7 +130,8 @@ describe.each([
     }
   })
 
-  test.runIf(size > 1)('an emptied server follows a majority with unprefixed data', depth, async () => {
+  if (size === 1) return
+  test('an emptied server follows a majority with unprefixed data', depth, async () => {
     const answering = Array<State>(Math.min(size - spare, size - 1)).fill('bare')
     expect(await choiceOf({ own: 'empty', answering, absent: size - 1 - answering.length })).toBe('bare')
   })
