@@ -5,7 +5,7 @@
  * These writes are numbered. A position is that number and an instance id, which is drawn each time the room opens. So
  * a room that was restored from a backup does not mistake a later position for one of its own.
  *
- * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` a list of `StoredField`. Each is one value in a
+ * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` the keys by field. Each is one value in a
  * `checked` frame.
  */
 
@@ -33,20 +33,11 @@ interface Head {
   readonly lives: readonly (readonly [first: number, life: string])[]
 }
 
-/** The rows of one write, or of several consecutive writes. */
 interface Entry {
-  /** The number of its last write. */
   readonly number: number
-  /** The last write of each row, by field and key. A feed's position can lie between the writes of an entry. */
-  readonly writes: ReadonlyMap<string, ReadonlyMap<Scalar, number>>
+  readonly keys: RowKeys
   readonly size: number
 }
-
-/**
- * The rows of one field in an entry. `ages` says how many writes before the entry's last one each row was written.
- * It is absent if all are 0. Releases up to 0.3 ignore and omit it, which can repeat a row but never skips one.
- */
-type StoredField = readonly [field: string, keys: readonly Scalar[], ages?: readonly number[]]
 
 export interface Journal {
   /** Returns the number of the last write, and its position. */
@@ -55,43 +46,29 @@ export interface Journal {
   readonly numberOf: (position: string | undefined) => number | undefined
   /** Returns the records for the next write. It drops what the feed has up to `acknowledged`. */
   readonly append: (keys: RowKeys, acknowledged: number | undefined) => readonly RecordChange[]
-  /** Returns the rows that changed after one number, up to another. */
+  /** Notes the number of the batch that the feed gets next. It may store that position, even if the call fails. */
+  readonly offer: (number: number) => void
+  /** Returns the rows that changed after one number up to another. It has more if `after` is inside a merged entry. */
   readonly between: (after: number, upTo: number) => RowKeys
 }
 
 const mark = 0x66656564
 /** Older entries are merged, so a feed that is down costs per changed row and not per write. */
 const separateMax = 32
+/** Above this number of entries, a merge may also cross the feed's position. Some rows then arrive again. */
+const entriesMax = 128
 
 const encode = (value: unknown): Uint8Array => checked(mark, to => to.head.value(value as Json))
 const decode = <T>(bytes: Uint8Array | undefined): T | undefined =>
   bytes && ifReadable(() => opened(bytes, mark, from => from.head.value() as T, unlimited))
 
-/** A row that is listed twice gets its later write. */
-function entryOf(number: number, fields: readonly StoredField[]): Entry {
-  const writes = new Map<string, Map<Scalar, number>>()
-  for (const [field, keys, ages] of fields) {
-    const known = writes.get(field) ?? new Map<Scalar, number>()
-    for (const [i, key] of keys.entries()) writes.set(field, known.set(key, number - (ages?.[i] ?? 0)))
-  }
-  return { number, writes, size: [...writes.values()].reduce((sum, { size }) => sum + size, 0) }
-}
-
-/** Returns the rows of an entry, with their ages at the write `number`. */
-function fieldsOf({ writes }: Entry, number: number): readonly StoredField[] {
-  return Array.from(writes, ([field, rows]): StoredField => {
-    const ages = Array.from(rows.values(), write => number - write)
-    return ages.some(age => age > 0) ? [field, [...rows.keys()], ages] : [field, [...rows.keys()]]
-  })
-}
-
-function rowsBetween(entries: readonly Entry[], after: number, upTo: number): RowKeys {
+function entryOf(number: number, all: readonly Iterable<readonly [string, Iterable<Scalar>]>[]): Entry {
   const keys = new Map<string, Set<Scalar>>()
-  for (const { writes } of entries.filter(({ number }) => number > after))
-    for (const [field, rows] of writes)
-      for (const [key, write] of rows)
-        if (write > after && write <= upTo) keys.set(field, (keys.get(field) ?? new Set<Scalar>()).add(key))
-  return keys
+  for (const [field, more] of all.flatMap(each => [...each])) {
+    const known = keys.get(field) ?? new Set()
+    for (const key of more) keys.set(field, known.add(key))
+  }
+  return { number, keys, size: [...keys.values()].reduce((sum, { size }) => sum + size, 0) }
 }
 
 /** @param isTrusted false if the room may differ from its journal. No earlier position is known then. */
@@ -104,14 +81,22 @@ export function openJournal(
 ): Journal {
   const prefix = `${feedPrefix}${name}/`
   const numbers = numbersOf(prefix, [...records.keys()])
-  const lists = numbers.map(number => decode<StoredField[]>(records.get(prefix + number)))
+  const lists = numbers.map(number => decode<[string, Scalar[]][]>(records.get(prefix + number)))
   const found = decode<Head>(records.get(`${prefix}head`))
   const isUsable = isTrusted && found?.shape === shape && !lists.includes(undefined)
   let head: Head = isUsable ? found : { shape, number: 0, floor: 1, lives: [] }
-  let entries = isUsable ? numbers.map((number, i) => entryOf(number, lists[i] ?? [])) : []
+  let entries = isUsable ? numbers.map((number, i) => entryOf(number, [lists[i] ?? []])) : []
   let obsolete = isUsable ? [] : [...numbers]
+  /** The numbers that the feed may have stored without acknowledging them. At first, that is any earlier one. */
+  let offered = { from: 0, to: head.number }
 
   const positionOf = (number: number): string => `${number}.${findLast(head.lives, ([first]) => first <= number)?.[1]}`
+
+  /** Returns false if the feed's position may lie just before an entry. It would get the rows of both sides. */
+  function mayMergeBack(at: number): boolean {
+    const [before, entry] = entries.slice(at - 1, at + 1) as [Entry, Entry]
+    return before.number > offered.to || entry.number <= offered.from || entries.length > entriesMax
+  }
 
   /**
    * Merges the newest old entry into those before it while they are about as large, so each key is rewritten O(log n)
@@ -121,13 +106,14 @@ export function openJournal(
     const end = entries.length - separateMax
     let start = end - 1
     let size = entries[end - 1]?.size ?? 0
-    for (; start > 0 && (entries[start - 1] as Entry).size <= 2 * size; start--)
+    for (; start > 0 && (entries[start - 1] as Entry).size <= 2 * size && mayMergeBack(start); start--)
       size += (entries[start - 1] as Entry).size
     if (start < 0 || start === end - 1) return undefined
     const old = entries.slice(start, end)
-    const last = (old.at(-1) as Entry).number
-    const fields = old.flatMap(entry => fieldsOf(entry, last))
-    const merged = entryOf(last, fields)
+    const merged = entryOf(
+      (old.at(-1) as Entry).number,
+      old.map(({ keys }) => keys),
+    )
     obsolete.push(...old.map(({ number }) => number))
     entries.splice(start, old.length, merged)
     return merged
@@ -147,15 +133,22 @@ export function openJournal(
       head = { shape, number, floor, lives: all.filter((_, i) => (all[i + 1]?.[0] ?? Infinity) > floor) }
       obsolete.push(...entries.filter(entry => entry.number <= floor).map(entry => entry.number))
       entries = entries.filter(entry => entry.number > floor)
-      const fields = Array.from(keys, ([field, rows]): StoredField => [field, [...rows]])
-      const added = number > floor && keys.size > 0 ? entryOf(number, fields) : undefined
+      const added = number > floor && keys.size > 0 ? entryOf(number, [keys]) : undefined
       if (added !== undefined) entries.push(added)
       const written = [added && mergeOld(), added].filter(entry => entry !== undefined)
       const changes = new Map<string, Uint8Array | undefined>(obsolete.map(number => [prefix + number, undefined]))
       obsolete = []
-      for (const entry of written) changes.set(prefix + entry.number, encode(fieldsOf(entry, entry.number)))
+      for (const entry of written)
+        changes.set(prefix + entry.number, encode(Array.from(entry.keys, ([field, keys]) => [field, [...keys]])))
       return Array.from(changes.set(`${prefix}head`, encode(head)), ([key, value]) => ({ key, value }))
     },
-    between: (after, upTo) => rowsBetween(entries, after, upTo),
+    offer(number) {
+      offered = { from: number, to: number }
+    },
+    between: (after, upTo) =>
+      entryOf(
+        upTo,
+        entries.filter(({ number }) => number > after && number <= upTo).map(({ keys }) => keys),
+      ).keys,
   }
 }

@@ -130,6 +130,7 @@ function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal, first:
       const { number, position, content } = saved
       const keys = at.number === undefined ? undefined : journal.between(at.number, number)
       const rows = rowsOf(content, keys)
+      journal.offer(number)
       await named.feed.apply({ room, from: at.position, to: position, isWhole: !keys, isDeleted: false, rows })
       at = { position, number }
       failures = 0
