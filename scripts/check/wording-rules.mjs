@@ -142,10 +142,31 @@ function partsOf(path, code) {
 const unclearWord = /^(?:datum|tell|told|hear|say|said|owe|anew|kid|life|lives|judge|greet|bury|aside|retake)[sd]?$/i
 
 /** Public names stay, since programs use them. */
-const publicNames = ['DatumAnswers', 'DatumStatus', 'LifeLockOptions', 'Said', 'useDatum']
+const publicNames = ['DatumAnswers', 'DatumStatus', 'LifeLockOptions', 'Said', 'TopologyLink', 'useDatum']
+
+const wordsOf = name => (publicNames.includes(name) ? [] : name.split(/(?=[A-Z])|[_\d]/))
+
+/** Matches the files that define or call parts, or handle their names. */
+const aboutParts = /\/part\.ts|import .*Part\b|(?:context|data)\.parts|membership\/pins\.ts|wire\/wire\.ts/
+
+/** The words with one meaning inside the protocol. Only a file whose path or code has that subject may declare them. */
+const protocolWords = [
+  [/^parts?$/i, 'a module of a node', aboutParts],
+  [/^markers?$/i, 'the void that records a rewrite', /^src\/protocol\/outbox\//],
+  [/^relay(?:s|ed)?$/i, 'a relay engine', /\bRelayEngine\b|relay engine/],
+  [/^link(?:s|ed)?$/i, "the exchange of one class's entries with a peer", /^src\/protocol\/(?:outbox|state|kernel)\//],
+  [/^blanks?$/i, 'the method of a data type that returns a placeholder'],
+]
+
+function findProtocolWords(name, path, code) {
+  if (!/^src\/(?:protocol|guarantees)\//.test(path)) return []
+  return protocolWords
+    .filter(([word, , subject]) => wordsOf(name).some(each => word.test(each)) && !subject?.test(`${path}\n${code}`))
+    .map(([, meaning]) => ({ index: 0, problem: `"${name}": in the protocol, this word means only ${meaning}` }))
+}
 
 function findInName(name) {
-  const isUnclear = !publicNames.includes(name) && name.split(/(?=[A-Z])|[_\d]/).some(word => unclearWord.test(word))
+  const isUnclear = wordsOf(name).some(word => unclearWord.test(word))
   return isUnclear ? [{ index: 0, problem: `"${name}": name the role, in the usual words of the field` }] : []
 }
 
@@ -154,7 +175,7 @@ export function findInCode(path, code) {
   const finders = {
     comment: text => findInSentences(textOf(text)),
     title: findInSentences,
-    name: findInName,
+    name: text => [...findInName(text), ...findProtocolWords(text, path, code)],
     literal: text => (path.startsWith('src/') && isMessage(text) ? findInProse(text) : []),
   }
   return partsOf(path, code).flatMap(({ kind, index, text }) => movedBy(index, finders[kind](text)))

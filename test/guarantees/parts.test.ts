@@ -59,7 +59,7 @@ describe('a relay stream', () => {
     const { take } = assembly()
     for (const at of [1, 0, 0, 2, 1]) expect(take(chunks[at]!)).toBeUndefined()
     expect(take(chunks[2]!)).toEqual(Uint8Array.of(1, 2, 3))
-    expect(() => decodeChunk(encodeChunk({ ...chunks[0]!, at: 3 }))).toThrow(/a chunk before 3/)
+    expect(() => decodeChunk(encodeChunk({ ...chunks[0]!, at: 3 }))).toThrow(/a part before 3/)
   })
 })
 

@@ -41,6 +41,17 @@ test('declared names are searched word by word', () => {
   expect(inCode('function tellPeer(owed, allowed) { return peer.told }')).toEqual(['tellPeer', 'owed'])
 })
 
+test('inside the protocol, only the files about a subject declare names with its word', () => {
+  const names = ['parts', 'rowsMarker', 'relayed', 'RoomLink', 'isBlank']
+  const code = `let partial, ${names}`
+  expect(inCode(code, 'src/guarantees/a.ts')).toEqual(names)
+  expect(inCode(code, 'src/types/a.ts')).toEqual([])
+  expect(inCode(`import type { Part } from './part'\n${code}`, 'src/protocol/outbox/a.ts')).toEqual([
+    'relayed',
+    'isBlank',
+  ])
+})
+
 test('a line has at most 120 characters', () => {
   expect(findLongLines(`${'a'.repeat(120)}\n${'a'.repeat(121)}`)).toMatchObject([{ index: 121 }])
 })

@@ -49,7 +49,7 @@ export function cut(
 export function encodeChunk(chunk: Chunk): Uint8Array {
   return withBlobs(to => {
     to.head.uint(mark)
-    partFormat.write(to, chunk)
+    chunkFormat.write(to, chunk)
   })
 }
 
@@ -58,7 +58,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   return readBlobs(bytes, {}, from => {
     const found = from.head.uint()
     if (found !== mark) from.head.refuse('a message of a store', found)
-    return partFormat.read(from)
+    return chunkFormat.read(from)
   })
 }
 
@@ -70,15 +70,15 @@ const chunkFields = /* @__PURE__ */ recordOf<Chunk>({
   bytes: blob,
 })
 
-const partFormat: Format<Chunk> = {
+const chunkFormat: Format<Chunk> = {
   ...chunkFields,
   read(from) {
     const chunk = chunkFields.read(from)
-    return chunk.at < chunk.count ? chunk : from.head.refuse(`a chunk before ${chunk.count}`, chunk.at)
+    return chunk.at < chunk.count ? chunk : from.head.refuse(`a part before ${chunk.count}`, chunk.at)
   },
 }
 
-const pendingFormat = /* @__PURE__ */ listOf(recordOf<Incomplete>({ age: uint, chunks: listOf(partFormat) }))
+const pendingFormat = /* @__PURE__ */ listOf(recordOf<Incomplete>({ age: uint, chunks: listOf(chunkFormat) }))
 
 /** The first chunks of a message. */
 export interface Incomplete {
