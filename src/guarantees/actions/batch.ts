@@ -297,10 +297,9 @@ function answer(
   ask: ReceivedRequest,
   reply: Reply,
 ): Result | undefined {
-  const { context, settings, results, pause } = batch
-  const { operation, action, mode } = ask
-  const { owner, read, isTrusted } = rights
-  if (!isTrusted && isFollowUp(operation)) return failure('Only the server can make follow-ups.')
+  const { context, results, pause } = batch
+  const { operation, mode } = ask
+  if (!rights.isTrusted && isFollowUp(operation)) return failure('Only the server can make follow-ups.')
   const known = findResult(results, operation, context.moment.wallMs)
   if (known !== undefined) {
     includeRefusal(results, operation)
@@ -309,14 +308,28 @@ function answer(
   }
   if (mode === 'look') return unknownResult(isFollowUp(operation) ? unrecorded : notRun)
   if (pause !== undefined && ask.isQueued) return undefined
+  return decideNew(batch, from, rights, ask, reply)
+}
+
+/** Runs or refuses a call that has no result yet, and keeps the result. Returns undefined if the call must wait. */
+function decideNew(
+  batch: Batch,
+  from: string,
+  rights: CallerRights,
+  ask: ReceivedRequest,
+  reply: Reply,
+): Result | undefined {
+  const { context, settings, results, pause } = batch
+  const { operation, action, mode } = ask
+  const { owner, read } = rights
   const isFull = isFullFor(rights, batch, settings)
   const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
   const result = problem === undefined ? decodeAndRun(batch, rights, ask, reply) : failure(problem)
-  // Peers that cannot run anything must not fill the memory.
-  const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
   if (batch.draft.isBlocked && ask.isQueued) return undefined
   if (result.kind === 'failed' && mode !== 'withdraw')
     reportRejected(context, { peer: from, data: [], action, reason: String(result.value), id: operation })
+  // Peers that cannot run anything must not fill the memory.
+  const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
   if (!isStranger || hasCaller(results, operation)) keepResult(results, operation, { result, action, owner, read })
   return result
 }

@@ -174,26 +174,32 @@ function written(
   let next = data
   for (const [name, entry] of Object.entries(entries)) {
     const use = uses.find(each => each.name === fieldOfEntry(name))
-    const field = use && sharedField(served, use, data)
-    const [patch, ...more] = entry instanceof LogTail ? entry.patches : []
-    const isPatch = field !== undefined && patch !== undefined && more.length === 0 && name === field.name
-    if (use === undefined || !(isPatch || (use.keys === undefined && !(entry instanceof LogTail))))
-      throw new InvariantError('value', 'The change writes data that it has not read.')
-    if (isPatch) {
+    if (use === undefined) throw unreadData()
+    const field = sharedField(served, use, data)
+    if (entry instanceof LogTail) {
+      // A client sends one patch, and only for a map that this member declares alike.
+      const [patch, ...more] = entry.patches
+      if (field?.name !== name || patch === undefined || more.length > 0) throw unreadData()
       if (!fits(decodePatch(rowTypeOf(field, {}, versions), patch), decoded(field, next, versions), use.keys))
         return undefined
       next = withPatch(field, next, patch, versions)
-    } else if (name === use.name) {
-      const layout = entries[layoutEntry(name)]
-      const content = entry instanceof RowLog ? withOwnIds(entry) : (entry as RegisterEntry)
-      next = withEntry(next, name, content, typeof layout === 'string' ? layout : undefined)
+      continue
     }
+    // A whole value would overwrite the rows that the client has not read.
+    if (use.keys !== undefined) throw unreadData()
+    // A layout is written together with its field.
+    if (name !== use.name) continue
+    const layout = entries[layoutEntry(name)]
+    const content = entry instanceof RowLog ? withOwnIds(entry) : (entry as RegisterEntry)
+    next = withEntry(next, name, content, typeof layout === 'string' ? layout : undefined)
   }
   if (Object.keys(next).length > namesMax)
     throw new InvariantError('value', `A group can have at most ${namesMax} fields.`)
   checkSize(data, next)
   return next
 }
+
+const unreadData = (): InvariantError => new InvariantError('value', 'The change writes data that it has not read.')
 
 type Data = Extract<RowsAnswer['verdict'], { readonly is: 'data' }>
 

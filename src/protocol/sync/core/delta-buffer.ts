@@ -204,17 +204,30 @@ export function bufferInterval<T extends AnyCrdt>(
   const isWhole = lacked.length === bufferEnd(buffer) - first
   const found = isWhole ? known.find(interval => interval.first === first && interval.upTo === upTo) : undefined
   if (found !== undefined && (lacked.length === 1 || sizeOf(found) <= bytesMax)) return { interval: found, buffer }
+  const interval = fittingInterval(type, first, lacked, upTo, bytesMax, known)
+  const isSingle = lacked[1] === undefined || interval.upTo < lacked[1].after
+  // A long delta is slow to encode, and other peers will need it too.
+  const isKept = (isWhole && interval.upTo === upTo) || (isSingle && sizeOf(interval) > longBytes)
+  return { interval, buffer: isKept ? { ...buffer, known: [interval, ...known].slice(0, knownMax) } : buffer }
+}
+
+/** Merges as many of the deltas as fit into `bytesMax`, but at least one. With all of them, it ends at `upTo`. */
+function fittingInterval<T extends AnyCrdt>(
+  type: T,
+  first: number,
+  lacked: readonly Lacked<T>[],
+  upTo: number,
+  bytesMax: number,
+  known: DeltaBuffer<T>['known'],
+): Interval<T> {
   let count = bytesMax === 0 ? 1 : countWithin(type, lacked, bytesMax)
-  let interval: Interval<T>
   for (;;) {
     const end = count < lacked.length ? (lacked[count - 1] as Lacked<T>).after : upTo
-    interval = intervalOf(type, first, lacked.slice(0, count), end, known)
-    if (count === 1 || sizeOf(interval) <= bytesMax) break
+    const interval = intervalOf(type, first, lacked.slice(0, count), end, known)
+    if (count === 1 || sizeOf(interval) <= bytesMax) return interval
+    // The estimate was too low.
     count = Math.max(1, Math.floor((count * bytesMax) / sizeOf(interval)))
   }
-  // A long delta is slow to encode, and other peers will need it too.
-  const isKept = (isWhole && interval.upTo === upTo) || (count === 1 && sizeOf(interval) > longBytes)
-  return { interval, buffer: isKept ? { ...buffer, known: [interval, ...known].slice(0, knownMax) } : buffer }
 }
 
 const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Infinity
