@@ -322,7 +322,7 @@ describe('a journal', () => {
         for (const key of range(10 + 50 * instance, 50)) journal.write([key])
       }
       const delivered = journal.between(number, journal.last().number).get('rows')!
-      return { written: range(10, 50 * count), delivered: [...delivered].sort((a, b) => a - b), records }
+      return { written: range(10, 50 * count), delivered: [...delivered].map(Number).sort((a, b) => a - b), records }
     }
 
     test.each([1, 2, 3])('lists only the later rows after %i instances', count => {

@@ -184,7 +184,7 @@ export const mutants: readonly Mutant[] = [
     apply: replacing(settle, 'rebaseDelta', () => (_, change) => change),
   },
   {
-    // Without blanks on both sides nothing goes wrong, because the rebase then gives insertions new neighbors.
+    // Without placeholders on both sides nothing goes wrong, because the rebase then gives insertions new neighbors.
     name: 'the server publishes a rejection without its placeholder',
     seed: 125,
     apply: replacing(

@@ -26,7 +26,7 @@ test('a result that differs from a `should` line is a failure', () => {
   ])
 })
 
-test('a comment stays above its line in a new recording, and is reported once that line is gone', () => {
+test('a comment stays above its line in a new recording, and is reported once that line is removed', () => {
   const kept = 'ann connects\n    # Kept.\n    ann → server: follow\n'
   const { text, strayComments } = play(`${kept}    # Stray.\n    ann → server: hello\n`)
   expect(text).toBe(kept)

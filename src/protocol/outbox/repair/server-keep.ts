@@ -71,7 +71,7 @@ export function keepRepair(inbound: Inbound, repair: Repair): void {
   replaceRecords(inbound, record)
 }
 
-/** Writes a record in place of all others, except the unreadable ones. */
+/** Writes a record in place of all that it can read. */
 function replaceRecords(step: ClassStep, record: Uint8Array): void {
   const { context, settings, of } = step
   const { unreadableKeys = [] } = serversOf(context, of)
@@ -143,7 +143,7 @@ function restore(step: ClassStep): void {
   adoptRepair(step, before, joined.next)
 }
 
-/** Says why some of a record cannot be taken. */
+/** The reason why some of a record cannot be taken. */
 interface Problem {
   readonly reason: string
   /** The record's key, if another schema or release may be able to read it. */

@@ -2,8 +2,8 @@
  * Lets a repair wait, for one of two reasons:
  *
  * - Another server may still deliver the complete changes.
- * - Its rules read rows that only another client holds, such as a lost membership or parent. What they allow is
- *   applied at once, so two clients that need each other's rows both succeed.
+ * - Its rules read rows that only another client holds, such as a lost membership or parent. The allowed fields and
+ *   rows are applied at once, so two clients that need each other's rows both succeed.
  */
 
 import { emptyContext } from '../../../clocks/causal-context'

@@ -90,7 +90,7 @@ function warnOfOtherHistory(context: StepContext, from: string): void {
   warn(context, text)
 }
 
-/** Returns true if something is on its way here that the verdict, or the follower's next message, depends on. */
+/** Returns true if the verdict, or the follower's next message, depends on data that has yet to arrive here. */
 function mustAnswerLater({ context, settings, from, of }: Inbound, asked: Follow, { action }: Verdict): boolean {
   const { hello, [of]: link } = contactOf(context, from)
   // The rules for a repair need the rows, and so do those of an edge below this one.

@@ -48,7 +48,7 @@ describe('a tab that takes over a storage', () => {
     expect(stored.follower().unverified).toEqual(dots(2))
   })
 
-  test('keeps its own change instead of the blank that an edge server has made of it', () => {
+  test('keeps its own change instead of the placeholder that an edge server has made of it', () => {
     const [stored, memory] = [client(), client()]
     stored.enqueue({ ...first, isVoid: true }, second)
     memory.enqueue(first)

@@ -1,4 +1,4 @@
-// A long outbox leaves in parts, of which only a few are in flight.
+// A long outbox leaves in portions, of which only a few are in flight.
 
 import { type CausalContext, change, decode, replica } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -24,7 +24,7 @@ import { asClient } from '../../support/full-node'
 import { ann, dots, none, of, openStep, type } from '../open-step'
 
 let author = replica(type, ann)
-/** Ann's changes 1 to 24. Two of them fit into a part. */
+/** Ann's changes 1 to 24. Two of them fit into a portion. */
 const entries = Array.from({ length: 24 }, (_, at): Entry => {
   const [next, delta] = change(type, author, ({ cells }) => void cells.set(`${at + 10}`, 'x'.repeat(400)))
   author = next
@@ -49,7 +49,7 @@ function upload(count: number, role: Role = 'authority', level = 6) {
   handshake(none)
   const dotsIn = ({ isJoined, bytes }: Submit) =>
     isJoined ? decode(type, bytes).seen : dotsOfAll(submittedEntries({ ...outbound, from: 'peer' }, bytes))
-  /** Runs a step, and returns the changes in each part. */
+  /** Runs a step, and returns the changes in each portion. */
   const send = () => {
     context.effects.length = 0
     uploading.sendPortions(context, settings, 'peer', [of])
@@ -65,7 +65,7 @@ describe('an upload', () => {
   test.each([
     [false, [2, 4, 4]],
     [true, [1, 2, 4]],
-  ])('doubles the parts in flight up to four, and starts lower after a rejection (%s)', (isSplit, counts) => {
+  ])('doubles the portions in flight up to four, and starts lower after a rejection (%s)', (isSplit, counts) => {
     const step = upload(24)
     step.setSending({ isSplit })
     let done = 0
@@ -79,7 +79,7 @@ describe('an upload', () => {
     expect(step.context.outbox.timers.submit).toBeFalsy()
   })
 
-  test('continues once the oldest part is saved or taken, and not for a later one', () => {
+  test('continues once the oldest portion is saved or taken, and not for a later one', () => {
     const step = upload(24)
     step.send()
     noteOnLink(step.context, 'peer', of, { received: dots(3, 4) })
@@ -97,7 +97,7 @@ describe('an upload', () => {
     expect(step.bytesAfter()).toEqual([3 * entryBytes, entryBytes])
   })
 
-  test('sends nothing while the parts behind a rejection are in flight, and then restarts', () => {
+  test('sends nothing while the portions behind a rejection are in flight, and then restarts', () => {
     const step = upload(8)
     step.send()
     step.setSending({ state: 'draining', next: 0 })
@@ -148,7 +148,7 @@ describe('an upload', () => {
     expect(step.sent('submit')[0]).toMatchObject({ isJoined })
   })
 
-  test('to an earlier release is not overdue while its parts may be in flight', () => {
+  test('to an earlier release is not overdue while its portions may be in flight', () => {
     const [old, current] = [5, 6].map(level => {
       const step = upload(8, 'authority', level)
       step.send()
@@ -166,7 +166,7 @@ describe('an upload', () => {
     ['shrinks on a slow line', 600_000, 10_000, 60_000],
     ['is at least 48 KiB', 1000, 10_000, 48 * 1024],
     ['is at most 2 MiB', 9_000_000, 1000, 2 * 1024 * 1024],
-  ])('has a part size that %s', (_, bytesUpTo, tookMs, expected) => {
+  ])('has a portion size that %s', (_, bytesUpTo, tookMs, expected) => {
     const step = upload(1)
     setContact(step.context, 'peer', { upload: { portionBytes: 100_000, bytesAfter: 0, dueMs: 0 } })
     step.setSending({ state: 'streaming', flights: [{ bytesUpTo, sentMs: -tookMs }] })
@@ -175,7 +175,7 @@ describe('an upload', () => {
   })
 })
 
-describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 and 8,', () => {
+describe('a portion of an outbox with the pages 1–3 and 4–6, and the entries 7 and 8,', () => {
   function paging(role: Role = 'authority', voided = 0) {
     const step = upload(0, role)
     let outbox = emptyOutbox(10)
@@ -184,12 +184,12 @@ describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 
       if (at % 3 === 2) outbox = paged(type, outbox)
     })
     setFollower(step.context, of, { outbox })
-    /** Returns the numbers of pages and of entries, and where the part ends. */
-    const part = (from: number, entriesMax: number, known = none) => {
+    /** Returns the numbers of pages and of entries, and where the portion ends. */
+    const portion = (from: number, entriesMax: number, known = none) => {
       const { pages, entries, upTo, isFull } = portionFrom(step.outbound, 10 + from, entriesMax * entryBytes, known)
       return [pages.length, entries.length, upTo - 10, isFull]
     }
-    return { ...step, part }
+    return { ...step, portion }
   }
 
   test.each<[string, number, number, CausalContext, unknown[]]>([
@@ -203,40 +203,40 @@ describe('a part of an outbox with the pages 1–3 and 4–6, and the entries 7 
     ['skips a decided page', 0, 99, dots(1, 3), [1, 2, 8, false]],
     ['opens a partly decided page', 0, 99, dots(1, 4), [0, 4, 8, false]],
   ])('%s', (_, from, entriesMax, known, expected) => {
-    const { part, outbound } = paging()
-    expect(part(from, entriesMax, known)).toEqual(expected)
+    const { portion, outbound } = paging()
+    expect(portion(from, entriesMax, known)).toEqual(expected)
     expect(portionFrom(outbound, 10, Infinity, known).skipped).toEqual(known)
   })
 
   test('opens a page with a rejected entry, and joins no page with such an entry', () => {
-    expect(paging('authority', 2).part(0, 99)).toEqual([0, 3, 3, true])
+    expect(paging('authority', 2).portion(0, 99)).toEqual([0, 3, 3, true])
     const step = paging('authority', 7)
-    expect(step.part(0, 99)).toEqual([2, 0, 6, true])
+    expect(step.portion(0, 99)).toEqual([2, 0, 6, true])
     step.setSending({ isSplit: true })
-    expect(step.part(0, 99)).toEqual([2, 2, 8, false])
+    expect(step.portion(0, 99)).toEqual([2, 2, 8, false])
   })
 
   test('has the stored bytes of a page only for an authority, and only of the current schema', () => {
-    expect(paging('follower').part(0, 99)).toEqual([0, 8, 8, false])
+    expect(paging('follower').portion(0, 99)).toEqual([0, 8, 8, false])
     const step = paging()
     step.setSending({ isSplit: true })
     const { pages } = step.follower().outbox
     expect(portionFrom(step.outbound, 13, Infinity, dots(7, 8)).bytes).toBe(pages[1]!.bytes.length)
     Object.assign(step.context, { schema: { stored: ['new'], own: { text: 'new' } } })
-    expect(step.part(3, 99)).toEqual([1, 2, 8, false])
+    expect(step.portion(3, 99)).toEqual([1, 2, 8, false])
   })
 
   test('ends at a fence inside a page', () => {
     const step = paging()
     setOutbox(step.context, { fence: { dots: { eventual: none, causal: dots(1, 4) } } })
-    expect(step.part(0, 99)).toEqual([1, 1, 4, false])
+    expect(step.portion(0, 99)).toEqual([1, 1, 4, false])
   })
 
   test('leaves out the entries that a server holds, except rejected ones', () => {
     const sent = (role: Role) => {
       const step = paging(role, 8)
       noteOnLink(step.context, 'peer', of, { received: dots(7, 8) })
-      return step.part(6, 99)[1]
+      return step.portion(6, 99)[1]
     }
     expect([sent('authority'), sent('follower')]).toEqual([1, 2])
   })

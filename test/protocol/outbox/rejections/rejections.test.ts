@@ -226,7 +226,7 @@ test(
 
 test.each([
   ['is rejected', false],
-  ['is not revealed by a blank, if the server holds it already', true],
+  ['is not revealed by a placeholder, if the server holds it already', true],
 ])(
   'text that was sent ahead of its neighbor, so that no rule can see it, %s',
   story(true, async (w, _: string, isHeld: boolean) => {

@@ -162,7 +162,7 @@ describe('the changes behind a rejection', () => {
 })
 
 describe('single entries', () => {
-  const blank = { ...second, isVoid: true }
+  const placeholder = { ...second, isVoid: true }
   const equal = (step: Server) => step.add('peer', asAuthority)
   const unsaved = (step: Server) => [step.reject(2), setClass(step.context, of, { unsavedVoids: dots(2) })]
   const hold = (counter: number) => (step: Server) => [
@@ -178,9 +178,9 @@ describe('single entries', () => {
     ['is allowed', equal, second, 'abc', 'open', []],
     ['is rejected already', step => step.reject(2), second, 'a', 'asked', ['resend']],
     ['has an unsaved rejection', unsaved, second, 'a', 'parked', []],
-    ['is the placeholder of a saved rejection', step => step.reject(2), blank, 'ac', 'open', []],
-    ['is the placeholder of an unsaved rejection', unsaved, blank, 'a', 'parked', []],
-    ['asks for its rejection', () => {}, blank, 'a', 'parked', []],
+    ['is the placeholder of a saved rejection', step => step.reject(2), placeholder, 'ac', 'open', []],
+    ['is the placeholder of an unsaved rejection', unsaved, placeholder, 'a', 'parked', []],
+    ['asks for its rejection', () => {}, placeholder, 'a', 'parked', []],
     ['reverts a rejected change', step => step.reject(9), { ...second, undoes: dots(9) }, 'a', 'parked', []],
     [
       'is forbidden, and another server may accept it',
@@ -307,19 +307,19 @@ describe('an edge server', () => {
   }
   const denial = 'Read-only.'
 
-  test.each<[string, Case, 'keeps' | 'blanks' | 'drops' | 'leaves', string?]>([
+  test.each<[string, Case, 'keeps' | 'empties' | 'drops' | 'leaves', string?]>([
     ['an allowed change', {}, 'keeps'],
-    ['a change that breaks a rule', { isBanned: true }, 'blanks', 'Banned.'],
-    ['a change of a read-only author', { denial }, 'blanks', denial],
-    ['such a change behind a veto', { denial, isAfterVeto: true }, 'blanks', denial],
+    ['a change that breaks a rule', { isBanned: true }, 'empties', 'Banned.'],
+    ['a change of a read-only author', { denial }, 'empties', denial],
+    ['such a change behind a veto', { denial, isAfterVeto: true }, 'empties', denial],
     ['any other change behind a veto', { isAfterVeto: true }, 'leaves'],
     ["another's change from a read-only peer", { from: 'bob', denial }, 'drops'],
-    ['such a change that is rejected already', { from: 'bob', denial, isRejected: true }, 'blanks', denial],
+    ['such a change that is rejected already', { from: 'bob', denial, isRejected: true }, 'empties', denial],
     ['a refused change that it has seen', { isBanned: true, isKnown: true }, 'drops'],
     ['a refused change from its upstream', { from: 'top', isBanned: true }, 'leaves'],
-    ['a rejected change from its upstream', { from: 'top', isVoid: true, denial }, 'blanks'],
-    ['a rejected change that still has content', { isVoid: true }, 'blanks'],
-  ])('keeps, blanks, drops or leaves %s', (_, given, action, reason) => {
+    ['a rejected change from its upstream', { from: 'top', isVoid: true, denial }, 'empties'],
+    ['a rejected change that still has content', { isVoid: true }, 'empties'],
+  ])('keeps, empties, drops or leaves %s', (_, given, action, reason) => {
     const { from = 'ann', isVoid = false, isAfterVeto = false } = given
     const step = server(from, given.denial)
     const { context } = step
@@ -328,7 +328,7 @@ describe('an edge server', () => {
     if (given.isKnown) step.confirm(first)
     if (given.isRejected) step.reject(1)
     const checked = checkAtEdge(step.inbound, syncedOf(context, of), { ...first, isVoid }, isAfterVeto)
-    const kept = { keeps: [false, ['a']], blanks: [true, []], drops: undefined, leaves: undefined }[action]
+    const kept = { keeps: [false, ['a']], empties: [true, []], drops: undefined, leaves: undefined }[action]
     expect(checked && [checked.isVoid, keysOf(checked.delta)]).toEqual(kept)
     expect(step.sent()).toMatchObject(action === 'drops' ? [{ kind: 'drop', reason: { dots: dots(1) } }] : [])
     expect(context.outbox[of].reasons).toEqual(reason ? [{ dots: dots(1), reason, data: ['cells'], sender: from }] : [])
