@@ -68,6 +68,7 @@ export function followSchedule(seed: number): Counts {
     // A reset is short, so faults are more frequent meanwhile.
     [isResetting(client) ? 5 : 1, () => world.disconnect(client)],
     [isResetting(client) ? 5 : 1, () => crash(client)],
+    [isConnected(client) ? 6 : 0, () => world.setCongested(server, client, dice(2) === 0)],
     [3, () => crash(server)],
     [1, () => (backup = checked.backUp())],
     [seed % 2, restore],
@@ -81,6 +82,7 @@ export function followSchedule(seed: number): Counts {
   }
 
   for (const client of clients) if (!isConnected(client)) world.connect(client)
+  for (const client of clients) world.setCongested(server, client, false)
   world.settle()
   ok(spec.isSettled(checked.state), `The nodes are quiet, but not settled: ${JSON.stringify(checked.state)}`)
   return counts
