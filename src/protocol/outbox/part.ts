@@ -8,7 +8,7 @@
 import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { classes, type DataClass } from '../base/data-class'
-import { hasDots } from '../base/ledger'
+import { hasDots, hasMissing } from '../base/ledger'
 import { reply } from '../kernel/effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import {
@@ -278,6 +278,8 @@ function isIdle(now: OutboxState, before: OutboxState): boolean {
     eventual.follower?.outbox === before.eventual.follower?.outbox &&
     causal.follower?.outbox === before.causal.follower?.outbox &&
     eventual.follower?.reset === causal.follower?.reset &&
+    !hasMissing(eventual.ledger) &&
+    !hasMissing(causal.ledger) &&
     (!now.isServing || now.hello?.path.length === 1)
   )
 }

@@ -1,6 +1,12 @@
 /** Sends the outbox, in order, to the server and to neighbors. */
 
-import { contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../../clocks/causal-context'
 import { encode } from '../../../replica/encode'
 import { classes, type DataClass } from '../../base/data-class'
 import { commonDots, hasDots, missingAnywhere } from '../../base/ledger'
@@ -99,11 +105,28 @@ function submitIfShort(outbound: Outbound): boolean {
   return batch !== undefined && contactOf(outbound.context, outbound.to).queue.length === 0
 }
 
-/** Prepares the link for the next submit. Returns the position of its first entry, or undefined if all are sent. */
-export function prepareNext({ context, to, of }: Outbound): number | undefined {
+/** Returns true if confirmed state has all that the upstream has announced since the last handshake. */
+export function hasAllOf(context: StepContext, of: DataClass, upstream: string): boolean {
+  const { replica, peers } = context[of].sync
+  const peer = peers.get(upstream)
+  return peer?.out !== undefined && contextLeq(peer.seen, replica.seen)
+}
+
+/**
+ * Returns true while the dots of missing entries are on their way. A `drop` of those must not pass them: `dropEntry`
+ * would take it for the refusal of a new change, and remove the later entries too.
+ */
+function awaitsMissingDots({ context, to, of }: Outbound): boolean {
+  const missing = commonDots(followerOf(context, of).outbox.dots, missingAnywhere(ledgerIn(context, of)))
+  return !contextLeq(missing, confirmedOf(context, of).seen) && isUpstream(context, to) && !hasAllOf(context, of, to)
+}
+
+/** Prepares the link for the next submit. Returns the position of its first entry, or undefined if none is due. */
+export function prepareNext(outbound: Outbound): number | undefined {
+  const { context, to, of } = outbound
   const { outbox } = followerOf(context, of)
   const from = Math.max(contactOf(context, to)[of].sending.next, outbox.first)
-  if (from >= endOf(outbox)) return undefined
+  if (from >= endOf(outbox) || awaitsMissingDots(outbound)) return undefined
   // Send entries one by one, because a join would lose their `isVetoed` flags.
   if (!contextsDisjoint(context.outbox[of].irreversible, outbox.dots)) moveLink(context, to, of, split)
   return from

@@ -1,12 +1,6 @@
 /** Resets a follower whose confirmed state still conflicts after a repair: it fetches its upstream's state. */
 
-import {
-  type CausalContext,
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  subtractContexts,
-} from '../../../clocks/causal-context'
+import { type CausalContext, contextsDisjoint, emptyContext, subtractContexts } from '../../../clocks/causal-context'
 import { getOf } from '../../../clocks/replica-map'
 import type { DataClass } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
@@ -34,6 +28,7 @@ import { replaced } from '../../storage/record-log'
 import type { Reason } from '../../wire/outbox-messages'
 import { arrange } from '../client/roles'
 import { dropSaved, rebuildShown, startNewWriter } from '../client/shown'
+import { hasAllOf } from '../client/submit'
 import { restarted } from '../common/link-sending'
 import type { Base, OutboxSettings } from '../common/settings'
 import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
@@ -75,12 +70,6 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   replaceOnDisk(context, settings[of])
   // Neighbors and other servers have waited for the reset to finish.
   arrange(context, settings)
-}
-
-function hasAllOf(context: StepContext, of: DataClass, upstream: string): boolean {
-  const { replica, peers } = context[of].sync
-  const peer = peers.get(upstream)
-  return peer?.out !== undefined && contextLeq(peer.seen, replica.seen)
 }
 
 /** Takes the upstream's ledger, and forgets what was true only of the old state. */
