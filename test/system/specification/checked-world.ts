@@ -9,6 +9,7 @@ import { confirmedOf, shownOf } from '../../../src/protocol/kernel/outbox-contex
 import type { NodeEffect, NodeEvent, NodeMessage, NodeState } from '../../protocol/support/full-node'
 import { carriedBy } from '../stories/messages'
 import { createWorld, Doc, type Observer, of, server, type World } from '../stories/world'
+import { brokenInvariant } from './explore'
 import * as spec from './spec'
 
 /** In the order of the specification's nodes. */
@@ -56,7 +57,13 @@ export class CheckedWorld {
 
   setLocked(isLocked: boolean): void {
     this.world.rules.isLocked = isLocked
-    this.act('forbid', spec.forbid(this.state, this.setOf(({ field }) => isLocked && field === 'locked')))
+    this.act(
+      'forbid',
+      spec.forbid(
+        this.state,
+        this.setOf(({ field }) => isLocked && field === 'locked'),
+      ),
+    )
   }
 
   backUp(): Backup {
@@ -97,15 +104,15 @@ export class CheckedWorld {
   private dataOf(real: NodeState): spec.Data {
     const { ledger, follower } = real.outbox[of]
     const outbox = this.changesIn(follower?.outbox.dots)
-    const discarded = this.changesIn(follower?.outbox.voids) & outbox
-    return { confirmed: this.changesIn(confirmedOf(real, of).seen), ...this.listsOf(ledger), outbox, discarded }
+    const emptied = this.changesIn(follower?.outbox.voids) & outbox
+    return { confirmed: this.changesIn(confirmedOf(real, of).seen), ...this.listsOf(ledger), outbox, emptied }
   }
 
   // ---- The translation.
 
   private act(action: string, next: spec.Next): void {
     if (!next) throw new Error(`The specification does not allow: ${action}. Its state: ${JSON.stringify(this.state)}`)
-    const broken = spec.brokenInvariant(this.state, next)
+    const broken = brokenInvariant(next, this.state)
     if (broken) throw new Error(`After ${action}, this is false: ${broken}`)
     this.onAction(this.state, next)
     this.state = next
@@ -183,7 +190,7 @@ export class CheckedWorld {
     if (this.node(at).reset && !this.real(at).outbox[of].follower?.reset)
       this.act('finish the reset', spec.finishReset(this.state, at))
     const removed = this.node(at).memory.outbox & ~now.outbox
-    if (removed) this.act('forget', spec.forget(this.state, at, removed))
+    if (removed) this.act('remove from the outbox', spec.removeFromOutbox(this.state, at, removed))
 
     for (const { message } of sends) {
       const body = bodyOf(message)
@@ -199,8 +206,13 @@ export class CheckedWorld {
 
   /** A real server restores lost changes in the middle of a step: just before it ends the sessions. */
   private applyServerStep(now: spec.Data, sends: readonly Send[]): void {
-    const end = Math.max(0, sends.findIndex(({ message }) => bodyOf(message)?.kind === 'again'))
-    const repairs = [...this.repairing].filter(at => !this.real(spec.server).outbox.contacts.get(names[at]!)?.[of].deferred)
+    const end = Math.max(
+      0,
+      sends.findIndex(({ message }) => bodyOf(message)?.kind === 'again'),
+    )
+    const repairs = [...this.repairing].filter(
+      at => !this.real(spec.server).outbox.contacts.get(names[at]!)?.[of].deferred,
+    )
     const gained = (list: 'rejected' | 'confirmed') => now[list] & ~this.node(spec.server).memory[list]
     const repaired = repairs.reduce((all, at) => all | this.node(at).connection!.follow!.claim.confirmed, 0)
 
@@ -258,7 +270,7 @@ export class CheckedWorld {
     // Here, only other fields and rebased changes are reasons that the specification leaves out.
     const ledgers = [spec.server, client].map(at => this.real(at).outbox[of].ledger)
     if (!ledgers.some(each => hasMissing(each) || hasRewrite(each.voids)))
-      deepStrictEqual(action, spec.neededAnswer(this.state, client))
+      deepStrictEqual(action, spec.neededAnswer(this.state, this.node(client).connection!.follow!))
     return spec.answer(this.state, client, action)
   }
 }

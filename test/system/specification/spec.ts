@@ -1,80 +1,74 @@
-// The protocol between one server and its clients, as an executable specification.
+// The protocol between one server and its clients, as an executable specification. It says what each side may do, and
+// leaves open when and in which batches. `explore.ts` visits its states, and `traces.ts` checks real nodes against it.
+// It leaves out the content of changes, rebasing, fields, rows, users, tabs, edges and other servers.
 //
-// It says what each side may do, and leaves open when and in which batches. `explore.ts` visits all its states within
-// small bounds, and `traces.ts` checks real nodes against it. It leaves out the content of changes, rebasing, fields,
-// rows, permissions of users, tabs, edges and other servers.
+// A client keeps its changes in an outbox, and submits them. The server confirms each, or rejects it and confirms a
+// placeholder with the same id. All that happens in a session, which starts when it answers `follow` with `open`.
+// A server that has lost changes first asks for a repair. It takes their ids, and what it refuses is then *missing*.
 
 /** `failures.txt` shows what goes wrong without each rule. */
 export const rules = {
-  // Verdicts.
-  submitIsChecked: 'The server accepts only what is allowed now, because a client can submit anything.',
+  submitIsChecked: 'The server accepts only changes that are allowed, because a client can submit anything.',
   causesComeFirst: 'A change is confirmed after all that its author had seen, because it may build on that.',
-  rejectionIsFinal: 'A rejected change stays rejected when it becomes allowed, because its author has discarded it.',
+  verdictIsFinal: 'A verdict stands when the permissions change, because clients have acted on it.',
   rejectionIsSavedFirst: 'The server saves a rejection before it reveals it, so that no crash reverses it.',
   rejectionPrecedesPlaceholder: 'A rejection is sent before its placeholder, which looks like an accepted change.',
 
-  // The outbox.
-  keptUntilConfirmed: 'A change stays in the outbox until it is confirmed there, or it would vanish for a moment.',
+  keptUntilConfirmed: 'A change stays in the outbox until its confirmation arrives, or it would vanish meanwhile.',
   keptUntilSaved: 'A change stays in the outbox until it is reported as saved, because the server may crash.',
   keptWhileMissing: 'A missing change stays in the outbox, because the server has saved only its id.',
-  onlySavedIsReported: 'The server reports only what is on its disk, because the author then discards its copy.',
-  reportsEndWithSession: 'A client forgets the reports of earlier sessions, because they may cover only an id.',
-  refusedChangeIsDropped: 'The server has a missing change dropped if it is forbidden, since no verdict can follow.',
+  onlySavedIsReported: 'The server reports only what is on its disk, because the author then deletes its copy.',
+  reportsEndWithSession: 'A report counts only in its session, because the change may have been missing then.',
+  forbiddenIsDropped: 'A missing change that is forbidden is dropped, because it can get no second verdict.',
+  idPrecedesDrop: 'A drop arrives after the id of its change, because later changes build on that id.',
 
-  // The answer to `follow`.
-  openNeedsAgreement: 'A session opens only if both agree on their common changes, because no merge corrects those.',
-  repairComesFirst: 'A client that has more than the server is asked for a repair, because it may have the only copy.',
-  repairIsChecked: 'The server takes only what is allowed now from a repair, because a client can return anything.',
+  openNeedsAgreement: 'A session opens only if both sides agree on their common changes, since no merge alters those.',
+  repairComesFirst: 'A client that has more than the server is asked for a repair, since it may have the only copy.',
+  repairIsChecked: 'The server takes only allowed changes from a repair, because a client can return anything.',
   oneRepairIsEnough: 'A client that still has more after its repair resets, because another would be refused too.',
-  missingEndsSessions: 'All sessions end when the missing changes are others, because only `open` lists them.',
+  missingEndsSessions: 'All sessions end when the list of missing changes is altered, because only `open` carries it.',
 
-  // Resets.
   oldStateStays: 'A reset keeps the old state until the new one is complete, so that no data vanishes meanwhile.',
   outboxSurvivesReset: 'A reset keeps the outbox, because the server may not have those changes.',
-  keptDuringReset: 'No change leaves the outbox during a reset, because the new state may lack it.',
-  breakEndsReset: 'A broken connection ends a reset, because the server may lose more before the next one.',
+  outboxWaitsForReset: 'The outbox rests during a reset, because the old state cannot tell what the server has.',
+  breakEndsReset: 'A broken connection ends a reset, because the server may need another repair by the next one.',
 }
 
 export type Rule = keyof typeof rules
 
-// ---- The state.
+// The state.
 
-/** A set of changes, with one bit for each. So `a | b` is the union, `a & b` the overlap, and `a & ~b` the rest. */
+/** A set of changes, with one bit for each: `a | b` is the union, `a & b` the overlap, and `a & ~b` the rest of `a`. */
 export type Changes = number
 
 /** What a node keeps in memory, and copies to its disk in one atomic write. */
 export interface Data {
-  /** The ids in confirmed state. Each stands for an accepted change, a placeholder or a missing change. */
+  /** The ids (dots) in confirmed state. Each stands for an accepted change, a placeholder or a missing change. */
   readonly confirmed: Changes
   readonly rejected: Changes
-  /** The server had accepted these, has lost them, and has got only their ids back. */
   readonly missing: Changes
-  /** A client's own changes that the server may still lose. */
   readonly outbox: Changes
-  /** The changes in the outbox whose content the client has discarded, after their rejection. */
-  readonly discarded: Changes
+  /** The changes in the outbox that the client has replaced by placeholders, after their rejection. */
+  readonly emptied: Changes
 }
 
 export type Answer = 'open' | 'repair' | 'reset'
-
+export type Update = { readonly kind: 'rejected' | 'confirmed' | 'saved' | 'drop'; readonly changes: Changes }
 /** A message from the server. `again` ends a session, and asks for a new `follow`. */
-export type Message =
-  | { readonly kind: 'open'; readonly server: Data }
-  | { readonly kind: 'repair' | 'reset' | 'again' }
-  | { readonly kind: 'rejected' | 'confirmed' | 'saved' | 'drop'; readonly changes: Changes }
+export type Message = { kind: 'open'; server: Data } | { kind: 'repair' | 'reset' | 'again' } | Update
 
 /** A client's messages need no queue: the server may act on each at any later time, until the next `follow`. */
 export interface Connection {
   /** The `follow` that awaits its answer, and the progress of the repair before it. */
   readonly follow: { readonly claim: Data; readonly repair: 'none' | 'sent' | 'received' } | undefined
-  /** The changes that the client has submitted with their content, and those without. */
+  /** The changes that the client has submitted with their content, and as placeholders. */
   readonly submitted: Changes
   readonly submittedEmpty: Changes
-  /** Set from `open` to `again`: what the client will have once it has received all messages. */
+  /** Set from `open` to `again`: what the client will have once all messages have arrived. */
   readonly session: Pick<Data, 'confirmed' | 'rejected'> | undefined
   /** The server's messages in flight, in order. */
   readonly messages: readonly Message[]
-  /** The reports that the client has received. */
+  /** The `saved` reports that have arrived. */
   readonly saved: Changes
 }
 
@@ -83,7 +77,7 @@ export interface Node {
   readonly disk: Data
   readonly connection: Connection | undefined
   /** The state that a client fetches beside its old one. It needs all that the server had at `open`. */
-  readonly reset: { readonly fetched: Data; readonly needs: Changes | undefined } | undefined
+  readonly reset: { readonly fetched: Data; readonly needs?: Changes } | undefined
 }
 
 export interface State {
@@ -91,9 +85,8 @@ export interface State {
   readonly nodes: readonly Node[]
   /** For each change, those that its author had seen. */
   readonly causes: readonly Changes[]
-  /** What the application does not allow at present. */
   readonly forbidden: Changes
-  /** Only for the invariants: the verdicts that a restored backup has undone, and the changes that were dropped. */
+  /** Only for the invariants: the changes whose verdict a restored backup has undone, and those that were dropped. */
   readonly undone: Changes
   readonly dropped: Changes
   /** The rule that a test has turned off. */
@@ -101,7 +94,7 @@ export interface State {
 }
 
 export const server = 0
-export const noData: Data = { confirmed: 0, rejected: 0, missing: 0, outbox: 0, discarded: 0 }
+export const noData: Data = { confirmed: 0, rejected: 0, missing: 0, outbox: 0, emptied: 0 }
 
 export function initial(clients: number, without?: Rule): State {
   const node = { memory: noData, disk: noData, connection: undefined, reset: undefined }
@@ -110,52 +103,46 @@ export function initial(clients: number, without?: Rule): State {
 
 export const accepted = ({ confirmed, rejected, missing }: Data): Changes => confirmed & ~rejected & ~missing
 /** Returns the changes that a client's application sees. */
-export const shown = (data: Data): Changes => accepted(data) | (data.outbox & ~data.discarded)
+export const shown = (data: Data): Changes => accepted(data) | (data.outbox & ~data.emptied)
 /** Returns the common changes that only one of the two has as rejected, or as missing. */
-const differences = (a: Data, b: Data) => a.confirmed & b.confirmed & ((a.rejected ^ b.rejected) | (a.missing ^ b.missing))
-/** Returns the changes whose id or content only the client has. */
-const surplus = (client: Data, own: Data) => (client.confirmed & ~own.confirmed) | (accepted(client) & own.missing)
+const disputed = (a: Data, b: Data) => a.confirmed & b.confirmed & ((a.rejected ^ b.rejected) | (a.missing ^ b.missing))
+/** Returns the changes whose id or content only the first has. */
+const surplus = (a: Data, b: Data) => (a.confirmed & ~b.confirmed) | (accepted(a) & b.missing)
 
-// ---- The invariants. Each holds for every step.
+// The invariants. Each holds across every step from `was` to `is`.
 
-export const invariants: Record<string, (before: State, after: State) => boolean> = {
-  'The server accepts no forbidden change.': (before, after) => {
-    const { memory, disk } = serverOf(after)
-    return within(accepted(memory) & after.forbidden, accepted(serverOf(before).memory) | accepted(disk))
-  },
-  'Confirmed state has the causes of its changes.': (_, state) =>
-    state.nodes.every(({ memory }) => within(causesOf(state, memory.confirmed), memory.confirmed)),
-  'A client in a session agrees with the server, and has nothing more, once its messages have arrived.': (_, state) =>
-    state.nodes.every(node => {
-      if (!node.connection?.session || node.connection.messages.length > 0) return true
-      return (differences(syncedOf(node), serverOf(state).memory) | surplus(syncedOf(node), serverOf(state).memory)) === 0
+export const invariants: Record<string, (is: State, was: State) => boolean> = {
+  'The server accepts no change while it is forbidden.': (is, was) =>
+    within(accepted(serverOf(is).memory) & is.forbidden, accepted(serverOf(was).memory) | accepted(serverOf(is).disk)),
+  'Confirmed state has the causes of its changes.': is =>
+    is.nodes.every(({ memory }) => within(causesOf(is, memory.confirmed), memory.confirmed)),
+  'In a session with no message in flight, a client has nothing that the server lacks or disputes.': is =>
+    is.nodes.every(node => {
+      const isQuiet = node.connection?.session && node.connection.messages.length === 0
+      return !isQuiet || !(surplus(syncedOf(node), serverOf(is).memory) | disputed(syncedOf(node), serverOf(is).memory))
     }),
-  'A client shows a change that it has saved until it learns that the change is rejected or missing.': (before, after) =>
-    before.nodes.every(({ memory, disk }, at) => {
-      const next = after.nodes[at]!.memory
-      return at === server || within(shown(memory) & shown(disk), shown(next) | next.rejected | next.missing)
+  'A client shows a change on its disk until that is rejected, or confirmed as missing.': (is, was) =>
+    clientsOf(is).every(client => {
+      const [{ memory, disk }, now] = [was.nodes[client]!, is.nodes[client]!.memory]
+      return within(shown(memory) & shown(disk), shown(now) | now.rejected | (now.confirmed & now.missing))
     }),
-  // A restored backup weakens the last two, because both rest on the server's disk. Once that disk has a verdict, the
-  // author discards its copy. Clients return what they have, but the server may decide anew before any of them does.
-  'A saved change or its rejection stays on a disk, unless it is dropped or a backup is restored.': (before, after) =>
-    within(onDisks(before), onDisks(after) | after.dropped | after.undone),
-  'A rejection that a client knows stays in force, unless a backup is restored.': (_, state) =>
-    state.nodes.every(({ memory }) => within(memory.rejected, serverOf(state).memory.rejected | state.undone)),
+  // A restored backup weakens the last two, because both rest on the server's disk. Once a verdict is there, the author
+  // deletes its copy. Clients return what they still have, but the server may refuse that, or decide anew before.
+  'A change or its rejection stays on some disk, unless it is dropped or a backup undoes its verdict.': (is, was) =>
+    within(onDisks(was), onDisks(is) | is.dropped | is.undone),
+  'A rejection that a client knows stays in force, unless a backup undoes it.': is =>
+    is.nodes.every(({ memory }) => within(memory.rejected, serverOf(is).memory.rejected | is.undone)),
 }
 
-export const brokenInvariant = (before: State, after: State): string | undefined =>
-  Object.keys(invariants).find(name => !invariants[name]!(before, after))
-
-/** The goal, which must stay in reach without help: nothing is pending, and all have what the server has saved. */
+/** The goal that must always stay in reach: nothing is pending, and all nodes have what the server has saved. */
 export function isSettled(state: State): boolean {
   const { confirmed, rejected, missing } = serverOf(state).disk
   const isSame = (data: Data) => data.confirmed === confirmed && data.rejected === rejected && data.missing === missing
   return state.nodes.every(({ memory, reset }) => isSame(memory) && memory.outbox === 0 && !reset)
 }
 
-// ---- The application, the network and the disks.
+// The application, the network and the disks. An action returns the next state, or false if it is not allowed.
 
-/** An action returns the next state, or false if it is not allowed. */
 export type Next = State | false
 
 export function write(state: State, client: number): Next {
@@ -165,18 +152,16 @@ export function write(state: State, client: number): Next {
 }
 
 export const forbid = (state: State, forbidden: Changes): Next => ({ ...state, forbidden })
-
 export const connect = (state: State, client: number): Next => !state.nodes[client]!.connection && follow(state, client)
 
 export function disconnect(state: State, client: number): State {
-  const { reset } = state.nodes[client]!
-  const kept = reset && !has(state, 'breakEndsReset') ? newReset : undefined
-  return withNode(state, client, { connection: undefined, reset: kept })
+  const reset = has(state, 'breakEndsReset') ? undefined : state.nodes[client]!.reset
+  return withNode(state, client, { connection: undefined, reset })
 }
 
-/** A write can be slow, and save an earlier `memory`. It can keep `stale` changes that have left the outbox. */
+/** A slow write saves an earlier `memory`. A write can also keep `stale` changes that have left the outbox. */
 export function save(state: State, at: number, stale = 0, memory = state.nodes[at]!.memory): Next {
-  const disk = { ...memory, outbox: memory.outbox | stale, discarded: memory.discarded | (stale & memory.rejected) }
+  const disk = { ...memory, outbox: memory.outbox | stale, emptied: memory.emptied | (stale & memory.rejected) }
   return within(stale, memory.confirmed) && withNode(state, at, { disk })
 }
 
@@ -185,133 +170,118 @@ export function crash(state: State, at: number): State {
   return at === server ? clientsOf(state).reduce(disconnect, next) : next
 }
 
-/** The server starts from an earlier copy of its disk. */
 export function restore(state: State, backup: Data): Next {
   const { disk } = serverOf(state)
   const undone = state.undone | (accepted(disk) & ~accepted(backup)) | (disk.rejected & ~backup.rejected)
   return crash(withNode({ ...state, undone }, server, { disk: backup }), server)
 }
 
-// ---- A client.
+// A client.
 
-const newReset = { fetched: noData, needs: undefined }
-const syncedOf = ({ memory, reset }: Node): Data => reset?.fetched ?? memory
-
-/** Sends `follow` with the client's confirmed state. A reset starts from nothing again. */
+/** Sends `follow` with the confirmed state, perhaps after a repair. A reset claims nothing, and fetches all again. */
 function follow(state: State, client: number, repair: 'none' | 'sent' = 'none'): State {
-  const { memory, reset, connection: old } = state.nodes[client]!
-  const claim = reset ? noData : { ...memory, outbox: 0, discarded: 0 }
-  const saved = has(state, 'reportsEndWithSession') ? 0 : (old?.saved ?? 0)
-  const connection = { follow: { claim, repair }, submitted: 0, submittedEmpty: 0, session: undefined, messages: [], saved }
-  return withNode(state, client, { connection, reset: reset && newReset })
+  const { memory, reset, connection } = state.nodes[client]!
+  const follow = { claim: reset ? noData : { ...memory, outbox: 0, emptied: 0 }, repair }
+  const saved = has(state, 'reportsEndWithSession') ? 0 : (connection?.saved ?? 0)
+  const renewed = { follow, submitted: 0, submittedEmpty: 0, session: undefined, messages: [], saved }
+  return withNode(state, client, { connection: renewed, reset: reset && { fetched: noData } })
 }
 
 export function submit(state: State, client: number, changes: Changes): Next {
-  const { memory, connection } = state.nodes[client]!
+  const { memory, connection, reset } = state.nodes[client]!
   if (!connection || connection.follow || !within(changes, memory.outbox)) return false
-  return withConnection(state, client, {
-    submitted: connection.submitted | (changes & ~memory.discarded),
-    submittedEmpty: connection.submittedEmpty | (changes & memory.discarded),
-  })
+  const submitted = connection.submitted | (changes & ~memory.emptied)
+  const submittedEmpty = connection.submittedEmpty | (changes & memory.emptied)
+  return obeys(state, 'outboxWaitsForReset', !reset) && withConnection(state, client, { submitted, submittedEmpty })
 }
 
 export function receive(before: State, client: number): Next {
   const node = before.nodes[client]!
-  const message = node.connection?.messages[0]
+  const [message, ...messages] = node.connection?.messages ?? []
   if (!message) return false
-  const state = withConnection(before, client, { messages: node.connection.messages.slice(1) })
+  const state = withConnection(before, client, { messages })
+  const own = syncedOf(node)
   switch (message.kind) {
     case 'open': {
-      // The server's lists apply to the changes that have yet to arrive.
-      const own = syncedOf(node)
-      const rejected = (own.rejected & own.confirmed) | (message.server.rejected & ~own.confirmed)
-      const missing = (own.missing & own.confirmed) | (message.server.missing & ~own.confirmed)
-      const reset = node.reset && { ...node.reset, needs: message.server.confirmed }
-      return withSynced(withNode(state, client, { reset }), client, { rejected, missing })
+      // The server's lists apply only to the changes that have yet to arrive.
+      const adopt = (list: keyof Data) => (own[list] & own.confirmed) | (message.server[list] & ~own.confirmed)
+      const next = withNode(state, client, { reset: node.reset && { ...node.reset, needs: message.server.confirmed } })
+      return withSynced(next, client, { rejected: adopt('rejected'), missing: adopt('missing') })
     }
     case 'repair':
       return follow(state, client, 'sent')
     case 'reset':
-      return follow(withNode(state, client, { reset: newReset }), client)
+      return follow(withNode(state, client, { reset: { fetched: noData } }), client)
     case 'again':
       return follow(state, client)
     case 'rejected':
     case 'confirmed':
-      return withSynced(state, client, { [message.kind]: syncedOf(node)[message.kind] | message.changes })
+      return withSynced(state, client, { [message.kind]: own[message.kind] | message.changes })
     case 'saved':
-      return withConnection(state, client, { saved: node.connection.saved | message.changes })
+      return withConnection(state, client, { saved: node.connection!.saved | message.changes })
     case 'drop':
       return withMemory(state, client, { outbox: node.memory.outbox & ~message.changes })
   }
 }
 
-/** Removes changes from the outbox. */
-export function forget(state: State, client: number, changes: Changes): Next {
+export function removeFromOutbox(state: State, client: number, changes: Changes): Next {
   const { memory, connection, reset } = state.nodes[client]!
   const isAllowed =
     obeys(state, 'keptUntilConfirmed', within(changes, memory.confirmed)) &&
     obeys(state, 'keptUntilSaved', within(changes, connection?.saved ?? 0)) &&
-    obeys(state, 'keptWhileMissing', within(changes & memory.missing, memory.discarded)) &&
-    obeys(state, 'keptDuringReset', !reset)
+    obeys(state, 'keptWhileMissing', within(changes & memory.missing, memory.emptied)) &&
+    obeys(state, 'outboxWaitsForReset', !reset)
   return isAllowed && withMemory(state, client, { outbox: memory.outbox & ~changes })
 }
 
 export function finishReset(state: State, client: number): Next {
   const { memory, reset } = state.nodes[client]!
-  if (reset?.needs === undefined || !obeys(state, 'oldStateStays', within(reset.needs, reset.fetched.confirmed)))
-    return false
-  const outbox = has(state, 'outboxSurvivesReset') ? memory.outbox : 0
-  const next = withNode(state, client, { reset: undefined })
-  return withMemory(next, client, { ...reset.fetched, outbox, discarded: memory.discarded })
+  if (reset?.needs === undefined) return false
+  const { outbox, emptied } = has(state, 'outboxSurvivesReset') ? memory : noData
+  const next = withMemory(withNode(state, client, { reset: undefined }), client, { ...reset.fetched, outbox, emptied })
+  return obeys(state, 'oldStateStays', within(reset.needs, reset.fetched.confirmed)) && next
 }
 
-// ---- The server.
+// The server.
 
-/** Returns the rejections that clients may know. Those that came with a repair have their placeholders already. */
+/** Returns the rejections that clients may know: the saved ones, and those that a repair has brought back. */
 export function revealed(state: State): Changes {
   const { memory, disk } = serverOf(state)
   return has(state, 'rejectionIsSavedFirst') ? memory.rejected & (disk.rejected | memory.confirmed) : memory.rejected
 }
 
-/** Returns the answer that a client's `follow` needs, once the repair before it has been received. */
-export function neededAnswer(state: State, client: number): Answer | undefined {
-  const { follow } = state.nodes[client]!.connection ?? {}
-  if (!follow || follow.repair === 'sent') return undefined
+/** Returns the answer that a client's `follow` needs, or undefined while the repair before it is on its way. */
+export function neededAnswer(state: State, { claim, repair }: NonNullable<Connection['follow']>): Answer | undefined {
   const { memory } = serverOf(state)
-  if (surplus(follow.claim, memory) === 0)
-    return obeys(state, 'openNeedsAgreement', differences(follow.claim, memory) === 0) ? 'open' : 'reset'
-  if (follow.repair === 'none') return has(state, 'repairComesFirst') ? 'repair' : 'reset'
+  if (repair === 'sent') return undefined
+  if (!surplus(claim, memory)) return obeys(state, 'openNeedsAgreement', !disputed(claim, memory)) ? 'open' : 'reset'
+  if (repair === 'none') return has(state, 'repairComesFirst') ? 'repair' : 'reset'
   return has(state, 'oneRepairIsEnough') ? 'reset' : 'repair'
 }
 
 /** The server may ask for more than is needed, for reasons that are left out here, such as a changed `read` list. */
 export function answer(state: State, client: number, kind: Answer): Next {
-  const needed = neededAnswer(state, client)
-  if (!needed) return false
-  const { claim, repair } = state.nodes[client]!.connection!.follow!
-  const mayAskForMore = { open: false, repair: repair === 'none', reset: needed === 'open' }
-  if (kind !== needed && !mayAskForMore[kind]) return false
+  const follow = state.nodes[client]!.connection?.follow
+  const needed = follow && neededAnswer(state, follow)
+  const asksForMore = (kind === 'repair' && follow?.repair === 'none') || (kind === 'reset' && needed === 'open')
+  if (!follow || (kind !== needed && !asksForMore)) return false
   if (kind !== 'open') return post(state, client, { kind }, { follow: undefined })
   const rejected = revealed(state)
-  const session = { confirmed: claim.confirmed, rejected }
+  const session = { confirmed: follow.claim.confirmed, rejected }
   return post(state, client, { kind, server: { ...serverOf(state).memory, rejected } }, { follow: undefined, session })
 }
 
-/**
- * Takes all ids of a repair, and the content that is not `refused`. The rest is missing. Real servers refuse whole
- * fields, so one forbidden or disputed change can cost the others too.
- */
+/** Real servers refuse whole fields of a repair. So one forbidden or disputed change can cost the others too. */
 export function receiveRepair(state: State, client: number, refused: Changes): Next {
-  const { follow } = state.nodes[client]!.connection ?? {}
+  const follow = state.nodes[client]!.connection?.follow
   if (follow?.repair !== 'sent') return false
-  const { claim } = follow
-  const { memory } = serverOf(state)
+  const [{ claim }, { memory }] = [follow, serverOf(state)]
   const news = claim.confirmed & ~memory.confirmed
   const rejected = memory.rejected | (claim.rejected & news)
   const offered = surplus(claim, memory) & accepted(claim) & ~rejected
-  const disputed = claim.confirmed & (claim.rejected ^ rejected)
+  const hasProblem = (offered & state.forbidden) | (claim.confirmed & (claim.rejected ^ rejected))
   const isAllowed =
-    within(refused, (offered & state.forbidden) | disputed ? offered : 0) &&
+    within(refused, hasProblem ? offered : 0) &&
     obeys(state, 'repairIsChecked', within(offered & state.forbidden, refused)) &&
     obeys(state, 'rejectionIsSavedFirst', within(news & memory.rejected, revealed(state)))
   const missing = (memory.missing | news) & ~rejected & ~(offered & ~refused)
@@ -319,36 +289,33 @@ export function receiveRepair(state: State, client: number, refused: Changes): N
   return isAllowed && withServer(next, { confirmed: memory.confirmed | news, rejected, missing })
 }
 
-/** A change that arrives without content can only be rejected. That happens if a backup lacks its first rejection. */
 export function reject(state: State, changes: Changes): Next {
   const { confirmed, rejected } = serverOf(state).memory
-  const isAllowed = within(changes, refusable(state)) && obeys(state, 'rejectionIsFinal', !(changes & confirmed))
+  const isAllowed = within(changes, refusable(state)) && obeys(state, 'verdictIsFinal', within(changes, ~confirmed))
   return isAllowed && withServer(state, { rejected: rejected | changes })
 }
 
 /** Accepts submitted changes, also missing ones, and adds the placeholders of rejected ones. */
 export function confirm(state: State, changes: Changes): Next {
   const { memory } = serverOf(state)
-  const allowed = submitted(state, 'submitted') & ~(has(state, 'submitIsChecked') ? state.forbidden : 0)
-  const rejected = has(state, 'rejectionIsFinal') ? memory.rejected : memory.rejected & ~(changes & allowed)
+  const acceptable = inSessions(state, 'submitted') & (has(state, 'submitIsChecked') ? ~state.forbidden : ~0)
+  const rejected = has(state, 'verdictIsFinal') ? memory.rejected : memory.rejected & ~(changes & acceptable)
   const confirmed = memory.confirmed | changes
   const isAllowed =
-    within(changes & ~rejected, allowed) &&
-    within(changes & rejected, submitted(state, 'submitted') | submitted(state, 'submittedEmpty')) &&
+    within(changes, acceptable | (rejected & refusable(state))) &&
     obeys(state, 'rejectionIsSavedFirst', within(changes & rejected, revealed(state))) &&
     obeys(state, 'causesComeFirst', within(causesOf(state, changes), confirmed))
   return isAllowed && withServer(state, { confirmed, rejected, missing: memory.missing & ~changes })
 }
 
-export function send(state: State, client: number, message: Extract<Message, { changes: Changes }>): Next {
-  const { session } = state.nodes[client]!.connection ?? {}
+export function send(state: State, client: number, update: Update): Next {
+  const session = state.nodes[client]!.connection?.session
   if (!session) return false
-  const { memory, disk } = serverOf(state)
-  const { kind, changes } = message
+  const [{ kind, changes }, { memory, disk }] = [update, serverOf(state)]
   switch (kind) {
     case 'rejected': {
       const rejected = session.rejected | changes
-      return within(changes, revealed(state)) && post(state, client, message, { session: { ...session, rejected } })
+      return within(changes, revealed(state)) && post(state, client, update, { session: { ...session, rejected } })
     }
     case 'confirmed': {
       const confirmed = session.confirmed | changes
@@ -356,44 +323,50 @@ export function send(state: State, client: number, message: Extract<Message, { c
         within(changes, memory.confirmed) &&
         obeys(state, 'causesComeFirst', within(causesOf(state, changes), confirmed)) &&
         obeys(state, 'rejectionPrecedesPlaceholder', within(changes & memory.rejected, session.rejected))
-      return isAllowed && post(state, client, message, { session: { ...session, confirmed } })
+      return isAllowed && post(state, client, update, { session: { ...session, confirmed } })
     }
     case 'saved': {
-      const saved = has(state, 'onlySavedIsReported') ? disk.confirmed & ~differences(disk, memory) : memory.confirmed
-      return within(changes, saved) && post(state, client, message)
+      const saved = has(state, 'onlySavedIsReported') ? disk.confirmed & ~disputed(disk, memory) : memory.confirmed
+      return within(changes, saved) && post(state, client, update)
     }
     case 'drop': {
-      const isAllowed = has(state, 'refusedChangeIsDropped') && within(changes, memory.missing & refusable(state))
-      return isAllowed && post({ ...state, dropped: state.dropped | changes }, client, message)
+      const isAllowed =
+        within(changes, has(state, 'forbiddenIsDropped') ? memory.missing & refusable(state) : 0) &&
+        obeys(state, 'idPrecedesDrop', within(changes, session.confirmed))
+      return isAllowed && post({ ...state, dropped: state.dropped | changes }, client, update)
     }
   }
 }
 
-export function endSession(state: State, client: number): State {
-  const { session } = state.nodes[client]!.connection ?? {}
-  return session ? post(state, client, { kind: 'again' }, { session: undefined }) : state
-}
+export const endSession = (state: State, client: number): State =>
+  state.nodes[client]!.connection?.session ? post(state, client, { kind: 'again' }, { session: undefined }) : state
 
 function withServer(state: State, data: Partial<Data>): State {
   const next = withMemory(state, server, data)
   const isSame = serverOf(next).memory.missing === serverOf(state).memory.missing
-  return obeys(state, 'missingEndsSessions', isSame) ? next : clientsOf(state).reduce(endSession, next)
+  return isSame || !has(state, 'missingEndsSessions') ? next : clientsOf(state).reduce(endSession, next)
 }
 
-// ---- Helpers.
+// Helpers.
 
 const has = (state: State, rule: Rule) => state.without !== rule
 const obeys = (state: State, rule: Rule, isMet: boolean) => isMet || !has(state, rule)
 const within = (some: Changes, all: Changes) => (some & ~all) === 0
+const union = <T>(items: readonly T[], setOf: (item: T, at: number) => Changes) =>
+  items.reduce((all, item, at) => all | setOf(item, at), 0)
+
 const serverOf = (state: State) => state.nodes[server]!
-const clientsOf = (state: State) => [...state.nodes.keys()].slice(1)
-const causesOf = ({ causes }: State, some: Changes) =>
-  causes.reduce((all, each, at) => (some & (1 << at) ? all | each : all), 0)
-const submitted = ({ nodes }: State, how: 'submitted' | 'submittedEmpty') =>
-  nodes.reduce((all, { connection }) => (connection?.session ? all | connection[how] : all), 0)
-const refusable = (state: State) => (submitted(state, 'submitted') & state.forbidden) | submitted(state, 'submittedEmpty')
+const clientsOf = (state: State) => state.nodes.slice(1).map((_, at) => at + 1)
+/** Returns the state into which a client merges what the server sends. */
+const syncedOf = ({ memory, reset }: Node) => reset?.fetched ?? memory
+const causesOf = (state: State, some: Changes) => union(state.causes, (causes, at) => (some & (1 << at) ? causes : 0))
+const inSessions = (state: State, list: 'submitted' | 'submittedEmpty') =>
+  union(state.nodes, ({ connection }) => (connection?.session ? connection[list] : 0))
+/** A placeholder asks for its own rejection, which a restored backup may lack. */
+const refusable = (state: State) =>
+  (inSessions(state, 'submitted') & state.forbidden) | inSessions(state, 'submittedEmpty')
 const onDisks = (state: State) =>
-  state.nodes.reduce((all, { disk }) => all | disk.outbox, accepted(serverOf(state).disk) | serverOf(state).disk.rejected)
+  union(state.nodes, ({ disk }, at) => (at === server ? accepted(disk) | disk.rejected : disk.outbox))
 
 const withNode = (state: State, at: number, node: Partial<Node>): State => ({
   ...state,
@@ -404,10 +377,10 @@ const withConnection = (state: State, at: number, connection: Partial<Connection
 const post = (state: State, at: number, message: Message, connection?: Partial<Connection>) =>
   withConnection(state, at, { ...connection, messages: [...state.nodes[at]!.connection!.messages, message] })
 
-/** A client discards the content of a change as soon as its memory has the rejection. */
+/** A client empties a change in its outbox as soon as its memory has the rejection. */
 function withMemory(state: State, at: number, data: Partial<Data>): State {
   const memory = { ...state.nodes[at]!.memory, ...data }
-  return withNode(state, at, { memory: { ...memory, discarded: (memory.discarded | memory.rejected) & memory.outbox } })
+  return withNode(state, at, { memory: { ...memory, emptied: (memory.emptied | memory.rejected) & memory.outbox } })
 }
 
 function withSynced(state: State, at: number, data: Partial<Data>): State {
