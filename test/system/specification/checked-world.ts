@@ -82,6 +82,10 @@ export class CheckedWorld {
     return this.state.nodes[at]!
   }
 
+  private followOf(client: number) {
+    return this.node(client).connection!.follow!
+  }
+
   private real(at: number): NodeState {
     return this.world.hosts.get(names[at]!)!.state
   }
@@ -111,9 +115,9 @@ export class CheckedWorld {
   // ---- The translation.
 
   private act(action: string, next: spec.Next): void {
-    if (!next) throw new Error(`The specification does not allow: ${action}. Its state: ${JSON.stringify(this.state)}`)
+    if (!next) throw new Error(`The action "${action}" is not allowed in ${JSON.stringify(this.state)}`)
     const broken = brokenInvariant(next, this.state)
-    if (broken) throw new Error(`After ${action}, this is false: ${broken}`)
+    if (broken) throw new Error(`The action "${action}" has broken an invariant: ${broken}`)
     this.onAction(this.state, next)
     this.state = next
     for (const [at, { memory }] of next.nodes.entries())
@@ -182,7 +186,7 @@ export class CheckedWorld {
     const versions = this.versions[at]!
     const results = versions.map(memory => spec.save(this.state, at, saved.outbox & ~memory.outbox, memory))
     const found = results.findIndex(next => next && isSame(next.nodes[at]!.disk, saved))
-    this.act(`${names[at]} saves ${JSON.stringify(saved)} of ${JSON.stringify(versions)}`, results[found] ?? false)
+    this.act(`save ${JSON.stringify(saved)} at ${names[at]}`, results[found] ?? false)
     versions.splice(0, found)
   }
 
@@ -204,34 +208,28 @@ export class CheckedWorld {
     }
   }
 
-  /** A real server restores lost changes in the middle of a step: just before it ends the sessions. */
   private applyServerStep(now: spec.Data, sends: readonly Send[]): void {
-    const end = Math.max(
-      0,
-      sends.findIndex(({ message }) => bodyOf(message)?.kind === 'again'),
-    )
-    const repairs = [...this.repairing].filter(
-      at => !this.real(spec.server).outbox.contacts.get(names[at]!)?.[of].deferred,
-    )
-    const gained = (list: 'rejected' | 'confirmed') => now[list] & ~this.node(spec.server).memory[list]
-    const repaired = repairs.reduce((all, at) => all | this.node(at).connection!.follow!.claim.confirmed, 0)
+    const repairs = [...this.repairing].filter(client => hasHandledRepair(this.real(spec.server), client, sends))
+    const returned = repairs.reduce((all, client) => all | this.followOf(client).claim.confirmed, 0)
+    const gained = (list: keyof spec.Data) => now[list] & ~this.node(spec.server).memory[list] & ~returned
+    if (gained('rejected')) this.act('reject', spec.reject(this.state, gained('rejected')))
+    if (gained('confirmed')) this.act('confirm', spec.confirm(this.state, gained('confirmed')))
 
-    if (gained('rejected') & ~repaired) this.act('reject', spec.reject(this.state, gained('rejected') & ~repaired))
-    if (gained('confirmed') & ~repaired) this.act('confirm', spec.confirm(this.state, gained('confirmed') & ~repaired))
-    for (const send of sends.slice(0, end)) this.applySend(send)
-
-    for (const at of repairs) {
-      const refused = spec.accepted(this.node(at).connection!.follow!.claim) & now.missing
-      this.act('receive a repair', spec.receiveRepair(this.state, at, refused))
-      this.repairing.delete(at)
+    // Lost changes return in the middle of a step: just before it ends the sessions, if it does.
+    const middle = Math.max(0, sends.map(({ message }) => bodyOf(message)?.kind).indexOf('again'))
+    for (const send of sends.slice(0, middle)) this.applySend(send)
+    for (const client of repairs) {
+      const refused = spec.accepted(this.followOf(client).claim) & now.missing
+      this.act('receive a repair', spec.receiveRepair(this.state, client, refused))
+      this.repairing.delete(client)
     }
-    const filled = this.node(spec.server).memory.missing & ~now.missing
-    if (filled) this.act('accept missing changes', spec.confirm(this.state, filled))
-    for (const send of sends.slice(end)) this.applySend(send)
+    const regained = this.node(spec.server).memory.missing & ~now.missing
+    if (regained) this.act('accept missing changes', spec.confirm(this.state, regained))
+    for (const send of sends.slice(middle)) this.applySend(send)
 
-    for (const [at, { connection }] of this.state.nodes.entries())
-      if (connection && this.isConnected(spec.server, names[at]!))
-        deepStrictEqual(this.inFlight[at]!.filter(Boolean).length, connection.messages.length, 'A message is not sent.')
+    for (const [client, { connection }] of this.state.nodes.entries())
+      if (connection && this.isConnected(spec.server, names[client]!))
+        deepStrictEqual(this.inFlight[client]!.filter(Boolean).length, connection.messages.length, 'No `again` is sent.')
   }
 
   private applySend({ to, message }: Send): void {
@@ -270,9 +268,15 @@ export class CheckedWorld {
     // Here, only other fields and rebased changes are reasons that the specification leaves out.
     const ledgers = [spec.server, client].map(at => this.real(at).outbox[of].ledger)
     if (!ledgers.some(each => hasMissing(each) || hasRewrite(each.voids)))
-      deepStrictEqual(action, spec.neededAnswer(this.state, this.node(client).connection!.follow!))
+      deepStrictEqual(action, spec.neededAnswer(this.state, this.followOf(client)))
     return spec.answer(this.state, client, action)
   }
+}
+
+/** A repair waits while the rejection of one of its changes is unsaved. It is skipped once it has nothing new. */
+function hasHandledRepair({ outbox }: NodeState, client: number, sends: readonly Send[]): boolean {
+  const isAnswered = sends.some(({ to, message }) => to === names[client] && bodyOf(message)?.kind === 'answer')
+  return isAnswered || outbox.contacts.get(names[client]!)?.[of].deferred === undefined
 }
 
 const isSame = (a: spec.Data, b: spec.Data) => (Object.keys(a) as (keyof spec.Data)[]).every(key => a[key] === b[key])

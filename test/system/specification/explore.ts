@@ -2,12 +2,15 @@
 // invariant, or a state from which the nodes cannot settle.
 
 import * as spec from './spec'
-import { applicationSteps, type Bounds, faults, protocolSteps, type Take } from './steps'
+import { applicationSteps, type Bounds, faultSteps, protocolSteps, type Take } from './steps'
 
 export interface Failure {
   /** The sentence that has become false. */
   readonly promise: string
   readonly path: readonly string[]
+  /** If the nodes cannot settle: one way in which they can go on, until they only repeat themselves. */
+  readonly sequel?: readonly string[]
+  /** The state after the last step. */
   readonly state: spec.State
 }
 
@@ -48,6 +51,7 @@ export function explore(bounds: Bounds, without?: spec.Rule): Exploration {
   const states = new Map<string, Known>()
   const queue: [Visit, Known][] = []
   const steps = new Set<string>()
+  const faultCost = bounds.faults === Infinity ? 0 : 1
   let failure: Failure | undefined
 
   function reach(state: spec.State, faults: number, previous: Visit | undefined, describe: () => string): Known {
@@ -77,18 +81,30 @@ export function explore(bounds: Bounds, without?: spec.Rule): Exploration {
   for (const [visit, known] of queue) {
     protocolSteps(visit.state, bounds, taking(visit, visit.faults, known))
     applicationSteps(visit.state, bounds, taking(visit, visit.faults))
-    if (visit.faults < bounds.faults) faults(visit.state, taking(visit, visit.faults + 1))
+    if (visit.faults < bounds.faults) faultSteps(visit.state, taking(visit, visit.faults + faultCost))
     if (failure) break
   }
-  return { states: states.size, steps, failure: failure ?? firstStuck([...states.values()]) }
+  return { states: states.size, steps, failure: failure ?? firstStuck([...states.values()], bounds) }
 }
 
 /** Walks backwards from the settled states, and returns the first state that this does not reach. */
-function firstStuck(states: readonly Known[]): Failure | undefined {
+function firstStuck(states: readonly Known[], bounds: Bounds): Failure | undefined {
   const canSettle = new Set(states.filter(({ first }) => spec.isSettled(first.state)))
   for (const { sources } of canSettle) for (const source of sources) canSettle.add(source)
   const stuck = states.find(known => !canSettle.has(known))?.first
-  return stuck && { promise: canAlwaysSettle, path: pathTo(stuck), state: stuck.state }
+  return stuck && { promise: canAlwaysSettle, path: pathTo(stuck), ...sequelOf(stuck.state, bounds) }
+}
+
+function sequelOf(start: spec.State, bounds: Bounds): Pick<Failure, 'sequel' | 'state'> {
+  const [states, sequel, seen] = [[start], [] as string[], new Set([keyOf(start)])]
+  for (const state of states)
+    protocolSteps(state, bounds, (next, describe) => {
+      if (!next || states.at(-1) !== state || seen.has(keyOf(next))) return
+      seen.add(keyOf(next))
+      states.push(next)
+      sequel.push(describe())
+    })
+  return { sequel, state: states.at(-1)! }
 }
 
 /** Packs sets of at most two changes into one character. */

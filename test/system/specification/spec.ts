@@ -17,7 +17,7 @@ export const rules = {
   keptUntilConfirmed: 'A change stays in the outbox until its confirmation arrives, or it would vanish meanwhile.',
   keptUntilSaved: 'A change stays in the outbox until it is reported as saved, because the server may crash.',
   keptWhileMissing: 'A missing change stays in the outbox, because the server has saved only its id.',
-  onlySavedIsReported: 'The server reports only what is on its disk, because the author then deletes its copy.',
+  onlySavedIsReported: 'The server reports only what is on its disk, because the author then stops submitting it.',
   reportsEndWithSession: 'A report counts only in its session, because the change may have been missing then.',
   forbiddenIsDropped: 'A missing change that is forbidden is dropped, because it can get no second verdict.',
   idPrecedesDrop: 'A drop arrives after the id of its change, because later changes build on that id.',
@@ -30,7 +30,7 @@ export const rules = {
 
   oldStateStays: 'A reset keeps the old state until the new one is complete, so that no data vanishes meanwhile.',
   outboxSurvivesReset: 'A reset keeps the outbox, because the server may not have those changes.',
-  outboxWaitsForReset: 'The outbox rests during a reset, because the old state cannot tell what the server has.',
+  outboxWaitsForReset: 'Nothing is submitted or leaves the outbox during a reset, because the old state is wrong.',
   breakEndsReset: 'A broken connection ends a reset, because the server may need another repair by the next one.',
 }
 
@@ -121,16 +121,16 @@ export const invariants: Record<string, (is: State, was: State) => boolean> = {
       const isQuiet = node.connection?.session && node.connection.messages.length === 0
       return !isQuiet || !(surplus(syncedOf(node), serverOf(is).memory) | disputed(syncedOf(node), serverOf(is).memory))
     }),
-  'A client shows a change on its disk until that is rejected, or confirmed as missing.': (is, was) =>
+  'A client keeps showing a change that it has saved, until that is rejected or confirmed as missing.': (is, was) =>
     clientsOf(is).every(client => {
       const [{ memory, disk }, now] = [was.nodes[client]!, is.nodes[client]!.memory]
       return within(shown(memory) & shown(disk), shown(now) | now.rejected | (now.confirmed & now.missing))
     }),
-  // A restored backup weakens the last two, because both rest on the server's disk. Once a verdict is there, the author
-  // deletes its copy. Clients return what they still have, but the server may refuse that, or decide anew before.
-  'A change or its rejection stays on some disk, unless it is dropped or a backup undoes its verdict.': (is, was) =>
+  // A restored backup weakens the last two for the verdicts that it undoes, because both rest on the server's disk.
+  // Clients then return what they have confirmed. But the server may refuse that, or decide anew before they do.
+  'A change stays in a saved outbox until the server has saved its verdict, barring a drop or a restore.': (is, was) =>
     within(onDisks(was), onDisks(is) | is.dropped | is.undone),
-  'A rejection that a client knows stays in force, unless a backup undoes it.': is =>
+  'A rejection that a client knows stays in force, barring a restore.': is =>
     is.nodes.every(({ memory }) => within(memory.rejected, serverOf(is).memory.rejected | is.undone)),
 }
 

@@ -5,7 +5,7 @@ import * as spec from './spec'
 export interface Bounds {
   /** Ann and Bob. */
   readonly clients: 1 | 2
-  /** Ann writes a, and then b. Only a can be forbidden, and that can change at any time. */
+  /** Ann writes the change A, and then B. Only A can be forbidden, and that can change at any time. */
   readonly changes: 1 | 2
   /** Crashes, restored backups, broken connections, and handshakes for reasons that the specification leaves out. */
   readonly faults: number
@@ -18,7 +18,7 @@ export type Take = (next: spec.Next, describe: () => string) => void
 
 export const nodeNames = ['the server', 'Ann', 'Bob']
 /** The names of the sets of changes. */
-export const changeNames = ['nothing', 'a', 'b', 'a and b']
+export const changeNames = ['nothing', 'A', 'B', 'A and B']
 
 const singles = [[], [1], [2], [1, 2]]
 const eachOf = (changes: spec.Changes) => singles[changes & 3]!
@@ -29,7 +29,7 @@ export function applicationSteps(state: spec.State, bounds: Bounds, take: Take):
   const written = state.causes.length
   if (written < bounds.changes) take(spec.write(state, 1), () => `Ann writes ${changeNames[1 << written]}`)
   const forbidden = state.forbidden ^ 1
-  if (written > 0) take(spec.forbid(state, forbidden), () => `change a becomes ${forbidden ? 'forbidden' : 'allowed'}`)
+  if (written > 0) take(spec.forbid(state, forbidden), () => `A becomes ${forbidden ? 'forbidden' : 'allowed'}`)
 }
 
 /** The steps by which the nodes must be able to settle. */
@@ -103,7 +103,7 @@ function updates(state: spec.State, client: number, bounds: Bounds, take: Take):
     }
 }
 
-export function faults(state: spec.State, take: Take): void {
+export function faultSteps(state: spec.State, take: Take): void {
   for (const [at, { connection }] of state.nodes.entries()) {
     const name = nodeNames[at]
     take(spec.crash(state, at), () => `${name} crashes, and starts again`)
@@ -113,7 +113,7 @@ export function faults(state: spec.State, take: Take): void {
     for (const kind of ['repair', 'reset'] as const)
       take(spec.answer(state, at, kind), () => `for another reason, the server sends ${name} "${kind}"`)
   }
-  // The backup is from before a, or from before b.
+  // The backup is from before A, or from before B.
   const { confirmed, rejected, missing } = state.nodes[spec.server]!.disk
   for (const kept of [0, 1]) {
     const backup = { ...spec.noData, confirmed: confirmed & kept, rejected: rejected & kept, missing: missing & kept }

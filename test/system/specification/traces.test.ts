@@ -1,6 +1,59 @@
-import { test } from 'vitest'
-import { followSchedule } from './traces'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { seed as firstSeed } from '../../lab/check/support/dice'
+import { byDepth, slow } from '../../support/depth'
+import { loadMutants, rangeOf, type WithMutant } from '../../support/source-mutants'
+import { mistakes } from './mistakes'
+import * as traces from './traces'
 
-test.each([1, 2, 3])('the nodes follow the specification, and agree in the end (seed %i)', seed => {
-  followSchedule(seed)
+const seedsFrom = (first: number, length: number) => Array.from({ length }, (_, at) => first + at)
+
+function followAll(seeds: readonly number[], { followSchedule, noCounts } = traces): traces.Counts {
+  const total = { ...noCounts }
+  for (const seed of seeds)
+    try {
+      for (const [name, count] of Object.entries(followSchedule(seed))) total[name as keyof traces.Counts] += count
+    } catch (cause) {
+      throw new Error(`The schedule with the seed ${seed} fails.`, { cause })
+    }
+  return total
+}
+
+test('real nodes follow the specification through a repair and a reset', () => {
+  expect(followAll([QUICK]).finishedResets).toBeGreaterThan(0)
+})
+
+/** About half of what 300 schedules reach on average. */
+const minimum: traces.Counts = {
+  repairs: 150,
+  drops: 40,
+  restores: 150,
+  finishedResets: 40,
+  resetsWithPendingChanges: 35,
+  resetsThatLoseChanges: 30,
+  resetsThatRegainChanges: 5,
+  resetsThatOverturnChanges: 1,
+  resetsCutByBreaks: 5,
+  resetsCutByCrashes: 10,
+}
+
+test('real nodes follow the specification on random schedules, which reach every kind of reset', slow, () => {
+  const counts = followAll(seedsFrom(firstSeed, byDepth(300, 2000, 50_000)))
+  for (const name of Object.keys(minimum) as (keyof traces.Counts)[])
+    expect.soft(counts[name], name).toBeGreaterThanOrEqual(minimum[name])
+})
+
+test('every mistake still applies to the source', () => {
+  for (const mistake of mistakes) rangeOf(mistake)
+})
+
+describe('a schedule fails', slow, () => {
+  let withMistake: WithMutant<typeof traces>
+  beforeAll(async () => {
+    withMistake = await loadMutants('test/system/specification/traces.ts', mistakes)
+  })
+
+  // The test above shows that the same schedules pass without a mistake.
+  test.each(mistakes.map(({ name }) => name))('if %s', async name => {
+    await expect(withMistake(name, bundle => followAll(seedsFrom(firstSeed, 300), bundle))).rejects.toThrow('fails')
+  })
 })

@@ -1,88 +1,123 @@
 // Runs real nodes on a random schedule, and checks each of their steps against `spec.ts`.
 
 import { ok } from 'node:assert'
-import { diceFrom } from '../../lab/check/support/dice'
+import { type Dice, diceFrom } from '../../lab/check/support/dice'
 import { server } from '../stories/world'
 import { CheckedWorld, names } from './checked-world'
 import * as spec from './spec'
 
-/** What a schedule counts, by how an action of the specification changes a client. */
-const milestones = {
-  repairs: (was, is) => was.connection?.follow?.repair === 'sent' && is.connection?.follow?.repair === 'received',
-  finishedResets: (was, is) => isFinish(was, is),
-  resetsWithPendingChanges: (was, is) => isFinish(was, is) && (is.memory.outbox & ~is.memory.confirmed) !== 0,
-  resetsThatLoseChanges: (was, is) => isFinish(was, is) && (spec.accepted(was.memory) & is.memory.missing) !== 0,
-  resetsThatRegainChanges: (was, is) => isFinish(was, is) && (was.memory.missing & spec.accepted(is.memory)) !== 0,
-  resetsThatRejectChanges: (was, is) => isFinish(was, is) && (spec.accepted(was.memory) & is.memory.rejected) !== 0,
-  resetsCutByBreaks: (was, is) => !!was.reset && !is.connection,
-  drops: (was, is) => was.connection?.messages[0]?.kind === 'drop' && is.memory.outbox !== was.memory.outbox,
-} satisfies Record<string, (was: spec.Node, is: spec.Node) => boolean>
+export const noCounts = {
+  repairs: 0,
+  drops: 0,
+  restores: 0,
+  finishedResets: 0,
+  resetsWithPendingChanges: 0,
+  resetsThatLoseChanges: 0,
+  resetsThatRegainChanges: 0,
+  resetsThatOverturnChanges: 0,
+  resetsCutByBreaks: 0,
+  resetsCutByCrashes: 0,
+}
 
-const isFinish = (was: spec.Node, is: spec.Node) => !!was.reset && !is.reset && !!is.connection
+/** How often a schedule has reached the rare cases. */
+export type Counts = typeof noCounts
 
-export type Counts = Record<keyof typeof milestones | 'resetsCutByCrashes' | 'restores', number>
+/** Counts what one action of the specification has done to a client that stays connected. */
+function countAction(counts: Counts, was: spec.Node, is: spec.Node): void {
+  if (!was.connection || !is.connection) return
+  if (was.connection.follow?.repair === 'sent' && is.connection.follow?.repair === 'received') counts.repairs++
+  if (was.connection.messages[0]?.kind === 'drop' && was.memory.outbox & ~is.memory.outbox) counts.drops++
+  if (!was.reset || is.reset) return
+  counts.finishedResets++
+  if (is.memory.outbox & ~is.memory.confirmed) counts.resetsWithPendingChanges++
+  if (spec.accepted(was.memory) & is.memory.missing) counts.resetsThatLoseChanges++
+  if (was.memory.missing & spec.accepted(is.memory)) counts.resetsThatRegainChanges++
+  if (spec.accepted(was.memory) & is.memory.rejected) counts.resetsThatOverturnChanges++
+}
 
-const steps = 300
+type Move = readonly [weight: number, run: () => unknown]
+
+function runOneOf(moves: readonly Move[], dice: Dice): void {
+  let left = dice(moves.reduce((sum, [weight]) => sum + weight, 0))
+  for (const [weight, run] of moves) {
+    if (left < weight) return void run()
+    left -= weight
+  }
+}
+
+const movesPerSchedule = 250
 const clients = names.slice(1)
 
-/** Returns how often the schedule has reached each case. Throws if a node leaves the specification, or gets stuck. */
+/** Throws if a node leaves the specification, or if the nodes do not settle in the end. */
 export function followSchedule(seed: number): Counts {
   const dice = diceFrom(seed)
-  const counted = [...Object.keys(milestones), 'resetsCutByCrashes', 'restores']
-  const counts = Object.fromEntries(counted.map(name => [name, 0])) as Counts
-  const checked = new CheckedWorld((before, after) => {
-    for (const [at, is] of after.nodes.entries())
-      for (const [name, isReached] of Object.entries(milestones))
-        if (isReached(before.nodes[at]!, is)) counts[name as keyof Counts]++
+  const counts = { ...noCounts }
+  const checked = new CheckedWorld((was, is) => {
+    for (const [at, node] of is.nodes.entries()) countAction(counts, was.nodes[at]!, node)
   })
   const { world } = checked
-  const isResetting = (name: string) => checked.state.nodes[names.indexOf(name)]!.reset !== undefined
   const isConnected = (client: string) => world.lines.has(`${client} ${server}`)
+  const isResetting = (client: string) => checked.state.nodes[names.indexOf(client)]!.reset !== undefined
 
   for (const name of names) world.start(name)
-  checked.setLocked(dice(2) === 0)
+  checked.setLocked(dice(3) === 0)
   let backup = checked.backUp()
 
-  function crash(name: string): void {
-    const cut = clients.filter(client => isResetting(client) && (name === client || name === server)).length
-    world.start(name)
-    counts.resetsCutByCrashes += cut
-    counts.resetsCutByBreaks -= cut
-    // A real server does not check a change again while it waits for a write. So its rules tighten only at a start.
-    if (name === server && dice(2) === 0) checked.setLocked(!world.rules.isLocked)
+  function disconnect(client: string): void {
+    if (isResetting(client)) counts.resetsCutByBreaks++
+    world.disconnect(client)
   }
 
-  function restore(): void {
-    checked.restore(backup)
-    counts.restores++
-    if (dice(2) === 0) checked.setLocked(!world.rules.isLocked)
+  function crash(client: string): void {
+    if (isResetting(client)) counts.resetsCutByCrashes++
+    world.start(client)
   }
 
-  const movesOf = (client: string, node: string): [weight: number, move: () => unknown][] => [
-    [isConnected(client) ? 0 : 40, () => world.connect(client)],
-    [isConnected(client) ? 50 : 0, () => world.deliver(client, server)],
-    [isConnected(client) ? 50 : 0, () => world.deliver(server, client)],
-    [45, () => world.fireTimer([node], 500)],
-    [25, () => world.finishWrite(node)],
-    [14, () => checked.write(client, dice(3) === 0 ? 'locked' : 'cells')],
-    // A reset is short, so faults are more frequent meanwhile.
-    [isResetting(client) ? 5 : 1, () => world.disconnect(client)],
-    [isResetting(client) ? 5 : 1, () => crash(client)],
-    [isConnected(client) ? 6 : 0, () => world.setCongested(server, client, dice(2) === 0)],
-    [3, () => crash(server)],
-    [1, () => (backup = checked.backUp())],
-    [seed % 2, restore],
-    [0.5, () => checked.setLocked(false)],
+  /** A real server does not check a change again while it waits for a write. So only a start makes it stricter. */
+  function restartServer(isFromBackup: boolean): void {
+    counts.resetsCutByCrashes += clients.filter(isResetting).length
+    counts.restores += Number(isFromBackup)
+    if (isFromBackup) checked.restore(backup)
+    else world.start(server)
+    if (dice(3) > 0) checked.setLocked(!world.rules.isLocked)
+  }
+
+  function takeBackup(): void {
+    backup = checked.backUp()
+  }
+
+  // Schedules differ in their kind. A slow disk loses more in a crash. If Ann receives late and Bob reconnects late,
+  // the server can decide anew about a change of Ann's that only Bob has as confirmed.
+  const restoreWeight = dice(2) * 2
+  const serverDiskWeight = [4, 25][dice(2)]!
+  const isUneven = dice(2) === 0
+
+  const movesOfConnection = (client: string): Move[] => [
+    [60, () => world.deliver(client, server)],
+    [isUneven && client === 'ann' ? 20 : 60, () => world.deliver(server, client)],
+    [3, () => world.setCongested(server, client, dice(3) === 0)],
+    // A reset is short, so it needs more faults to be hit by one.
+    [isResetting(client) ? 6 : 1, () => disconnect(client)],
   ]
+  const reconnect = (client: string): Move => [isUneven && client === 'bob' ? 6 : 60, () => world.connect(client)]
+  const movesOf = (client: string): Move[] => [
+    ...(isConnected(client) ? movesOfConnection(client) : [reconnect(client)]),
+    [12, () => checked.write(client, dice(2) === 0 ? 'locked' : 'cells')],
+    [25, () => world.fireTimer([client], 500)],
+    [15, () => world.finishWrite(client)],
+    [isResetting(client) ? 4 : 1, () => crash(client)],
+    [20, () => world.fireTimer([server], 500)],
+    [serverDiskWeight, () => world.finishWrite(server)],
+    [2, () => restartServer(false)],
+    [restoreWeight, () => restartServer(true)],
+    [restoreWeight, takeBackup],
+    [1, () => checked.setLocked(false)],
+  ]
+  for (let count = 0; count < movesPerSchedule; count++) runOneOf(movesOf(clients[dice(2)]!), dice)
 
-  for (let step = 0; step < steps; step++) {
-    const moves = movesOf(clients[dice(2)]!, names[dice(3)]!)
-    let left = dice(2 * moves.reduce((sum, [weight]) => sum + weight, 0)) / 2
-    moves.find(([weight]) => (left -= weight) < 0)![1]()
-  }
-
-  for (const client of clients) if (!isConnected(client)) world.connect(client)
-  for (const client of clients) world.setCongested(server, client, false)
+  for (const client of clients)
+    if (isConnected(client)) world.setCongested(server, client, false)
+    else world.connect(client)
   world.settle()
   ok(spec.isSettled(checked.state), `The nodes are quiet, but not settled: ${JSON.stringify(checked.state)}`)
   return counts
