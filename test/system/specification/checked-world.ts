@@ -57,13 +57,11 @@ export class CheckedWorld {
 
   setLocked(isLocked: boolean): void {
     this.world.rules.isLocked = isLocked
-    this.act(
-      'forbid',
-      spec.forbid(
-        this.state,
-        this.setOf(({ field }) => isLocked && field === 'locked'),
-      ),
-    )
+    this.act('forbid', spec.forbid(this.state, isLocked ? this.inLockedField() : 0))
+  }
+
+  inLockedField(): spec.Changes {
+    return this.setOf(({ field }) => field === 'locked')
   }
 
   backUp(): Backup {
@@ -229,7 +227,11 @@ export class CheckedWorld {
 
     for (const [client, { connection }] of this.state.nodes.entries())
       if (connection && this.isConnected(spec.server, names[client]!))
-        deepStrictEqual(this.inFlight[client]!.filter(Boolean).length, connection.messages.length, 'No `again` is sent.')
+        deepStrictEqual(
+          this.inFlight[client]!.filter(Boolean).length,
+          connection.messages.length,
+          'No `again` is sent.',
+        )
   }
 
   private applySend({ to, message }: Send): void {

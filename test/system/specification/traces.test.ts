@@ -18,26 +18,26 @@ function followAll(seeds: readonly number[], { followSchedule, noCounts } = trac
   return total
 }
 
-test('real nodes follow the specification through a repair and a reset', () => {
-  expect(followAll([QUICK]).finishedResets).toBeGreaterThan(0)
+test('real nodes follow the specification on a few schedules', () => {
+  expect(followAll([1, 2, 3]).repairs).toBeGreaterThan(0)
 })
 
-/** About half of what 300 schedules reach on average. */
+/** Less than half of what 300 schedules reach on average. */
 const minimum: traces.Counts = {
-  repairs: 150,
-  drops: 40,
+  repairs: 250,
+  drops: 100,
   restores: 150,
-  finishedResets: 40,
-  resetsWithPendingChanges: 35,
-  resetsThatLoseChanges: 30,
-  resetsThatRegainChanges: 5,
-  resetsThatOverturnChanges: 1,
-  resetsCutByBreaks: 5,
-  resetsCutByCrashes: 10,
+  finishedResets: 100,
+  resetsWithPendingChanges: 90,
+  resetsThatLoseChanges: 70,
+  resetsThatRegainChanges: 20,
+  resetsThatOverturnChanges: 2,
+  resetsCutByBreaks: 25,
+  resetsCutByCrashes: 35,
 }
 
 test('real nodes follow the specification on random schedules, which reach every kind of reset', slow, () => {
-  const counts = followAll(seedsFrom(firstSeed, byDepth(300, 2000, 50_000)))
+  const counts = followAll(seedsFrom(firstSeed, byDepth(300, 2000, 30_000)))
   for (const name of Object.keys(minimum) as (keyof traces.Counts)[])
     expect.soft(counts[name], name).toBeGreaterThanOrEqual(minimum[name])
 })

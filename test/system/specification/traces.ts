@@ -62,6 +62,8 @@ export function followSchedule(seed: number): Counts {
   for (const name of names) world.start(name)
   checked.setLocked(dice(3) === 0)
   let backup = checked.backUp()
+  /** This client is slow to reconnect, so that the server may decide anew before its repair. */
+  let late: string | undefined
 
   function disconnect(client: string): void {
     if (isResetting(client)) counts.resetsCutByBreaks++
@@ -79,6 +81,7 @@ export function followSchedule(seed: number): Counts {
     counts.restores += Number(isFromBackup)
     if (isFromBackup) checked.restore(backup)
     else world.start(server)
+    late = clients[dice(3)]
     if (dice(3) > 0) checked.setLocked(!world.rules.isLocked)
   }
 
@@ -86,29 +89,34 @@ export function followSchedule(seed: number): Counts {
     backup = checked.backUp()
   }
 
-  // Schedules differ in their kind. A slow disk loses more in a crash. If Ann receives late and Bob reconnects late,
-  // the server can decide anew about a change of Ann's that only Bob has as confirmed.
-  const restoreWeight = dice(2) * 2
-  const serverDiskWeight = [4, 25][dice(2)]!
-  const isUneven = dice(2) === 0
+  /** A crash matters if it loses a change that can become forbidden, most of all before its author's confirmation. */
+  function crashWeight(): number {
+    const [{ disk }, ...others] = checked.state.nodes as [spec.Node, ...spec.Node[]]
+    const returnable = others.reduce((all, { memory }) => all | spec.accepted(memory), 0)
+    const atRisk = returnable & ~disk.confirmed & checked.inLockedField()
+    if (!atRisk || world.rules.isLocked) return 1
+    return others.some(({ memory }) => atRisk & memory.outbox & ~memory.confirmed) ? 60 : 8
+  }
 
-  const movesOfConnection = (client: string): Move[] => [
+  const restoreWeight = dice(2) * 2
+  const serverDiskWeight = [4, 20][dice(2)]!
+  const movesWhileConnected = (client: string): Move[] => [
     [60, () => world.deliver(client, server)],
-    [isUneven && client === 'ann' ? 20 : 60, () => world.deliver(server, client)],
+    [60, () => world.deliver(server, client)],
     [3, () => world.setCongested(server, client, dice(3) === 0)],
     // A reset is short, so it needs more faults to be hit by one.
     [isResetting(client) ? 6 : 1, () => disconnect(client)],
   ]
-  const reconnect = (client: string): Move => [isUneven && client === 'bob' ? 6 : 60, () => world.connect(client)]
+  const reconnect = (client: string): Move => [client === late ? 4 : 80, () => world.connect(client)]
   const movesOf = (client: string): Move[] => [
-    ...(isConnected(client) ? movesOfConnection(client) : [reconnect(client)]),
+    ...(isConnected(client) ? movesWhileConnected(client) : [reconnect(client)]),
     [12, () => checked.write(client, dice(2) === 0 ? 'locked' : 'cells')],
     [25, () => world.fireTimer([client], 500)],
     [15, () => world.finishWrite(client)],
     [isResetting(client) ? 4 : 1, () => crash(client)],
     [20, () => world.fireTimer([server], 500)],
     [serverDiskWeight, () => world.finishWrite(server)],
-    [2, () => restartServer(false)],
+    [crashWeight(), () => restartServer(false)],
     [restoreWeight, () => restartServer(true)],
     [restoreWeight, takeBackup],
     [1, () => checked.setLocked(false)],
