@@ -5,6 +5,9 @@ import { invariants, type Rule, rules } from './spec'
 import type { Bounds } from './steps'
 import { tell } from './tell'
 
+/** A run of named files allows a test only a minute, which a busy machine can exceed. */
+const patient = { ...slow, timeout: 600_000 }
+
 function expectNoFailure(bounds: Bounds): string[] {
   const { failure, steps } = explore(bounds)
   if (failure) expect.fail(`\n${tell(failure)}`)
@@ -22,7 +25,7 @@ const usual: Bounds[] = [
 ]
 const larger: Bounds[] = [...usual, { clients: 1, changes: 2, faults: 2, messages: 1 }]
 
-test.each(byDepth(usual, larger, larger))('all states of %o keep the invariants, and can settle', slow, bounds => {
+test.each(byDepth(usual, larger, larger))('all states of %o keep the invariants, and can settle', patient, bounds => {
   expect(expectNoFailure(bounds)).toEqual(
     expect.arrayContaining([
       'the server starts from a backup that has nothing',
@@ -46,7 +49,7 @@ Ann is a client, and A and B are her changes.
 After a change, run "npm test -- specification/spec.test --update", and read the differences.
 `
 
-test('each rule prevents a failure, and each invariant can fail', slow, async () => {
+test('each rule prevents a failure, and each invariant can fail', patient, async () => {
   const texts = [heading]
   const broken = new Set<string>()
   for (const [rule, sentence] of Object.entries(rules) as [Rule, string][]) {

@@ -5,6 +5,9 @@ import { loadMutants, rangeOf, type WithMutant } from '../../support/source-muta
 import { mistakes } from './mistakes'
 import * as traces from './traces'
 
+/** A run of named files allows a test only a minute, which a busy machine can exceed. */
+const patient = { ...slow, timeout: byDepth(600_000, 600_000, 3_600_000) }
+
 const seedsFrom = (first: number, length: number) => Array.from({ length }, (_, at) => first + at)
 
 function followAll(seeds: readonly number[], { followSchedule, noCounts } = traces): traces.Counts {
@@ -36,7 +39,7 @@ const minimum: traces.Counts = {
   resetsCutByCrashes: 35,
 }
 
-test('real nodes follow the specification on random schedules, which reach every kind of reset', slow, () => {
+test('real nodes follow the specification on random schedules, which reach every kind of reset', patient, () => {
   const counts = followAll(seedsFrom(firstSeed, byDepth(300, 2000, 30_000)))
   for (const name of Object.keys(minimum) as (keyof traces.Counts)[])
     expect.soft(counts[name], name).toBeGreaterThanOrEqual(minimum[name])
