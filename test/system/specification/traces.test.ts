@@ -3,18 +3,18 @@ import { seed as firstSeed } from '../../lab/check/support/dice'
 import { byDepth, slow } from '../../support/depth'
 import { loadMutants, rangeOf, type WithMutant } from '../../support/source-mutants'
 import { mistakes } from './mistakes'
-import * as traces from './traces'
+import { type Counts, followSchedule, noCounts } from './traces'
 
 /** A run of named files allows a test only a minute, which a busy machine can exceed. */
 const patient = { ...slow, timeout: byDepth(600_000, 600_000, 3_600_000) }
 
 const seedsFrom = (first: number, length: number) => Array.from({ length }, (_, at) => first + at)
 
-function followAll(seeds: readonly number[], { followSchedule, noCounts } = traces): traces.Counts {
+function followAll(seeds: readonly number[], follow = followSchedule): Counts {
   const total = { ...noCounts }
   for (const seed of seeds)
     try {
-      for (const [name, count] of Object.entries(followSchedule(seed))) total[name as keyof traces.Counts] += count
+      for (const [name, count] of Object.entries(follow(seed))) total[name as keyof Counts] += count
     } catch (cause) {
       throw new Error(`The schedule with the seed ${seed} fails.`, { cause })
     }
@@ -26,7 +26,7 @@ test('real nodes follow the specification on a few schedules', () => {
 })
 
 /** Less than half of what 300 schedules reach on average. */
-const minimum: traces.Counts = {
+const minimum: Counts = {
   repairs: 250,
   drops: 100,
   restores: 150,
@@ -41,7 +41,7 @@ const minimum: traces.Counts = {
 
 test('real nodes follow the specification on random schedules, which reach every kind of reset', patient, () => {
   const counts = followAll(seedsFrom(firstSeed, byDepth(300, 2000, 30_000)))
-  for (const name of Object.keys(minimum) as (keyof traces.Counts)[])
+  for (const name of Object.keys(minimum) as (keyof Counts)[])
     expect.soft(counts[name], name).toBeGreaterThanOrEqual(minimum[name])
 })
 
@@ -50,13 +50,14 @@ test('every mistake still applies to the source', () => {
 })
 
 describe('a schedule fails', slow, () => {
-  let withMistake: WithMutant<typeof traces>
+  let withMistake: WithMutant<{ followSchedule: typeof followSchedule }>
   beforeAll(async () => {
     withMistake = await loadMutants('test/system/specification/traces.ts', mistakes)
   })
 
   // The test above shows that the same schedules pass without a mistake.
   test.each(mistakes.map(({ name }) => name))('if %s', async name => {
-    await expect(withMistake(name, bundle => followAll(seedsFrom(firstSeed, 300), bundle))).rejects.toThrow('fails')
+    const result = withMistake(name, bundle => followAll(seedsFrom(firstSeed, 300), bundle.followSchedule))
+    await expect(result).rejects.toThrow('fails')
   })
 })
