@@ -8,7 +8,7 @@
 import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { classes, type DataClass } from '../base/data-class'
-import { hasDots, hasMissing } from '../base/ledger'
+import { hasDots } from '../base/ledger'
 import { reply } from '../kernel/effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../kernel/node-event'
 import {
@@ -269,17 +269,17 @@ function isBurst(context: StepContext, of: DataClass, before: NodeState, gatherM
  */
 function isIdle(now: OutboxState, before: OutboxState): boolean {
   const { eventual, causal, contacts } = now
+  const upstream = contacts.get(now.upstream ?? '')
   return (
     contacts === before.contacts &&
     contacts.size === 1 &&
-    !contacts.get(now.upstream ?? '')?.upload &&
+    !upstream?.upload &&
+    !upstream?.source?.missing &&
     now.timers === before.timers &&
     now.fence === before.fence &&
     eventual.follower?.outbox === before.eventual.follower?.outbox &&
     causal.follower?.outbox === before.causal.follower?.outbox &&
     eventual.follower?.reset === causal.follower?.reset &&
-    !hasMissing(eventual.ledger) &&
-    !hasMissing(causal.ledger) &&
     (!now.isServing || now.hello?.path.length === 1)
   )
 }

@@ -1,13 +1,13 @@
 // Real nodes with simulated connections, disks and clocks. Nothing happens by itself: the caller chooses each message,
 // timer and write.
 
-import { type Edit, lwwMap, operationId, struct, text } from 'meldkit'
+import { type Edit, lwwMap, openStruct, operationId, struct, text } from 'meldkit'
 import type { IncomingChange } from '../../../src/protocol/base/change-filter'
 import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from '../../protocol/support/full-node'
 import { asClient, decodeMessage, encodeMessage, node, unicasts } from '../../protocol/support/full-node'
 
-export const Doc = struct({ cells: lwwMap<string>(), locked: lwwMap<string>(), note: text() })
+export const Doc = openStruct({ cells: lwwMap<string>(), locked: lwwMap<string>(), note: text() })
 export const of = 'causal'
 export const server = 'server'
 
@@ -113,12 +113,12 @@ export function createWorld(observe: Observer) {
       const epoch = voters.length > 0 ? 1 : 0
       dispatch(name, { kind: 'start', members: voters, epoch, records: new Map(disk), damaged: [] })
     },
-    /** Connects a client to its server, or two nodes of equal rank: tabs or servers. */
-    connect(client: string, peer = server) {
+    /** Connects a client to its server, or two nodes of equal rank: tabs or servers. They do not share `hidden`. */
+    connect(client: string, peer = server, hidden?: readonly string[]) {
       lines.set(`${client} ${peer}`, []).set(`${peer} ${client}`, [])
       const isTab = kindOf(client) === 'tab'
       const isEqual = isTab || kindOf(client) === 'server'
-      const connected = { kind: 'connected', hasOutbox: true, level: ownLevel, isTab } as const
+      const connected = { kind: 'connected', hasOutbox: true, level: ownLevel, isTab, hidden } as const
       dispatch(peer, { ...connected, peer: client, ...(!isEqual && { role: 'client' }) })
       dispatch(client, { ...connected, peer, ...(!isEqual && { role: 'server', isDialed: true }) })
     },

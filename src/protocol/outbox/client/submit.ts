@@ -113,12 +113,13 @@ export function hasAllOf(context: StepContext, of: DataClass, upstream: string):
 }
 
 /**
- * Returns true while the dots of missing entries are on their way. A `drop` of those must not pass them: `dropEntry`
+ * Returns true while the dots of missing entries have yet to arrive. A `drop` of those must not pass them: `dropEntry`
  * would take it for the refusal of a new change, and remove the later entries too.
  */
 function awaitsMissingDots({ context, to, of }: Outbound): boolean {
-  const missing = commonDots(followerOf(context, of).outbox.dots, missingAnywhere(ledgerIn(context, of)))
-  return !contextLeq(missing, confirmedOf(context, of).seen) && isUpstream(context, to) && !hasAllOf(context, of, to)
+  const missing = contactOf(context, to).source?.missing?.[of]
+  if (missing === undefined || hasAllOf(context, of, to)) return false
+  return !contextLeq(commonDots(followerOf(context, of).outbox.dots, missing), confirmedOf(context, of).seen)
 }
 
 /** Prepares the link for the next submit. Returns the position of its first entry, or undefined if none is due. */

@@ -1,7 +1,7 @@
 // A server has accepted a change and lost it. Only its dots have come back, in the repair of another client. Then its
 // author reconnects, who has never received the confirmation.
 
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { shownOf } from '../../../../src/protocol/kernel/outbox-context'
 import { diceFrom } from '../../../lab/check/support/dice'
 import { slow } from '../../../support/depth'
@@ -48,15 +48,21 @@ test('the author sees the change all the time while the server takes it back', (
   expect(viewOf(server).locked.get('lost')).toBe('ann')
 })
 
-test('the author keeps a later change if the lost one is dropped, also behind a long download', slow, () => {
-  const { world, reports, viewOf } = afterRefusedRepair()
-  const dice = diceFrom(1)
-  const noise = Array.from({ length: 250_000 }, () => dice(2 ** 30).toString(36)).join('')
-  world.change('bob', ({ cells }) => cells.set('long', noise))
-  world.settle()
-  world.connect('ann')
-  world.settle()
-  for (const name of [server, 'ann']) expect(viewOf(name).cells.get('later')).toBe('ann')
-  expect(viewOf('ann').locked.has('lost')).toBe(false)
-  expect(reports).toEqual(['warning'])
+describe('the author keeps a later change if the lost one is dropped during a long download', slow, () => {
+  test.each([
+    ['of a field that she may read', []],
+    // Her ledger then does not list the change as missing.
+    ['of a field that is hidden from her by now', ['locked']],
+  ])('%s', (_, hidden) => {
+    const { world, reports, viewOf } = afterRefusedRepair()
+    const dice = diceFrom(1)
+    const noise = Array.from({ length: 250_000 }, () => dice(2 ** 30).toString(36)).join('')
+    world.change('bob', ({ cells }) => cells.set('long', noise))
+    world.settle()
+    world.connect('ann', server, hidden)
+    world.settle()
+    for (const name of [server, 'ann']) expect(viewOf(name).cells.get('later')).toBe('ann')
+    expect(viewOf('ann').locked.has('lost')).toBe(false)
+    expect(reports).toEqual(['warning'])
+  })
 })
