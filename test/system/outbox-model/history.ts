@@ -169,6 +169,8 @@ export const findingKinds = [
   'leftover',
   'early result',
   'out of order',
+  /** A step leaves a state that is not legal (`test/system/invariants/`). */
+  'invariant',
   'error',
 ] as const
 

@@ -266,7 +266,8 @@ describe.skipIf(only !== undefined)('the model finds that', { tags: ['search'] }
       for (const seed of seedsFrom(known, 300)) {
         const restore = apply()
         const { findings } = await runSchedule(scheduleOf(seed), kind).finally(restore)
-        if (!findings.some(finding => finding.kind === (kind ?? finding.kind))) continue
+        // These mutants test the oracle, so a broken invariant does not count.
+        if (!findings.some(finding => (kind ? finding.kind === kind : finding.kind !== 'invariant'))) continue
         if (seed !== known) console.log(`The seed ${seed} stands in for ${known}. Put it into mutants.ts to save time.`)
         if (passed.has(seed)) return
         expect((await runSchedule(scheduleOf(seed))).findings, `seed ${seed} without the mistake`).toEqual([])

@@ -5,6 +5,7 @@ import type { OperationId } from 'meldkit'
 import type { Disk } from '../../support/world/disk'
 import type { Load } from '../../support/world/network'
 import { inWorld, type World } from '../../support/world/world'
+import { checkingStores } from '../invariants/checker'
 import { App } from './app'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
@@ -450,7 +451,9 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
     const run = () => new Run(world, schedule, history, probe).run(until)
-    await (probe ? probe.during(run) : run()).catch(error => history.find('error', errorText(error)))
+    await checkingStores(finding => history.find('invariant', finding), probe ? () => probe.during(run) : run).catch(
+      error => history.find('error', errorText(error)),
+    )
     history.log(`${world.events()} events`)
     return history
   })

@@ -6,13 +6,14 @@ import { failed } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { isLong, slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
+import { checkingStores } from '../invariants/checker'
 import { openCluster, sleep } from './cluster'
 import { Load } from './load'
 import { problemsOf } from './oracles'
 import { type Subject, subjects } from './subjects'
 
 /** Runs a rush without faults, one with faults, and then single calls. */
-async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = Number(process.env.RUSH_MS ?? 1200)) {
+async function rushes(time: VirtualTime, subject: Subject, seed: number, rushMs: number) {
   const cluster = await openCluster(time, seed, subject.isOnEngine === true)
   const { names, observed, pick } = cluster
   const load = new Load(cluster, subject)
@@ -42,6 +43,16 @@ async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = N
   if (observed.refusals > 0) reached.add('refusal')
   await cluster.closeAll()
   return { problems: [...problems, ...cluster.unexpectedErrors(), ...problemsOf(load)], reached }
+}
+
+/** The same, with the invariants of each step among the problems. */
+async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = Number(process.env.RUSH_MS ?? 1200)) {
+  const broken = new Set<string>()
+  const { problems, reached } = await checkingStores(
+    finding => broken.add(finding),
+    () => rushes(time, subject, seed, rushMs),
+  )
+  return { problems: [...broken, ...problems], reached }
 }
 
 test(

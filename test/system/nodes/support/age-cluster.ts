@@ -5,7 +5,7 @@ import type { Scenario } from 'meldkit/simulate'
 import { ageIn, othersIn } from '../../../../src/guarantees/bounded/age'
 import type { DataClass } from '../../../../src/protocol/base/data-class'
 import type { NodeMessage, NodeState } from '../../../protocol/support/full-node'
-import { node } from '../../../protocol/support/full-node'
+import { node } from './checked-node'
 import type { Request } from './cluster-request'
 import { type ClusterOptions, type ClusterState, nodeCluster } from './node-cluster'
 

@@ -13,7 +13,8 @@ import type {
   NodeOptions,
   NodeState,
 } from '../../../protocol/support/full-node'
-import { type ConnectionCodec, connectionCodec, node } from '../../../protocol/support/full-node'
+import { type ConnectionCodec, connectionCodec } from '../../../protocol/support/full-node'
+import { node } from './checked-node'
 
 export type Happening = NodeEvent extends infer Event
   ? Event extends unknown

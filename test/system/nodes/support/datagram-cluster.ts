@@ -13,9 +13,9 @@ import {
   type NodeEvent,
   type NodeMachine,
   type NodeState,
-  node,
   unicasts,
 } from '../../../protocol/support/full-node'
+import { node } from './checked-node'
 import type { Happening } from './connections'
 import { type Frame, links, linkTimer } from './links'
 

@@ -35,15 +35,9 @@ import type { RegisterValue } from '../../../../src/guarantees/strong/register/r
 import type { RegisterChange } from '../../../../src/guarantees/strong/wire/messages'
 import { anomaly, violation } from '../../../../src/lab/check/verdict'
 import type { NodeReply } from '../../../../src/protocol/kernel/node-event'
-import {
-  type NodeEvent,
-  type NodeMachine,
-  type NodeMessage,
-  type NodeRequest,
-  type NodeState,
-  node,
-} from '../../../protocol/support/full-node'
+import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from '../../../protocol/support/full-node'
 import { lossy } from '../../../support/lossy'
+import { node } from './checked-node'
 import { checkedWire } from './checked-wire'
 
 export const overloadedFields = ['strong register', 'strong map', 'quorum register'] as const

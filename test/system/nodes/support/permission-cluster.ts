@@ -35,8 +35,9 @@ import { votersOf } from '../../../../src/protocol/base/members'
 import { shownOf as replicaShownBy } from '../../../../src/protocol/kernel/outbox-context'
 import { receiptIn } from '../../../../src/protocol/status'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeRequest, NodeState } from '../../../protocol/support/full-node'
-import { node, unicasts } from '../../../protocol/support/full-node'
+import { unicasts } from '../../../protocol/support/full-node'
 import { atomicWrite, damagedIn, emptySnapshot, latestIn, type Persist, type Snapshot } from './atomic-disk'
+import { node } from './checked-node'
 import { type Frame, frameWire, links, linkTimer } from './links'
 
 export const Fields = openStruct({ left: addWinsSet<string>(), right: addWinsSet<string>() })

@@ -12,8 +12,8 @@ import {
   usualFaults,
 } from 'meldkit/simulate'
 import type { NodeMachine, NodeState } from '../../../protocol/support/full-node'
-import { node } from '../../../protocol/support/full-node'
 import { type AgingOptions, agingCluster } from './age-cluster'
+import { node } from './checked-node'
 import { type ClientOptions, clientCluster } from './client-cluster'
 import { type DatagramOptions, datagramCluster } from './datagram-cluster'
 import { type AgeBound, boundedAge, convergence, guaranteeCheckers } from './guarantee-checkers'

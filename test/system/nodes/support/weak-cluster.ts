@@ -15,8 +15,8 @@ import { allFaults, type Cluster, type FaultKind, type Scenario, usualFaults } f
 import type { FieldState } from '../../../../src/guarantees/weak/state'
 import { latestOf, ownValue, type ShownSlot, shownOf } from '../../../../src/guarantees/weak/state'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from '../../../protocol/support/full-node'
-import { node } from '../../../protocol/support/full-node'
 import { lossy } from '../../../support/lossy'
+import { node } from './checked-node'
 import { checkedWire } from './checked-wire'
 import type { AgeBound } from './guarantee-checkers'
 
