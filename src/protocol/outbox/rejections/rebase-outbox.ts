@@ -178,7 +178,7 @@ export function dropEntry(
   const isOnlyRoute =
     isServer(context.outbox, contactOf(context, from)) || !(settings.options.dials > 0 || hasMetServer)
   if (!(from === upstream && isOnlyRoute) && writers.some(id => replicaIdParts(id).name !== from)) return
-  const { outbox, doubtful, shown, wanted } = followerOf(context, of)
+  const { outbox, doubtful, provisional, shown, wanted } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
   const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
   // The dropped dots leave a gap, so their writer cannot continue. The sender may write nothing, so the later entries
@@ -191,7 +191,7 @@ export function dropEntry(
   if (!hasDots(dots)) return
   if (writers.includes(shown.id)) startNewWriter(context, of)
   if (of === 'causal') context.past = emptyContext()
-  setFollower(context, of, { doubtful: joinContexts(doubtful, dots) })
+  setFollower(context, of, { doubtful: joinContexts(doubtful, dots), provisional: subtractContexts(provisional, dots) })
   settleOutbox(context, settings, of, undefined, { ...reason, dots })
   if (!isLost) return
   // Until now, the entries themselves have asked for these reports.

@@ -10,8 +10,8 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
 
   /** Opens a server with rules, an edge and a client of that. The edge's line is cut afterwards. */
-  async function behindEdge(w: Story, options: OpenOptions = {}) {
-    const server = await w.serve(schema, { rules })
+  async function behindEdge(w: Story, options: OpenOptions = {}, ofServer: OpenOptions = { rules }) {
+    const server = await w.serve(schema, ofServer)
     const [at, uplink, disk] = [w.address(), w.at.line(), w.disk()]
     const authorize: OpenOptions['authorize'] = (_, { name }) => name === 'server' || { write: true }
     const openEdge = () => w.serve(schema, { replica: 'edge', peers: [at, uplink], disk, authorize, ...options })
@@ -69,6 +69,20 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       await w.pass(1000)
       expect([server, edge, client].map(({ total }) => total.value)).toEqual([3, 3, 3])
       expect(w.rejections.map(({ reason }) => reason)).toEqual(['No bad tags'])
+    }),
+  )
+
+  test(
+    'a change that the edge has accepted and then dropped is pending again after an import',
+    story(hasRoles, async w => {
+      const { client, uplink, line } = await behindEdge(w, {}, { authorize: () => ({ write: false }) })
+      expect(await w.reached(client.tags.change(tags => tags.add('a')))).toBe('ok')
+      const backup = client.export()
+      uplink.heal()
+      expect(await w.until(() => client.tags.value.size === 0, 30_000)).toBe(true)
+      line.cut()
+      client.import(backup)
+      expect([client.tags.value.size, client.status().server?.pending]).toEqual([1, 1])
     }),
   )
 
