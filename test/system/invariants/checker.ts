@@ -24,15 +24,18 @@ interface Happening {
   readonly message?: unknown
 }
 
-/** Reports the invariants that do not hold after a step. */
+/** Reports the invariants that a step has broken. */
 export function checkStep(before: NodeState, event: Happening, node: NodeState, report: Report = fail): void {
   if (node === before) return
   for (const { invariants, reads } of areas) {
     const old = reads(before)
     if (reads(node).every((value, at) => value === old[at])) continue
-    for (const sentence in invariants)
-      if (!invariants[sentence]!(node, before))
+    for (const sentence in invariants) {
+      const holds = invariants[sentence]!
+      // An illegal state can last for many steps. Only the first is to blame.
+      if (!holds(node, before) && (event.kind === 'start' || holds(before, before)))
         report(`${node.self} breaks an invariant after ${eventText(event)}: ${sentence}`)
+    }
   }
 }
 
