@@ -19,7 +19,12 @@ export interface Link extends LinkNotes {
 export type Sending = Starting | Streaming | Draining
 
 interface Cursor {
-  /** The outbox position of the next entry to send. It is 0 while the whole outbox is due. */
+  /**
+   * The outbox position of the next entry to send. It is 0 while the whole outbox is due.
+   *
+   * Invariant: `next` is never past the end of the outbox. The link would skip the next changes. It can be below
+   * `first`, because entries leave without a change of the links.
+   */
   readonly next: number
   /** True if entries are sent one by one, because their join was not accepted. */
   readonly isSplit: boolean
@@ -69,9 +74,18 @@ export type Receiving =
   | { readonly state: 'asked' }
   /** A neighbor takes only a restart. It asks for one once it has the confirmed state that the entries need. */
   | ({ readonly state: 'behind' } & Needs)
-  /** An authority waits until the other servers have granted the holds of a round. */
+  /**
+   * An authority waits until the other servers have granted the holds of a round.
+   *
+   * Invariant: A holding link has its round in `waiting`. Only the end of that round opens it again.
+   */
   | ({ readonly state: 'holding'; readonly round: number } & Busy)
-  /** An authority waits until it has saved a void. */
+  /**
+   * An authority waits until it has saved a void.
+   *
+   * Invariant: A link is parked only while a void is unsaved, or a long check continues. The void need not be among its
+   * own changes: the sender cannot rebase past one that is not published yet.
+   */
   | ({ readonly state: 'parked' } & Parked & Busy)
 
 /** An authority that is still deciding about one submit ignores the later ones. */
@@ -110,11 +124,11 @@ export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
 export interface LinkNotes {
   /** The time of the last submit to it. */
   readonly sentMs: number
-  /** The entries that a neighbor has sent or acknowledged. */
+  /** The entries that a neighbor has sent or acknowledged. A `resend` or a rebase empties it. */
   readonly received: CausalContext
   /** Its entries for which it was sent `accepted`. */
   readonly accepted?: CausalContext
-  /** The dots for which it expects a `saved` report. */
+  /** The dots for which it expects a `saved` report. Each leaves with its report. */
   readonly awaits: CausalContext
   /** The dots that a majority has saved. It gets another report once all members have. */
   readonly awaitsAll?: CausalContext

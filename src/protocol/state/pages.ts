@@ -42,16 +42,29 @@ export interface Page {
 }
 
 export interface Outbox {
-  /** The position of the first entry. Positions only grow. */
+  /**
+   * The position of the first entry.
+   *
+   * Invariant: Neither `first` nor the end of the outbox ever decreases. Links and disk records refer to positions, so
+   * a rebase gives its entries new ones after the old end.
+   */
   readonly first: number
   readonly pages: readonly Page[]
   /** The entries after the last page. */
   readonly recent: Log<Entry>
-  /** The position of the first recent entry. */
+  /**
+   * The position of the first recent entry.
+   *
+   * Invariant: The pages fill the positions from `first` to `recentFirst`. So a page leaves only as a whole.
+   */
   readonly recentFirst: number
-  /** The dots of all entries. */
+  /**
+   * The dots of all entries.
+   *
+   * Invariant: Each dot of `dots` belongs to exactly one entry. A placeholder keeps the dots of its change.
+   */
   readonly dots: CausalContext
-  /** The dots of the rejected entries, including those that have left the outbox. */
+  /** The dots of the placeholders. Those that have left stay listed until the outbox is empty or rebased. */
   readonly voids: CausalContext
 }
 

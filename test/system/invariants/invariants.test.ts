@@ -1,4 +1,5 @@
 // Each invariant is stated in the source, and fails for a mistake there. The models check that it holds.
+// Some functions have a comment with `Invariant:` too. Those span many steps or nodes, so the oracles check them.
 
 import { readFileSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'

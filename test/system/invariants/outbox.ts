@@ -99,7 +99,7 @@ const ofFollowers = {
   '`shown` has exactly the changes of confirmed state and of the outbox.': ofFollower(({ shown, outbox }, step) =>
     sameContexts(authoredDots(shown.seen), authoredDots(joinContexts(confirmedDots(step), outbox.dots))),
   ),
-  'An entry leaves the outbox only if it is confirmed and `durable`, or becomes `doubtful`.': ofChange(
+  'With peers, an entry leaves only if it is confirmed and `durable`, or else `doubtful`.': ofChange(
     ({ outbox, durable, doubtful }, old, step) => {
       if (outbox === old.outbox || step.node.outbox.contacted === 'no peers') return true
       const saved = commonDots(confirmedDots(step), joinContexts(durable, old.durable))
@@ -121,7 +121,7 @@ const ofFollowers = {
   '`isExact` is false while a placeholder is pending.': ofFollower(
     ({ isExact, outbox }, step) => !isExact || contextLeq(commonDots(outbox.voids, outbox.dots), confirmedDots(step)),
   ),
-  '`durable` is empty until the upstream has answered `follow`.': ofFollower(
+  '`durable` is empty while the upstream has yet to answer `follow`.': ofFollower(
     ({ durable }, { node }) => upstreamOf(node)?.source?.isOpen !== false || !hasDots(durable),
   ),
   'Each provisional dot is in the outbox.': ofFollower(({ provisional, outbox }) =>
@@ -136,7 +136,7 @@ const ofFollowers = {
 } satisfies Invariants
 
 const ofOutboxes = {
-  'The positions `first` and `endOf` never decrease.': ofChange(
+  'Neither `first` nor the end of the outbox ever decreases.': ofChange(
     ({ outbox }, old) => outbox.first >= old.outbox.first && endOf(outbox) >= endOf(old.outbox),
   ),
   'The pages fill the positions from `first` to `recentFirst`.': ofOutbox(
@@ -150,10 +150,17 @@ const ofOutboxes = {
 } satisfies Invariants
 
 const ofDisk = {
-  'A step that changes the outbox writes it, or sets `isDirty`.': ofChange(({ outbox }, old, { node, before, of }) => {
-    const { disk } = node.outbox[of]
-    return outbox === old.outbox || disk.saved === undefined || disk.isDirty || node.token > before.token
-  }),
+  'With a disk, a step that changes the outbox writes it, or sets `isDirty`.': ofChange(
+    ({ outbox }, old, { node, before, of }) => {
+      const { disk } = node.outbox[of]
+      return (
+        outbox === old.outbox ||
+        disk.saved === undefined ||
+        disk.isDirty ||
+        disk.records !== before.outbox[of].disk.records
+      )
+    },
+  ),
   'A pending dot becomes `saved` only when a write with it has ended.': ofChange(({ outbox }, _, step) => {
     const [{ saved }, old] = [step.node.outbox[step.of].disk, step.before.outbox[step.of].disk]
     if (saved === old.saved || saved === undefined || old.saved === undefined) return true
@@ -186,5 +193,5 @@ export const invariants = { ...ofNode, ...ofVoids, ...ofFollowers, ...ofOutboxes
 export const outbox: Area = {
   invariants,
   reads: node => [node.outbox, ...classes.map(of => syncedOf(node, of))],
-  statedIn: ['outbox-state', 'link', 'pages'].map(name => `protocol/state/${name}.ts`),
+  statedIn: ['outbox-state', 'link', 'pages', 'entry', 'tab-state'].map(name => `protocol/state/${name}.ts`),
 }

@@ -75,7 +75,7 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: 'version',
     run: offline,
   },
-  'An entry leaves the outbox only if it is confirmed and `durable`, or becomes `doubtful`.': {
+  'With peers, an entry leaves only if it is confirmed and `durable`, or else `doubtful`.': {
     name: 'a client drops accepted entries that are not saved',
     path: 'protocol/outbox/client/shown.ts',
     original: 'commonDots(outbox.dots, durable)',
@@ -110,7 +110,7 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: 'true',
     run: typing,
   },
-  '`durable` is empty until the upstream has answered `follow`.': {
+  '`durable` is empty while the upstream has yet to answer `follow`.': {
     name: 'saved reports outlast a new handshake',
     path: 'protocol/outbox/client/follow.ts',
     original: 'setFollower(context, of, { durable: emptyContext() })',
@@ -138,7 +138,7 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: 'detachPeers(context, settings)',
     run: interruptedReset,
   },
-  'The positions `first` and `endOf` never decrease.': {
+  'Neither `first` nor the end of the outbox ever decreases.': {
     name: 'a rebased outbox starts at position 0',
     path: 'protocol/outbox/rejections/client-pass.ts',
     original: 'emptyOutbox(endOf(before))',
@@ -159,7 +159,7 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: '[first + 1, dots]',
     run: typing,
   },
-  'A step that changes the outbox writes it, or sets `isDirty`.': {
+  'With a disk, a step that changes the outbox writes it, or sets `isDirty`.': {
     name: 'saved entries stay on disk',
     path: 'protocol/outbox/client/shown.ts',
     original: 'markDirty(context, settings)',
