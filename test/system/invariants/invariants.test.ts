@@ -32,7 +32,7 @@ describe('the checker reports it if', slow, () => {
   const passed = new Set<Run>()
   beforeAll(async () => {
     withMutant = await loadMutants('test/system/invariants/mutants/index.ts', Object.values(mutants))
-  })
+  }, 600_000)
 
   for (const [sentence, { name, run }] of Object.entries(mutants))
     test(name, async () => {

@@ -2,8 +2,6 @@
 
 import type { SourceMutant } from '../../../support/source-mutants'
 import { inWorld, type World } from '../../../support/world/world'
-import { runSchedule } from '../../outbox-model/run'
-import { scheduleOf } from '../../outbox-model/schedule'
 import { checkingStores } from '../checker'
 
 /** Runs real nodes, and resolves to the findings of the checker. Mutants that share a run save time. */
@@ -32,6 +30,9 @@ export const script =
 export const modelSeed =
   (seed: number): Run =>
   async () => {
+    // The quick tests load the mutants too, and do not need the model.
+    const { runSchedule } = await import('../../outbox-model/run')
+    const { scheduleOf } = await import('../../outbox-model/schedule')
     const { findings } = await runSchedule(scheduleOf(seed), 'invariant')
     return findings.flatMap(({ kind, text }) => (kind === 'invariant' ? text : []))
   }
