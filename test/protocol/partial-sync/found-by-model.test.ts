@@ -250,3 +250,24 @@ test(
     expect(counts).toEqual([1])
   }),
 )
+
+test(
+  'the cut of a window leaves the disk when its map is hidden',
+  story(true, async w => {
+    const server = await w.serve(schema, asAnn)
+    server.orders.change(orders => {
+      orders.set('first', { owner: 'ann', item: 'a secret' })
+      orders.set('second', { owner: 'ann', item: 'tea' })
+    })
+    const disk = w.disk()
+    const store = await w.open(schema, { replica: 'ann', onDemand, peers: [w.at.line()], disk })
+    const window = store.orders.rows({ sortBy: 'item', limit: 1 })
+    window.subscribe(() => {})
+    await w.pass(1000)
+    expect(window.value.total).toBe(2)
+    server.permit('ann', { read: ['tags'], user: { id: 'ann' } })
+    await w.pass(1000)
+    const secrets = [...disk.records].filter(([, bytes]) => Buffer.from(bytes).includes('a secret'))
+    expect([secrets.map(([key]) => key), window.value.total]).toEqual([[], 0])
+  }),
+)
