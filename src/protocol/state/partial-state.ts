@@ -43,8 +43,20 @@ export interface PartialCopy {
   readonly type: AnyCrdt
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machine: SyncMachine<AnyCrdt, any>
+  /**
+   * The state of its machine, which only sends.
+   *
+   * Invariant: A copy with peers has the dots of confirmed state, or some of them if it `isQuiet`. A change of a hidden
+   * field stays as an empty change, so its peers have no gaps. A quiet copy adds the dots that it has skipped with
+   * their writer's next change that has content.
+   */
   readonly sync: SyncView<AnyCrdt>
-  /** A copy without peers is *parked*: it gains no changes, and only keeps the progress of those that may return. */
+  /**
+   * A copy without peers is *parked*: it gains no changes, and only keeps the progress of those that may return.
+   *
+   * Invariant: Each peer of a copy syncs its class with no other machine. That one would send it hidden fields. So a
+   * peer with new permissions leaves its copy before it joins another.
+   */
   readonly peers: ReadonlySet<string>
   /** The `view` of each peer's last connection, also of those that may return. */
   readonly views: ReadonlyMap<string, string | undefined>

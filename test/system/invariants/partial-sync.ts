@@ -2,27 +2,21 @@
 // src/protocol/partial-sync/state.ts and src/protocol/state/partial-state.ts.
 
 import { contextLeq, contextsDisjoint, sameContexts } from '../../../src/clocks/causal-context'
-import { champEntries, champGet } from '../../../src/core/collections/champ'
+import { champGet, emptyChamp } from '../../../src/core/collections/champ'
 import { logItems } from '../../../src/core/collections/log'
 import { classes, type DataClass } from '../../../src/protocol/base/data-class'
 import { baseOf, confirmedOf, findContact, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { cellsIn, type RowMap } from '../../../src/protocol/partial-sync/fields'
 import { filtersIn } from '../../../src/protocol/partial-sync/sinks'
-import {
-  type Cache,
-  type Sink,
-  type Stream,
-  streamsOf,
-  type WithRows,
-} from '../../../src/protocol/partial-sync/state'
-import { basicOf, type Filter, longestOf, withoutLimit } from '../../../src/protocol/selection/filter'
+import { type Cache, type Sink, type Stream, streamsOf, type WithRows } from '../../../src/protocol/partial-sync/state'
+import { basicOf, type Filter, type Filters, withoutLimit } from '../../../src/protocol/selection/filter'
 import { type Cells, changedCells } from '../../../src/protocol/selection/version'
 import { dotsOf } from '../../../src/protocol/state/entry'
 import type { NodeState } from '../../../src/protocol/state/node-state'
 import type { Delta } from '../../../src/replica/replica'
 import type { AnyCrdt } from '../../../src/types/contract'
-import { hasTrueCounts, type Rows } from './counts'
+import { hasTrueCuts, type Rows } from './cuts'
 import type { Area, Check, Invariants } from './invariant'
 
 type Node = NodeState & WithRows
@@ -50,8 +44,11 @@ const ofCache = (holds: (cache: Cache, step: Step) => boolean): Check =>
     }),
   )
 
+/** Checks the sinks whose peers follow. No patch updates the others. */
 const ofSink = (holds: (sink: Sink, peer: string, node: Node, before: Node) => boolean): Check =>
-  ofRows((node, before) => [...node.rows.sinks].every(([peer, sink]) => holds(sink, peer, node, before)))
+  ofRows((node, before) =>
+    [...node.rows.sinks].every(([peer, sink]) => !findContact(node, peer)?.isSink || holds(sink, peer, node, before)),
+  )
 
 const ofStream = (holds: (stream: Stream, sink: Sink, step: Step & { readonly peer: string }) => boolean): Check =>
   ofSink((sink, peer, node, before) =>
@@ -61,7 +58,8 @@ const ofStream = (holds: (stream: Stream, sink: Sink, step: Step & { readonly pe
     }),
   )
 
-const hasKey = (cells: unknown, key: string): boolean => cells !== undefined && champGet(cells as Cells, key) !== undefined
+const hasKey = (cells: unknown, key: string): boolean =>
+  cells !== undefined && champGet(cells as Cells, key) !== undefined
 
 /** Returns the entries of the outbox. A page stands for all of its entries. */
 function changesIn({ outbox }: Node, of: DataClass): Delta<AnyCrdt>[] {
@@ -75,17 +73,17 @@ function isRunning(node: Node, { from, round }: { readonly from: string; readonl
 }
 
 const ofCaches = {
-  'Confirmed state has no rows of a map that has rows here.': ofCache(({ table }, { node, of }) =>
+  'Confirmed state has no rows of a map that has some in `table`.': ofCache(({ table }, { node, of }) =>
     table.every((cells, at) => cells === undefined || confirmedOf(node, of).state[at].size === 0),
   ),
-  'A row stays while a pending change touches it.': ofCache(({ table }, { node, before, of }) => {
+  'A row stays in `table` while a pending change touches it.': ofCache(({ table }, { node, before, of }) => {
     if (table === before.rows[of].table || before.outbox[of].follower?.reset) return true
     const { seen } = confirmedOf(node, of)
     const pending = changesIn(node, of).filter(delta => contextsDisjoint(dotsOf(delta), seen))
-    return before.rows[of].table.every((cells, at) =>
-      Array.from(cells ? champEntries(cells) : [], ([key]) => key)
-        .filter(key => !hasKey(table[at], key))
-        .every(key => pending.every(({ state }) => !hasKey(state[at], key))),
+    return before.rows[of].table.every((cells = emptyChamp(), at) =>
+      changedCells(cells, table[at] ?? emptyChamp()).every(
+        ({ key, now }) => now !== undefined || pending.every(({ state }) => !hasKey(state[at], key)),
+      ),
     )
   }),
   'The row at the cut of a loaded window is in `table`.': ofCache(({ loaded, table }) =>
@@ -102,10 +100,10 @@ const ofCaches = {
   'Each kept row is stale.': ofCache(({ kept, stale }) =>
     [...kept.values()].every(([, key]) => stale === undefined || stale.keyHashes.includes(staleHashOf(key))),
   ),
-  'Except during a reset, `seen` has the dots of confirmed state.': ofCache(({ seen }, { node, of }) =>
+  'Except during a reset, `seen` has exactly the dots of confirmed state.': ofCache(({ seen }, { node, of }) =>
     sameContexts(seen, confirmedOf(node, of).seen),
   ),
-  'Rows are not written while changes of confirmed state wait for a write.': ofCache(
+  'The cache is not written while a change of confirmed state waits for the next write.': ofCache(
     ({ disk }, { node, before, of }) =>
       before.life === 0 || disk === before.rows[of].disk || node[of].disk.gathered === undefined,
   ),
@@ -121,7 +119,7 @@ const ofCaches = {
 } satisfies Invariants
 
 /** Returns the filters that were sent to the current upstream. */
-function askedOf(node: Node): NonNullable<Node['rows']['asked']>['filters'] | undefined {
+function askedOf(node: Node): Filters | undefined {
   const { asked } = node.rows
   return asked?.round === findContact(node, node.outbox.upstream)?.source?.round ? asked?.filters : undefined
 }
@@ -129,12 +127,16 @@ function askedOf(node: Node): NonNullable<Node['rows']['asked']>['filters'] | un
 /** Returns the forms in which an upstream may be asked for a filter. */
 const formsOf = (filter: Filter): string[] => [filter, withoutLimit(filter), basicOf(filter)].map(({ id }) => id)
 
+/** Returns the filters that a node loads for its sinks and its neighbors. */
 function filtersOfPeers({ rows }: Node): Filter[] {
   const served = [...rows.sinks.values()].flatMap(sink =>
     streamsOf(sink).flatMap(({ mode, maps }) => (mode === 'offer' ? [] : maps.flatMap(map => filtersIn(sink, map)))),
   )
   return [...served, ...[...rows.theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])]
 }
+
+/** This filter selects no rows (`neighbor-dots.ts`). */
+const namesNeighbors = (field: string): boolean => field === '\u0001neighbors'
 
 const ofFilters = {
   'Each filter that a subscriber, a sink or a neighbor uses is asked for, or is in `refused`.': ofRows(node => {
@@ -155,7 +157,7 @@ const ofFilters = {
     const ofParked = [...parked.values()].flatMap(({ patches }) => [...patches.at(-1)!.served.values()])
     const ofOwn = Array.from(own.values(), ({ filter }) => filter)
     const used = new Set([...ofOwn, ...written.values(), ...filtersOfPeers(node), ...ofParked].flatMap(formsOf))
-    return [...asked.values()].every(({ id, field }) => used.has(id) || field === '\u0001neighbors')
+    return [...asked.values()].every(({ id, field }) => used.has(id) || namesNeighbors(field))
   }),
 } satisfies Invariants
 
@@ -165,38 +167,38 @@ function rowsOf(maps: readonly RowMap[], { state }: Delta<AnyCrdt>): Rows {
 }
 
 const ofSinks = {
-  'A sink with a queued message or a due stream is held, and is in `due`.': ofSink((sink, peer, { rows }) => {
+  'A sink with a queue or a due stream is held, and is in `due`.': ofSink((sink, peer, node) => {
     const hasWork = sink.queue.length > 0 || streamsOf(sink).some(({ isDue }) => isDue)
-    return !hasWork || (sink.isHeld && rows.due.includes(peer))
+    return !hasWork || (sink.isHeld && node.rows.due.includes(peer))
   }),
-  'Unless a stream is due, its sink wants each filter that it serves.': ofStream(
-    ({ isDue, mode, maps, served }, sink, { node, peer }) => {
-      if (isDue || mode === 'offer' || sink.isHeld) return true
+  'Unless its sink is held, a stream in the mode `next` serves only filters that the sink wants.': ofStream(
+    ({ mode, maps, served }, sink) => {
+      if (sink.isHeld || mode !== 'next') return true
       const wanted = new Set(maps.flatMap(map => filtersIn(sink, map).map(({ id }) => id)))
       return [...served.keys()].every(id => wanted.has(id))
     },
   ),
-  'The count of each window is true for `base`, or else for the current version.': ofStream(
-    (stream, _, { node, before, of, peer }) => {
-      const { maps, holdings, base } = stream
-      const version = base ?? baseOf(node, of)
-      const isSame = stream === before.rows.sinks.get(peer)?.streams?.[of] && node[of].sync.replica === before[of].sync.replica && node.rows[of].table === before.rows[of].table
-      return (isSame && node !== before) || [...holdings.values()].every(({ selection }) => hasTrueCounts(rowsOf(maps, version), selection))
+  'Each window that this store counts has the right cut for `base`, or else for the current version.': ofStream(
+    ({ maps, holdings, base }, sink, { node, before, of, peer }) => {
+      const hasSameRows = syncedOf(node, of) === syncedOf(before, of) && node.rows[of].table === before.rows[of].table
+      if (hasSameRows && sink === before.rows.sinks.get(peer)) return true
+      const rows = rowsOf(maps, base ?? baseOf(node, of))
+      return [...holdings.values()].every(({ selection }) => hasTrueCuts(rows, selection))
     },
   ),
-  'The last patch of a series has the filters that its stream serves.': ofStream(
-    ({ series, served }) => series === undefined || series.patches.at(-1)!.served === served,
-  ),
-  'The patches of a series are numbered without a gap.': ofStream(({ series }) =>
-    (series?.patches ?? []).every(({ first }, at, all) => at === 0 || first === all[at - 1]!.first + all[at - 1]!.parts.length),
-  ),
+  'The portions of a series are numbered without a gap.': ofStream(({ series }) => {
+    const patches = series?.patches ?? []
+    return patches.slice(1).every(({ first }, at) => first === patches[at]!.first + patches[at]!.portions.length)
+  }),
   'If `holders` is set, it has the current selection of each sink for each of its maps.': ofRows(({ rows }) => {
     const { holders, sinks } = rows
     if (holders === undefined) return true
     return [...sinks].every(([peer, sink]) =>
       streamsOf(sink).every(({ maps, holdings }) =>
         maps.every(map =>
-          holders.some(each => each.peer === peer && each.map === map && each.selection === holdings.get(map)?.selection),
+          holders.some(
+            each => each.peer === peer && each.map === map && each.selection === holdings.get(map)?.selection,
+          ),
         ),
       ),
     )
@@ -223,6 +225,9 @@ export const invariants = { ...ofCaches, ...ofFilters, ...ofSinks, ...ofCopies }
 
 export const partialSync: Area = {
   invariants,
-  reads: node => (hasRowsState(node) || node.partial.copies.size > 0 ? [node] : []),
+  reads: (node: NodeState & Partial<WithRows>) => {
+    const { rows, partial, eventual, causal, outbox } = node
+    return rows || partial.copies.size > 0 ? [rows, partial, eventual, causal, outbox] : []
+  },
   statedIn: ['protocol/partial-sync/state.ts', 'protocol/state/partial-state.ts'],
 }

@@ -1,4 +1,7 @@
-/** The state of `part.ts`. */
+/**
+ * A node's state for filters and read rules on strong maps (`part.ts`). A member keeps each client's *selections*: the
+ * rows of a map that the client has asked for and may read.
+ */
 
 import type { AnyChamp } from '../../../core/collections/champ'
 import type { OrderedMap } from '../../../core/collections/ordered-map'
@@ -26,15 +29,24 @@ interface Comparison extends BucketHashes {
   readonly untilMs: number
 }
 
+/** A selection, with the comparison that its client's read waits for. */
 export interface ServedRows extends SelectedRows {
   readonly comparison?: Comparison
 }
 
 /** One client's selections and subscriptions in a register. */
 export interface Client {
-  /** Its watched filters, by the names of their selections. */
+  /** Its watched filters, by the names of their selections. A filter has no selection until the client reads it. */
   readonly filters: ReadonlyMap<string, Filter>
-  /** The selections that it has read from this member. That of a whole map has the name of the map. */
+  /**
+   * The selections that it has read from this member.
+   *
+   * Invariant: Each selection has exactly the rows and the cut that its filter selects in `version`. The member updates
+   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads.
+   *
+   * Invariant: Each selection has the name of a map, or of a filter in `filters`. So the limit on filters bounds the
+   * selections too. The name of a map stands for all its readable rows.
+   */
   readonly selections: ReadonlyMap<string, ServedRows>
   /** True if it watches the whole register, and a read rule decides about its notices. */
   readonly isWatching: boolean
@@ -58,15 +70,29 @@ export interface Interests {
 
 /** A register with selections. */
 export interface SelectedRegister {
-  /** The register value from which all its selections were computed. */
+  /**
+   * The register value from which all its selections were computed. It may be accepted and not yet agreed on, because a
+   * notice only makes a client read again.
+   */
   readonly version: RegisterVersion
   /** Its indexes, which outlast the clients. */
   readonly selector: Selector
   readonly isWorkTimed: boolean
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
+  /**
+   * The clients that watch or have read a selection, by name.
+   *
+   * Invariant: Each client is connected, or is in `renewing`. New permissions arrive as a disconnect and a connect. The
+   * client does not repeat its filters then, so they stay in between.
+   */
   readonly clients: OrderedMap<Client>
-  /** Derived from `clients` on demand. */
+  /**
+   * Derived from `clients` on demand, to find the selections that a change affects.
+   *
+   * Invariant: If `interests` is set, it lists each selection of each client, with its current rights. A missing one
+   * would silently get no notice. Its cut may be outdated, so a window that moves does not cost a new index.
+   */
   readonly interests?: Interests | undefined
 }
 

@@ -40,15 +40,29 @@ export interface Turn {
   readonly untilMs: number
 }
 
+/** On a member: the requests for one register with maps or sets. Those that arrive during a round share the next. */
 export interface RowQueue {
+  /** The requests for a later round. A client's new request replaces its earlier one. */
   readonly waiting: readonly RowRequest[]
-  /** The requests of the running round. */
+  /**
+   * The requests of the round that is running, or queued behind another operation.
+   *
+   * Invariant: The register has one operation of the kind `batch` if `batch` has requests, and otherwise none. The end
+   * of that operation answers them, and starts the next round. A removed member is exempt: it drops its queued
+   * operations, and its clients ask another member.
+   */
   readonly batch: readonly RowRequest[]
   /** When that round began. */
   readonly startMs: number
   /** When heartbeats were sent last. */
   readonly noticeMs: number
   readonly pace: Pace
+  /**
+   * The rows that are reserved for clients after their second conflict.
+   *
+   * Invariant: No two turns reserve the same row. Both clients would write it, and one would conflict again. So the
+   * second request waits without an answer. An expired turn stays here until the next round starts.
+   */
   readonly turns: readonly Turn[]
   readonly isTimed: boolean
 }
@@ -91,12 +105,21 @@ export interface PausedCall extends CallProgress {
 interface CallBase {
   readonly id: OperationId
   readonly request: RowsOperation
+  /** Identifies the call in its messages and its timer. */
   readonly attempt: number
-  /** Copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one. */
+  /**
+   * The copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one.
+   *
+   * Invariant: `open` is at least 1 while a call is `asking` with a write. A call is `failed` only at 0, and otherwise
+   * `unknown`. A timeout or a disconnect does not lower the count, since a member may still apply that copy.
+   */
   readonly open: number
   /**
    * A position in the register's history before which the operation was not applied. Undefined until a member reports a
-   * recent one.
+   * recent one. With it, a member can tell a new write from one that the register has forgotten.
+   *
+   * Invariant: `since` grows only when all copies of the write have been answered. An open copy may have been applied
+   * meanwhile. Once the register has forgotten that, a later position would let the write apply twice.
    */
   readonly since: number | undefined
 }

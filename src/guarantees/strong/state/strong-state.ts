@@ -43,10 +43,16 @@ export interface StrongState {
   readonly acceptors: OrderedMap<StrongAcceptor>
   /** Keys whose record is damaged. Their promises are lost, so this node does not vote on them. */
   readonly lost: readonly string[]
-  /** Operations that have ended in this step. */
+  /** The operations that have ended in this step. The same step handles them, and empties the list. */
   readonly ended: readonly Ended[]
-  /** At most one per key, so that a writer's operations begin in order. */
+  /**
+   * The operations that have begun.
+   *
+   * Invariant: Each register has at most one running operation. A register remembers only the last operation of each
+   * writer, so those of one node must take effect in order.
+   */
   readonly running: readonly RunningOperation[]
+  /** The operations that wait for their register, in order. A round for clients goes first. */
   readonly waiting: readonly WaitingOperation[]
   /** The hint from each key's last operation, which can save the next one a round trip. */
   readonly hints: OrderedMap<CasHint<RegisterValue>>
@@ -87,8 +93,14 @@ export interface RowsState {
   readonly caughtUp: OrderedMap<{ readonly ballot: Ballot; readonly isWhole: boolean }>
   /** On a member: the clients that wait, by register. */
   readonly queues: OrderedMap<RowQueue>
-  /** On a client: its operations, of which one per register runs, and its cache of each register. */
+  /**
+   * On a client: its operations, in the order of their requests.
+   *
+   * Invariant: The first call of each register has begun, and all others are `waiting`. A member keeps only a client's
+   * latest request for a register. An abandoned call stays first until its answer arrives.
+   */
   readonly calls: readonly RowCall[]
+  /** On a client: its cache of each register. */
   readonly copies: OrderedMap<RowCopy>
 }
 
@@ -258,24 +270,52 @@ export type SlowClient =
   /** Its last answer took `tookMs`. */
   | { readonly state: 'answered'; readonly tookMs: number }
 
-/** Peers that use a register through this member. */
+/**
+ * The clients that use a register through this member.
+ *
+ * A writer is first in `waiting`. As the `holder`, it receives `newest` and returns the next state. It then stays in
+ * `made` until a round takes its change (`RoundWork`).
+ */
 export interface ClientQueue {
-  /** The writers, in the order of their turns. */
+  /**
+   * The writers, in the order of their turns.
+   *
+   * Invariant: A client is in `waiting` at most once, and not while it has the turn. It runs one operation per
+   * register, so a new request replaces its earlier one.
+   */
   readonly waiting: readonly QueuedClient[]
+  /**
+   * The client that has received `newest`, and computes its change.
+   *
+   * Invariant: A client has the turn only while `newest` is known. Whatever replaces that state ends the turn, since
+   * the change would build on the old one. A disconnect does not, if a long value is in transit.
+   */
   readonly holder: TurnHolder | undefined
   /** When a long message last travelled to or from a holder. */
   readonly busyMs: number
   /** The holder at the last timer tick. */
   readonly seen: TurnHolder | undefined
-  /**
-   * `newest` is `base` with the changes of `made`, and the next change builds on it. Both are undefined until a round
-   * has read the register.
-   */
+  /** The state that the next round expects to find. While a round runs, that is the state which it proposes. */
   readonly base: CasState<RegisterValue> | undefined
+  /**
+   * `base` with the changes of `made`. The next change builds on it, although it may never be agreed on. Both are
+   * undefined until a round has read the register, and again after another member has written.
+   *
+   * Invariant: `newest` is `base` while `made` is empty. A round takes both `made` and `newest`, so no change is
+   * proposed without a client that waits for it.
+   */
   readonly newest: CasState<RegisterValue> | undefined
-  /** The clients whose changes go into the next round. */
+  /**
+   * The clients whose changes go into the next round. If another member has taken the lead, they stay here without
+   * `newest`: it may have adopted their changes, and the next round finds out.
+   */
   readonly made: readonly QueuedClient[]
-  /** These are compared with the newest state once a round has read it. */
+  /**
+   * The changes that arrived without a turn, before a round had read the register.
+   *
+   * Invariant: `early` is empty once `newest` is known. A round that only reads starts only without `newest`, so
+   * nothing would handle them later.
+   */
   readonly early: readonly EarlyChange[]
   /** The clients that receive the result of the next round. */
   readonly readers: readonly QueuedClient[]
@@ -293,7 +333,12 @@ export interface ClientQueue {
   readonly leader: { readonly name: string; readonly untilMs: number } | undefined
   /** When the timer fired last. */
   readonly tickMs: number
-  /** True while the queue's timer is set. */
+  /**
+   * True while the queue's timer is set.
+   *
+   * Invariant: The timer is set while a client waits or has the turn. It ends the turn of a silent client, sends the
+   * heartbeats, and starts a round that was postponed.
+   */
   readonly isTimed: boolean
 }
 
@@ -332,7 +377,7 @@ export function setQueue(context: StrongContext, key: string, changes: Partial<C
 
 export const asksAll = (client: QueuedClient): boolean => client.asksAll
 
-/** An operation that waits for its turn. */
+/** An operation that waits for its register. */
 export interface WaitingOperation {
   readonly id: OperationId
   readonly key: string

@@ -1,4 +1,4 @@
-// Counts the windows of a selection again, by testing every row. Both protocols for rows update their counts in steps.
+// Counts the windows of a selection again, by testing every row. The protocols only update their counts.
 
 import { champEntries } from '../../../src/core/collections/champ'
 import { compareIn, type Filter, isSameCut, matches, rankOf } from '../../../src/protocol/selection/filter'
@@ -10,7 +10,7 @@ import { liveRow, type Version } from '../../../src/protocol/selection/version'
 export type Rows = Omit<Version, 'field'>
 
 /** Returns true if each window that the selection has counted has the right cut. */
-export function hasTrueCounts(rows: Rows, { filters, counts, rights }: Selection): boolean {
+export function hasTrueCuts(rows: Rows, { filters, counts, rights }: Selection): boolean {
   return filters.every(filter => !counts.has(filter.id) || isSameCut(filter.cut, trueCut(rows, rights, filter)))
 }
 
