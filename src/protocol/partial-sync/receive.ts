@@ -113,17 +113,21 @@ function offeredIn({ maps }: Draft, { portions }: Patch, end: PatchEnd): Offered
   return { table, loaded: filtersOf(added), position: end.position }
 }
 
-/** Moves imported rows from confirmed state to the cache. Anti-entropy would otherwise treat them as deleted. */
-function moveImported(draft: Draft): void {
+/**
+ * Moves imported rows from confirmed state to the cache. Anti-entropy would otherwise treat them as deleted. Returns
+ * false if there are none.
+ */
+function moveImported(draft: Draft): boolean {
   const { context, settings, of, maps } = draft
   const replica = syncedOf(context, of)
   const table = tableOf(maps, map => cellsIn(replica.state, map))
-  if (table.length === 0) return
+  if (table.length === 0) return false
   const rest = withoutFields(settings[of].type, replica, fieldSet(maps.map(({ name }) => name)))
   setReplica(context, settings[of], rest)
   context[of] = { ...context[of], disk: rewritten(context[of].disk, rest) }
   write(context, settings[of])
   combine(draft, { table, loaded: noFilters, position: 0 })
+  return true
 }
 
 /** Applies the patches that are ready. */
@@ -161,14 +165,15 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks && !isSettled
   if (isSame && offered === undefined && nextPatch(context, of) === undefined) return false
   const draft = draftOf(context, settings, of)
-  moveImported(draft)
+  // `shown` has the imported rows already, also those that the cache does not take.
+  const hasImport = moveImported(draft)
   if (offered !== undefined) {
     combine(draft, offered)
     removeUnconfirmed(draft, () => true)
   }
   applyReady(draft)
   finish(draft, isLive(context, of))
-  if (draft.table !== cache.table || cache.lacks === undefined) rebuildShown(context, settings[of])
+  if (hasImport || draft.table !== cache.table || cache.lacks === undefined) rebuildShown(context, settings[of])
   return true
 }
 

@@ -271,3 +271,24 @@ test(
     expect([secrets.map(([key]) => key), window.value.total]).toEqual([[], 0])
   }),
 )
+
+test(
+  'an import does not bring back a deleted row of a filter that is loaded and empty',
+  story(true, async w => {
+    const server = await w.serve(schema, asAnn)
+    async function load() {
+      const store = await w.open(schema, { onDemand, peers: [w.at.line()] })
+      store.orders.rows({}).subscribe(() => {})
+      await w.pass(1000)
+      return store
+    }
+    const first = await load()
+    first.orders.change(orders => orders.set('gift', order('ann')))
+    await w.pass(1000)
+    const bytes = first.export()
+    server.orders.change(orders => orders.delete('gift'))
+    const second = await load()
+    second.import(bytes)
+    expect(second.orders.value.size).toBe(0)
+  }),
+)
