@@ -6,6 +6,7 @@ import { lwwRegister, type OperationId, type Outcome, orMap, register, strong, s
 import type { Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { byDepth } from '../../../support/depth'
+import { checkingStores } from '../../../system/invariants/checker'
 import { inHall, type World } from '../../quorum/maps'
 
 // A released seat leaves no trace, so its rows alone would not reveal a doubled sale.
@@ -139,4 +140,14 @@ async function run(world: World, seed: number): Promise<void> {
 
 const [from = 1, to = byDepth(4, 12, 200)] = process.env.SEEDS?.split('-').map(Number) ?? []
 
-test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))('each sale counts once, with seed %i', inHall(run))
+test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))(
+  'each sale counts once, with seed %i',
+  inHall(async (world, seed) => {
+    const findings: string[] = []
+    await checkingStores(
+      finding => findings.push(finding),
+      () => run(world, seed),
+    )
+    expect(findings).toEqual([])
+  }),
+)

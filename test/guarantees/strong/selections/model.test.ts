@@ -17,6 +17,7 @@ import type { Part } from '../../../../src/protocol/kernel/part'
 import * as rights from '../../../../src/protocol/selection/rights'
 import * as selection from '../../../../src/protocol/selection/selection'
 import { byDepth } from '../../../support/depth'
+import { checkingStores } from '../../../system/invariants/checker'
 import { inHall, type World } from '../../quorum/maps'
 import { diskText, grantOf, keysOf, type Order, openServers, type User } from './row-rules'
 import { type Issue, issueOf, newest, onDemand, openTracker, type TrackerStore } from './tracker'
@@ -181,11 +182,18 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   return [...found]
 }
 
+/** Expects that a run breaks no property, and that none of its steps breaks an invariant. */
+async function expectNone(run: () => Promise<string[]>): Promise<void> {
+  const findings: string[] = []
+  const broken = await checkingStores(finding => findings.push(finding), run)
+  expect([...findings, ...broken]).toEqual([])
+}
+
 const [from = 2, to = byDepth(3, 12, 200)] = process.env.SEEDS?.split('-').map(Number) ?? []
 
 test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))(
   'each user has exactly their own seats, with seed %i',
-  inHall(async (world, seed) => expect(await violations(world, seed)).toEqual([])),
+  inHall((world, seed) => expectNone(() => violations(world, seed))),
 )
 
 describe('the model catches a store that', () => {
@@ -354,7 +362,7 @@ async function trackerViolations(world: World, seed: number): Promise<string[]> 
 
 test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))(
   'windows and child rows follow the memberships, with seed %i',
-  inHall(async (world, seed) => expect(await trackerViolations(world, seed)).toEqual([])),
+  inHall((world, seed) => expectNone(() => trackerViolations(world, seed))),
 )
 
 describe('the model of the tracker catches a store that', () => {

@@ -38,6 +38,7 @@ export const importedRows = script(async world => {
   const at = world.address()
   const line = at.line()
   const server = await world.open(tracker, { replica: 'server', peers: [at], authorize })
+  server.issues.change(issues => issues.set('old', { rank: 2 }))
   const offline = await world.open(tracker, { name: 'offline', peers: [line], onDemand })
   const online = await world.open(tracker, { name: 'online', peers: [at.line()], onDemand })
   for (const { issues } of [offline, online]) issues.rows({}).subscribe(() => {})
@@ -92,7 +93,7 @@ export const newReadList = script(async world => {
 const strongTracker = { issues: strong(lwwMap<Issue>()) }
 const members = ['server']
 
-/** Three clients change one row of a strong map, and read it at the same time. Then a break loses a write. */
+/** Three clients change one row of a strong map, each three times. Then a break loses a write. */
 export const contendedRow = script(async world => {
   const at = world.address()
   const lines = [at.line(), at.line(), at.line()]
@@ -103,7 +104,7 @@ export const contendedRow = script(async world => {
   await world.pass(500)
   const raise = ({ issues }: typeof server) =>
     issues.change((edit, now) => void edit.set('i1', { rank: (now.get('i1')?.rank ?? 0) + 1 }))
-  await world.wait(Promise.all([...clients, ...clients].flatMap(client => [raise(client), client.issues.read()])))
+  await world.wait(Promise.all([...clients, ...clients, ...clients].map(raise)))
   const lost = raise(clients[0]!)
   await world.pass(1)
   lines[0]!.cut()
@@ -129,13 +130,18 @@ export const strongWindow = script(async world => {
   await world.pass(500)
 })
 
-/** Four clients and three members change one register under faults. The simulator stops at a broken invariant. */
-export const contendedRegister: Run = async () => {
-  const { allScenarios } = await import('../../nodes/support/scenarios')
-  const { scenario } = allScenarios.find(({ name }) => name === 'strong data that many clients change')!
-  for (let seed = 1; seed <= 20; seed++) {
-    const { problem } = runSchedule(scenario, scheduleOf(scenario, seed))
-    if (problem !== undefined) return [problem.text]
+/** Runs a scenario of whole nodes, until a step breaks an invariant. */
+const simulated =
+  (name: string): Run =>
+  async () => {
+    const { allScenarios } = await import('../../nodes/support/scenarios')
+    const { scenario } = allScenarios.find(each => each.name === name)!
+    for (let seed = 1; seed <= 20; seed++) {
+      const { problem } = runSchedule(scenario, scheduleOf(scenario, seed))
+      if (problem !== undefined) return [problem.text]
+    }
+    return []
   }
-  return []
-}
+
+export const contendedRegister = simulated('strong data that many clients change')
+export const contendedMap = simulated('a strong map that members and clients change')

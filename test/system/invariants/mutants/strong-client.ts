@@ -2,7 +2,7 @@
 
 import type { invariants } from '../strong-client'
 import type { Mutants } from './mutant'
-import { contendedRegister, contendedRow, strongWindow } from './row-scripts'
+import { contendedMap, contendedRegister, contendedRow, strongWindow } from './row-scripts'
 
 export const strongClientMutants: Mutants<typeof invariants> = {
   'The first call of each register has begun, and all others are `waiting`.': {
@@ -10,7 +10,7 @@ export const strongClientMutants: Mutants<typeof invariants> = {
     path: 'guarantees/strong/rows/row-calls.ts',
     original: "next?.state === 'waiting'",
     mutated: 'false',
-    run: contendedRow,
+    run: contendedMap,
   },
   '`open` is at least 1 while a call is `asking` with a write.': {
     name: 'a sent write is not counted as open',
