@@ -234,6 +234,7 @@ test('a journal lists at least the rows since each position that it knows, and s
       const changed = new Set<number>()
       all.forEach(({ key, isAcknowledged, reopens }, i) => {
         if (reopens === 20) journal = openJournal('sql', 'shape', `life${i}`, records, true)
+        journal.offer(at.number)
         applyChanges(records, journal.append(new Map([['rows', new Set([key])]]), at.number))
         changed.add(key)
         expect(journal.numberOf(at.position)).toBe(at.number)
@@ -305,6 +306,35 @@ describe('a journal', () => {
     }
     expect(records.size).toBeLessThan(40)
     expect(sizes.reduce((a, b) => a + b)).toBeLessThan(1.5 * keys.length * sizes[0]!)
+  })
+
+  describe('whose feed has stored a batch and then failed', () => {
+    const range = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
+
+    /** Writes 50 rows in each of some instances, and returns them with the rows that the feed then gets. */
+    function afterInstances(count: number) {
+      const { records, reopen, first } = newJournal()
+      const { number } = first.last()
+      first.offer(number)
+      let journal = first
+      for (const instance of range(0, count)) {
+        if (instance > 0) journal = reopen(`instance ${instance}`)
+        for (const key of range(10 + 50 * instance, 50)) journal.write([key])
+      }
+      const delivered = journal.between(number, journal.last().number).get('rows')!
+      return { written: range(10, 50 * count), delivered: [...delivered].sort((a, b) => a - b), records }
+    }
+
+    test.each([1, 2, 3])('lists only the later rows after %i instances', count => {
+      const { written, delivered } = afterInstances(count)
+      expect(delivered).toEqual(written)
+    })
+
+    test('stays small after many instances, and skips no row', slow, () => {
+      const { written, delivered, records } = afterInstances(20)
+      expect(delivered).toEqual(expect.arrayContaining(written))
+      expect(records.size).toBeLessThan(150)
+    })
   })
 })
 
