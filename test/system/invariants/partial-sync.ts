@@ -9,7 +9,14 @@ import { baseOf, confirmedOf, findContact, syncedOf } from '../../../src/protoco
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { cellsIn, type RowMap } from '../../../src/protocol/partial-sync/fields'
 import { filtersIn } from '../../../src/protocol/partial-sync/sinks'
-import { type Cache, type Sink, type Stream, streamsOf, type WithRows } from '../../../src/protocol/partial-sync/state'
+import {
+  type Cache,
+  rowId,
+  type Sink,
+  type Stream,
+  streamsOf,
+  type WithRows,
+} from '../../../src/protocol/partial-sync/state'
 import { basicOf, type Filter, type Filters, withoutLimit } from '../../../src/protocol/selection/filter'
 import { type Cells, changedCells } from '../../../src/protocol/selection/version'
 import { dotsOf } from '../../../src/protocol/state/entry'
@@ -76,16 +83,21 @@ const ofCaches = {
   'Confirmed state has no rows of a map that has some in `table`.': ofCache(({ table }, { node, of }) =>
     table.every((cells, at) => cells === undefined || confirmedOf(node, of).state[at].size === 0),
   ),
-  'A row stays in `table` while a pending change touches it.': ofCache(({ table }, { node, before, of }) => {
-    if (table === before.rows[of].table || before.outbox[of].follower?.reset) return true
-    const { seen } = confirmedOf(node, of)
-    const pending = changesIn(node, of).filter(delta => contextsDisjoint(dotsOf(delta), seen))
-    return before.rows[of].table.every((cells = emptyChamp(), at) =>
-      changedCells(cells, table[at] ?? emptyChamp()).every(
-        ({ key, now }) => now !== undefined || pending.every(({ state }) => !hasKey(state[at], key)),
-      ),
-    )
-  }),
+  'A row that a pending change touches stays in `table` or in `kept`.': ofCache(
+    ({ table, kept }, { node, before, of }) => {
+      if (table === before.rows[of].table || before.outbox[of].follower?.reset) return true
+      const { seen } = confirmedOf(node, of)
+      const pending = changesIn(node, of).filter(delta => contextsDisjoint(dotsOf(delta), seen))
+      return before.rows[of].table.every((cells = emptyChamp(), at) =>
+        changedCells(cells, table[at] ?? emptyChamp()).every(
+          ({ key, now }) =>
+            now !== undefined ||
+            kept.has(rowId({ of, at }, key)) ||
+            pending.every(({ state }) => !hasKey(state[at], key)),
+        ),
+      )
+    },
+  ),
   'The row at the cut of a loaded window is in `table`.': ofCache(({ loaded, table }) =>
     [...loaded.values()].every(({ cut }) => !cut?.last || table.some(cells => hasKey(cells, cut.last!.key))),
   ),
@@ -167,9 +179,9 @@ function rowsOf(maps: readonly RowMap[], { state }: Delta<AnyCrdt>): Rows {
 }
 
 const ofSinks = {
-  'A sink with a queue or a due stream is held, and is in `due`.': ofSink((sink, peer, node) => {
-    const hasWork = sink.queue.length > 0 || streamsOf(sink).some(({ isDue }) => isDue)
-    return !hasWork || (sink.isHeld && node.rows.due.includes(peer))
+  'A sink with a queue or a due stream is in `due`, and one with a queue is held.': ofSink((sink, peer, { rows }) => {
+    if (sink.queue.length > 0) return sink.isHeld && rows.due.includes(peer)
+    return rows.due.includes(peer) || streamsOf(sink).every(({ isDue }) => !isDue)
   }),
   'Unless its sink is held, a stream in the mode `next` serves only filters that the sink wants.': ofStream(
     ({ mode, maps, served }, sink) => {

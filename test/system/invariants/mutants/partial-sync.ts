@@ -12,7 +12,7 @@ export const partialSyncMutants: Mutants<typeof invariants> = {
     mutated: 'undefined',
     run: importedRows,
   },
-  'A row stays in `table` while a pending change touches it.': {
+  'A row that a pending change touches stays in `table` or in `kept`.': {
     name: 'a patch drops a row with a pending change',
     path: 'protocol/partial-sync/cache.ts',
     original: 'pinned.has(id) || isUndoable',
@@ -82,7 +82,7 @@ export const partialSyncMutants: Mutants<typeof invariants> = {
     mutated: 'before !== undefined && rows.own.size <= before.own.size',
     run: movingWindow,
   },
-  'A sink with a queue or a due stream is held, and is in `due`.': {
+  'A sink with a queue or a due stream is in `due`, and one with a queue is held.': {
     name: 'a sink with unsent portions is not held',
     path: 'protocol/partial-sync/send.ts',
     original: 'queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue)',
