@@ -12,7 +12,8 @@ const isCheck = process.argv.includes('--check')
 const isDifference = problem => /the (fence|table) differs from/.test(problem)
 const { instruments } = await importTs('src/runtime/telemetry/instruments.ts')
 const { uses } = await importTs('examples/uses/index.ts')
-const tableOf = tableMaker(root, { ...(await importTs('src/index.ts')), instruments, uses })
+const specification = await importTs('test/system/specification/spec.ts')
+const tableOf = tableMaker(root, { ...(await importTs('src/index.ts')), instruments, uses, specification })
 let failed = 0
 
 for (const page of pages(root)) {

@@ -62,6 +62,11 @@ export function tableMaker(root, meldkit) {
       ...each((name, { mechanism }) => [link(name), mechanism]),
     ],
     figures: () => headlineFigures(root),
+    'outbox-rules': () => [
+      ['rule', 'name'],
+      ...Object.entries(meldkit.specification.rules).map(([name, sentence]) => [sentence, `\`${name}\``]),
+    ],
+    'outbox-invariants': () => [['invariant'], ...Object.keys(meldkit.specification.invariants).map(each => [each])],
     'outbox-terms': () => outboxTerms(root),
     'guarantees-costs': () => costs(meldkit),
     engines: () => conformanceRows(readConformance(root)),

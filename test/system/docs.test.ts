@@ -11,8 +11,9 @@ import { instruments } from '../../src/runtime/telemetry/instruments'
 import { slow } from '../support/depth'
 import { anchorsOf, linksOf } from '../support/markdown'
 import { filesIn, root } from '../support/source'
+import * as specification from './specification/spec'
 
-const tableOf = tableMaker(root, { ...meldkit, instruments, uses })
+const tableOf = tableMaker(root, { ...meldkit, instruments, uses, specification })
 const read = (page: string) => readFileSync(join(root, page), 'utf8')
 
 describe.each(pages(root))('%s', slow, page => {
