@@ -27,6 +27,7 @@ import { commonDots } from '../../protocol/base/ledger'
 import { hasPartialMaps } from '../../protocol/base/pseudo-fields'
 import { followerOf, isFollower, setOutbox, shownOf } from '../../protocol/kernel/outbox-context'
 import { knownBy, unsentDots } from '../../protocol/outbox/client/queries'
+import { pendingDots } from '../../protocol/outbox/client/shown'
 import { type Entry as Change, dotsOf } from '../../protocol/state/entry'
 import type { NodeOptions } from '../../protocol/state/node-state'
 import { openPage, type Page, standingDots } from '../../protocol/state/pages'
@@ -87,13 +88,19 @@ function pauseOf(context: CallsContext, { pause }: Entry): string | undefined {
   return isCurrent ? pause.reason : undefined
 }
 
+/**
+ * Returns the start of the outbox that has all undecided changes before a call.
+ *
+ * A decided change must not count. Another tab can return it after it has left the outbox, and it then lies behind
+ * changes that are later than the call.
+ */
 function dotsBefore(context: CallsContext, options: NodeOptions, first: Entry): Dots {
   const { calls } = context
   // An earlier call may wait for changes that the tab of this one did not know.
   const earlier = calls.unsent < first.position ? champGet(calls.entries, calls.unsent) : undefined
   const needed = byClass(of => {
     const dots = joinContexts(first.after?.[of] ?? emptyContext(), earlier?.after?.[of] ?? emptyContext())
-    return commonDots(dots, followerOf(context, of).outbox.dots)
+    return commonDots(dots, pendingDots(context, { of, type: options[of] }))
   })
   if (calls.prefix === undefined || !isSame(needed, calls.prefix.needed))
     calls.prefix = { needed, dots: byClass(of => prefixWith(context, options, of, needed[of])) }

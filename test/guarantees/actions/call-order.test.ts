@@ -228,6 +228,35 @@ describe('with tabs', () => {
     }),
   )
 
+  // Tabs with only some rows exchange accepted changes until both know that the server has saved them.
+  test(
+    'a change waits for its call when another tab returns an earlier change that is already accepted',
+    withShop(async shop => {
+      const server = await shop.server({ rules: rulesOf(schema, { cart: { read: () => true } }) })
+      let lagMs = 0
+      const [slowTab] = [await openTab(shop, 'slow', {}, () => lagMs), await openTab(shop, 'fast')]
+      await shop.pass(200)
+      lagMs = 5000
+      add(slowTab, 'before')
+      await shop.pass(200)
+      shop.hub.cut('fast', 'server')
+      const outcomes = ['between', 'last'].map(key => {
+        const outcome = checkout(slowTab)
+        add(slowTab, key)
+        return outcome
+      })
+      await shop.pass(200)
+      shop.hub.cut('fast', 'slow')
+      await shop.pass(100)
+      shop.hub.heal('fast', 'slow')
+      await shop.pass(1000)
+      shop.hub.heal('fast', 'server')
+      expect(await shop.wait(Promise.all(outcomes))).toEqual([saw('before'), saw('before', 'between')])
+      await shop.pass(200)
+      expect(cartOf(server)).toEqual(['before', 'between', 'last'])
+    }),
+  )
+
   const seeing = actionsOf(schema)({
     see: action(z.string(), ({ edit, value }, id) => {
       edit.seats.set(id, { by: [...value.cart.keys(), ...value.orders, ...value.seats.keys()].join(), until: 0 })
