@@ -9,9 +9,10 @@ import { fieldSet } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
 import { rowsPseudoField } from '../../../src/protocol/base/pseudo-fields'
 import { withoutHidden } from '../../../src/protocol/outbox/common/agreement'
+import { noise } from '../../codec/pack-samples'
 import { slow } from '../../support/depth'
 import { type Story, story } from '../outbox/stories'
-import { rowStory, rules, type Shop, schema } from './stories'
+import { keysOf, rowStory, rules, type Shop, schema } from './stories'
 
 const onDemand = ['cards', 'orders']
 const asAnn = { rules, authorize: () => ({ write: true, user: { id: 'ann' } }) }
@@ -248,5 +249,36 @@ test(
     })
     await w.pass(1000)
     expect(counts).toEqual([1])
+  }),
+)
+
+test(
+  'a tab without a server connection never hides its new row when a row of a new writer arrives with it',
+  slow,
+  story(true, async w => {
+    const server = await w.serve(schema, asAnn)
+    const other = await w.open(schema, { peers: [w.at.line()] })
+    const [tabs, line] = [w.channel(), w.at.line()]
+    await w.open(schema, { peers: [tabs, line] })
+    const inner = await w.open(schema, { peers: [tabs] })
+    other.cards.change(cards => {
+      cards.at('gift').owner.set('bob')
+      cards.at('gift').column.set('done')
+    })
+    await w.pass(1000)
+    const shown = new Set<string>()
+    inner.cards.subscribe(cards => void shown.add(keysOf(cards).join()))
+    inner.transaction('causal', ({ cards, note }) => {
+      cards.at('own').owner.set('ann')
+      note.insert(0, 'My card')
+    })
+    // A long download delays the next two changes, so that they travel in one patch.
+    line.capacity = { up: 1_000_000, down: 4000, hiddenBytes: 100 }
+    const next = noise(1)
+    server.note.change(note => note.insert(0, Array.from({ length: 50_000 }, () => next().toString(36)).join('')))
+    await w.pass(50)
+    server.cards.change(cards => cards.at('gift').owner.set('ann'))
+    await w.pass(100_000)
+    expect([...shown]).toEqual(['own', 'gift,own'])
   }),
 )
