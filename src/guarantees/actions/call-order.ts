@@ -128,12 +128,22 @@ function prefixWith(context: CallsContext, options: NodeOptions, of: DataClass, 
   return prefix
 }
 
-/** Returns the changes that are certainly not later than a call which is still arriving from another tab. */
-export function notLaterThan(context: CallsContext, { passing }: Arriving): Dots {
-  return byClass(of => {
+/**
+ * Records this store's changes while calls of other tabs are arriving. Its current writer id may not name them all,
+ * because a store takes a new one when it drops a row with its own counts, for example.
+ */
+export function noteOwnChanges(context: CallsContext): void {
+  const { calls } = context
+  calls.ownChanges = byClass(of => {
+    if (calls.arriving.size === 0) return emptyContext()
     const { id, seen } = shownOf(context, of)
-    return joinContexts(passing[of], rangeContext(id, 1, highestOf(seen, id) + 1))
+    return joinContexts(calls.ownChanges[of], rangeContext(id, 1, highestOf(seen, id) + 1))
   })
+}
+
+/** Returns the changes that are certainly not later than a call which is still arriving from another tab. */
+export function notLaterThan({ calls }: CallsContext, { passing }: Arriving): Dots {
+  return byClass(of => joinContexts(passing[of], calls.ownChanges[of]))
 }
 
 function passingDots(context: CallsContext, options: NodeOptions, first: Entry | undefined): Dots | undefined {

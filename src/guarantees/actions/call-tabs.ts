@@ -15,7 +15,7 @@ import { setTimer } from '../../protocol/kernel/effects'
 import { isAuthorityPeer, upstreamOf } from '../../protocol/kernel/outbox-context'
 import type { NodeOptions } from '../../protocol/state/node-state'
 import { byClass } from '../../schema/schema'
-import { isBehindChanges, notLaterThan } from './call-order'
+import { isBehindChanges, noteOwnChanges, notLaterThan } from './call-order'
 import { addCall, finish, hasEdits, isNews, isSyncing, sendToTab, tabsOf, takesNotices } from './call-results'
 import {
   type Arriving,
@@ -41,6 +41,7 @@ const sharedMax = 10_000
 /** Takes the calls and results whose changes have arrived. */
 export function takeFromTabs(context: CallsContext): void {
   const { calls } = context
+  noteOwnChanges(context)
   for (const [tab, queue] of calls.arriving) {
     const waits = queue.findIndex(({ call }) => !hasEdits(context, { dots: call.after }))
     admit(context, tab, waits < 0 ? queue.length : Math.max(waits, queue.length - sharedMax))

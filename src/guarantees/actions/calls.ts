@@ -133,6 +133,8 @@ export interface Calls {
   readonly prefix: { readonly needed: Dots; readonly dots: Dots } | undefined
   /** The calls that each tab has placed here, and that are no entries yet. */
   readonly arriving: ReadonlyMap<string, readonly Arriving[]>
+  /** The changes of all writer ids that this store has used since `arriving` was last empty. */
+  readonly ownChanges: Dots
   /** The results from other tabs that wait for their edits. */
   readonly tabResults: readonly NoticeOf<'result'>[]
   /** The entries with `isUnreported`, by position. They stay when `oldest` passes them. */
@@ -186,6 +188,7 @@ export const noCalls = (): Calls => ({
   pause: undefined,
   prefix: undefined,
   arriving: new Map(),
+  ownChanges: byClass(emptyContext),
   tabResults: [],
   unreported: emptyChamp(),
   server: undefined,
