@@ -27,6 +27,7 @@ import { commonDots } from '../../protocol/base/ledger'
 import { hasPartialMaps } from '../../protocol/base/pseudo-fields'
 import { followerOf, isFollower, setOutbox, shownOf } from '../../protocol/kernel/outbox-context'
 import { knownBy, unsentDots } from '../../protocol/outbox/client/queries'
+import { pendingDots } from '../../protocol/outbox/client/shown'
 import { type Entry as Change, dotsOf } from '../../protocol/state/entry'
 import type { NodeOptions } from '../../protocol/state/node-state'
 import { openPage, type Page, standingDots } from '../../protocol/state/pages'
@@ -87,13 +88,19 @@ function pauseOf(context: CallsContext, { pause }: Entry): string | undefined {
   return isCurrent ? pause.reason : undefined
 }
 
+/**
+ * Returns the start of the outbox that has all undecided changes before a call.
+ *
+ * A decided change must not count. Another tab can return it after it has left the outbox, and it then lies behind
+ * changes that are later than the call.
+ */
 function dotsBefore(context: CallsContext, options: NodeOptions, first: Entry): Dots {
   const { calls } = context
   // An earlier call may wait for changes that the tab of this one did not know.
   const earlier = calls.unsent < first.position ? champGet(calls.entries, calls.unsent) : undefined
   const needed = byClass(of => {
     const dots = joinContexts(first.after?.[of] ?? emptyContext(), earlier?.after?.[of] ?? emptyContext())
-    return commonDots(dots, followerOf(context, of).outbox.dots)
+    return commonDots(dots, pendingDots(context, { of, type: options[of] }))
   })
   if (calls.prefix === undefined || !isSame(needed, calls.prefix.needed))
     calls.prefix = { needed, dots: byClass(of => prefixWith(context, options, of, needed[of])) }
@@ -121,12 +128,22 @@ function prefixWith(context: CallsContext, options: NodeOptions, of: DataClass, 
   return prefix
 }
 
-/** Returns the changes that are certainly not later than a call which is still arriving from another tab. */
-export function notLaterThan(context: CallsContext, { passing }: Arriving): Dots {
-  return byClass(of => {
+/**
+ * Records this store's changes while calls of other tabs are arriving. Its current writer id may not name them all,
+ * because a store takes a new one when it drops a row with its own counts, for example.
+ */
+export function noteOwnChanges(context: CallsContext): void {
+  const { calls } = context
+  calls.ownChanges = byClass(of => {
+    if (calls.arriving.size === 0) return emptyContext()
     const { id, seen } = shownOf(context, of)
-    return joinContexts(passing[of], rangeContext(id, 1, highestOf(seen, id) + 1))
+    return joinContexts(calls.ownChanges[of], rangeContext(id, 1, highestOf(seen, id) + 1))
   })
+}
+
+/** Returns the changes that are certainly not later than a call which is still arriving from another tab. */
+export function notLaterThan({ calls }: CallsContext, { passing }: Arriving): Dots {
+  return byClass(of => joinContexts(passing[of], calls.ownChanges[of]))
 }
 
 function passingDots(context: CallsContext, options: NodeOptions, first: Entry | undefined): Dots | undefined {
