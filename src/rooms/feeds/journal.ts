@@ -46,13 +46,17 @@ export interface Journal {
   readonly numberOf: (position: string | undefined) => number | undefined
   /** Returns the records for the next write. It drops what the feed has up to `acknowledged`. */
   readonly append: (keys: RowKeys, acknowledged: number | undefined) => readonly RecordChange[]
-  /** Returns the rows that changed after one number up to another, and perhaps more. */
+  /** Notes the number of the batch that the feed gets next. It may store that position, even if the call fails. */
+  readonly offer: (number: number) => void
+  /** Returns the rows that changed after one number up to another. It has more if `after` is inside a merged entry. */
   readonly between: (after: number, upTo: number) => RowKeys
 }
 
 const mark = 0x66656564
 /** Older entries are merged, so a feed that is down costs per changed row and not per write. */
 const separateMax = 32
+/** Above this number of entries, a merge may also cross the feed's position. Some rows then arrive again. */
+const entriesMax = 128
 
 const encode = (value: unknown): Uint8Array => checked(mark, to => to.head.value(value as Json))
 const decode = <T>(bytes: Uint8Array | undefined): T | undefined =>
@@ -83,8 +87,16 @@ export function openJournal(
   let head: Head = isUsable ? found : { shape, number: 0, floor: 1, lives: [] }
   let entries = isUsable ? numbers.map((number, i) => entryOf(number, [lists[i] ?? []])) : []
   let obsolete = isUsable ? [] : [...numbers]
+  /** The numbers that the feed may have stored without acknowledging them. At first, that is any earlier one. */
+  let offered = { from: 0, to: head.number }
 
   const positionOf = (number: number): string => `${number}.${findLast(head.lives, ([first]) => first <= number)?.[1]}`
+
+  /** Returns false if the feed's position may lie just before an entry. It would get the rows of both sides. */
+  function mayMergeBack(at: number): boolean {
+    const [before, entry] = entries.slice(at - 1, at + 1) as [Entry, Entry]
+    return before.number > offered.to || entry.number <= offered.from || entries.length > entriesMax
+  }
 
   /**
    * Merges the newest old entry into those before it while they are about as large, so each key is rewritten O(log n)
@@ -94,7 +106,7 @@ export function openJournal(
     const end = entries.length - separateMax
     let start = end - 1
     let size = entries[end - 1]?.size ?? 0
-    for (; start > 0 && (entries[start - 1] as Entry).size <= 2 * size; start--)
+    for (; start > 0 && (entries[start - 1] as Entry).size <= 2 * size && mayMergeBack(start); start--)
       size += (entries[start - 1] as Entry).size
     if (start < 0 || start === end - 1) return undefined
     const old = entries.slice(start, end)
@@ -129,6 +141,9 @@ export function openJournal(
       for (const entry of written)
         changes.set(prefix + entry.number, encode(Array.from(entry.keys, ([field, keys]) => [field, [...keys]])))
       return Array.from(changes.set(`${prefix}head`, encode(head)), ([key, value]) => ({ key, value }))
+    },
+    offer(number) {
+      offered = { from: number, to: number }
     },
     between: (after, upTo) =>
       entryOf(
