@@ -1,4 +1,4 @@
-// The form of a mutant that breaks an invariant, and the runs that show it.
+// The form of a mutant that breaks an invariant, and the run that shows it.
 
 import type { SourceMutant } from '../../../support/source-mutants'
 import { inWorld, type World } from '../../../support/world/world'
@@ -24,15 +24,4 @@ export const script =
       if (findings.length === 0) throw error
     })
     return findings
-  }
-
-/** Runs a schedule of the outbox model until its first broken invariant. A script is faster, and ages better. */
-export const modelSeed =
-  (seed: number): Run =>
-  async () => {
-    // The quick tests load the mutants too, and do not need the model.
-    const { runSchedule } = await import('../../outbox-model/run')
-    const { scheduleOf } = await import('../../outbox-model/schedule')
-    const { findings } = await runSchedule(scheduleOf(seed), 'invariant')
-    return findings.flatMap(({ kind, text }) => (kind === 'invariant' ? text : []))
   }
