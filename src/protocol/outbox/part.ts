@@ -269,10 +269,12 @@ function isBurst(context: StepContext, of: DataClass, before: NodeState, gatherM
  */
 function isIdle(now: OutboxState, before: OutboxState): boolean {
   const { eventual, causal, contacts } = now
+  const upstream = contacts.get(now.upstream ?? '')
   return (
     contacts === before.contacts &&
     contacts.size === 1 &&
-    !contacts.get(now.upstream ?? '')?.upload &&
+    !upstream?.upload &&
+    !upstream?.source?.missing &&
     now.timers === before.timers &&
     now.fence === before.fence &&
     eventual.follower?.outbox === before.eventual.follower?.outbox &&
