@@ -274,7 +274,7 @@ test(
 )
 
 test(
-  'an import does not bring back a deleted row of a filter that is loaded and empty',
+  'an import does not restore a deleted row of a filter that is loaded and empty',
   story(true, async w => {
     const server = await w.serve(schema, asAnn)
     async function load() {

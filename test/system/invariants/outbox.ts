@@ -1,4 +1,4 @@
-// What holds in the state of the outbox after each step. The reasons stand at the fields, in src/protocol/state/.
+// The invariants of the outbox. The reasons stand at the fields, in src/protocol/state/.
 
 import {
   type CausalContext,

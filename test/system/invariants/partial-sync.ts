@@ -1,4 +1,4 @@
-// What holds in the state of partial sync after each step. The reasons stand at the fields, in
+// The invariants of partial sync. The reasons stand at the fields, in
 // src/protocol/partial-sync/state.ts and src/protocol/state/partial-state.ts.
 
 import { contextLeq, contextsDisjoint, sameContexts } from '../../../src/clocks/causal-context'
@@ -51,7 +51,7 @@ const ofCache = (holds: (cache: Cache, step: Step) => boolean): Check =>
     }),
   )
 
-/** Checks the sinks whose peers follow. No patch updates the others. */
+/** Checks the sinks whose peers follow. No patch updates the other sinks. */
 const ofSink = (holds: (sink: Sink, peer: string, node: Node, before: Node) => boolean): Check =>
   ofRows((node, before) =>
     [...node.rows.sinks].every(([peer, sink]) => !findContact(node, peer)?.isSink || holds(sink, peer, node, before)),

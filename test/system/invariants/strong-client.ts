@@ -1,4 +1,4 @@
-// What holds in the state of strong clients, and of the members that serve them, after each step. The reasons stand at
+// The invariants of strong clients, and of the members that serve them. The reasons stand at
 // the fields, in src/guarantees/strong/state/ and src/guarantees/strong/selections/state.ts.
 
 import { champEntries, champGet } from '../../../src/core/collections/champ'
@@ -56,7 +56,7 @@ const overlap = (a: FieldUse, b: FieldUse): boolean =>
   a.name === b.name && (!a.keys || !b.keys || a.keys.some(key => b.keys!.includes(key)))
 
 const ofCalls = {
-  'The first call of each register has begun, and all others are `waiting`.': ofCall(
+  'The first call of each register has begun, and the rest are `waiting`.': ofCall(
     (call, { rows }) =>
       (call.state !== 'waiting') === (call === rows.calls.find(({ request }) => request.key === call.request.key)),
   ),

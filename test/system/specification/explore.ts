@@ -8,7 +8,7 @@ export interface Failure {
   /** The sentence that has become false. */
   readonly promise: string
   readonly path: readonly string[]
-  /** If the nodes cannot settle: one way in which they can go on, until they only repeat themselves. */
+  /** If the nodes cannot settle: one sequence of further steps, until they only repeat themselves. */
   readonly sequel?: readonly string[]
   /** The state after the last step. */
   readonly state: spec.State
@@ -38,7 +38,7 @@ interface Visit {
 
 const pathTo = ({ step, previous }: Visit): string[] => (previous ? [...pathTo(previous), step] : [])
 
-/** What the search knows about a state. */
+/** The findings of the search about a state. */
 interface Known {
   readonly first: Visit
   fewestFaults: number

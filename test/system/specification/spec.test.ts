@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
 import { byDepth, slow } from '../../support/depth'
 import { canAlwaysSettle, explore } from './explore'
+import { failureText } from './failure-text'
 import { invariants, type Rule, rules } from './spec'
 import type { Bounds } from './steps'
-import { tell } from './tell'
 
 /** A run of named files allows a test only a minute, which a busy machine can exceed. */
 const patient = { ...slow, timeout: 600_000 }
 
 function expectNoFailure(bounds: Bounds): string[] {
   const { failure, steps } = explore(bounds)
-  if (failure) expect.fail(`\n${tell(failure)}`)
+  if (failure) expect.fail(`\n${failureText(failure)}`)
   return [...steps]
 }
 
@@ -55,7 +55,7 @@ test('each rule prevents a failure, and each invariant can fail', patient, async
   for (const [rule, sentence] of Object.entries(rules) as [Rule, string][]) {
     const { failure } = explore(boundsWithout(rule), rule)
     if (!failure) expect.fail(`Nothing fails without the rule ${rule}.`)
-    texts.push(`== Without ${rule}\n${sentence}\n\n${tell(failure)}\n`)
+    texts.push(`== Without ${rule}\n${sentence}\n\n${failureText(failure)}\n`)
     broken.add(failure.promise)
   }
   expect(broken).toEqual(new Set([...Object.keys(invariants), canAlwaysSettle]))

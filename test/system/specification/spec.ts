@@ -1,4 +1,4 @@
-// The protocol between one server and its clients, as an executable specification. It says what each side may do, and
+// The protocol between one server and its clients, as an executable specification. It lists what each side may do, and
 // leaves open when and in which batches. `explore.ts` visits its states, and `traces.ts` checks real nodes against it.
 // It leaves out the content of changes, rebasing, fields, rows, users, tabs, edges and other servers.
 //
@@ -41,7 +41,7 @@ export type Rule = keyof typeof rules
 /** A set of changes, with one bit for each: `a | b` is the union, `a & b` the overlap, and `a & ~b` the rest of `a`. */
 export type Changes = number
 
-/** What a node keeps in memory, and copies to its disk in one atomic write. */
+/** The data that a node keeps in memory, and copies to its disk in one atomic write. */
 export interface Data {
   /** The ids (dots) in confirmed state. Each stands for an accepted change, a placeholder or a missing change. */
   readonly confirmed: Changes
@@ -127,7 +127,7 @@ export const invariants: Record<string, (is: State, was: State) => boolean> = {
       return within(shown(memory) & shown(disk), shown(now) | now.rejected | (now.confirmed & now.missing))
     }),
   // A restored backup weakens the last two for the verdicts that it undoes, because both rest on the server's disk.
-  // Clients then return what they have confirmed. But the server may refuse that, or decide anew before they do.
+  // Clients then return what they have confirmed. But the server may refuse that, or decide again before they do.
   'A change stays in a saved outbox until the server has saved its verdict, barring a drop or a restore.': (is, was) =>
     within(onDisks(was), onDisks(is) | is.dropped | is.undone),
   'A rejection that a client knows stays in force, barring a restore.': is =>
@@ -244,13 +244,13 @@ export function finishReset(state: State, client: number): Next {
 
 // The server.
 
-/** Returns the rejections that clients may know: the saved ones, and those that a repair has brought back. */
+/** Returns the rejections that clients may know: the saved ones, and those that a repair has returned. */
 export function revealed(state: State): Changes {
   const { memory, disk } = serverOf(state)
   return has(state, 'rejectionIsSavedFirst') ? memory.rejected & (disk.rejected | memory.confirmed) : memory.rejected
 }
 
-/** Returns the answer that a client's `follow` needs, or undefined while the repair before it is on its way. */
+/** Returns the answer that a client's `follow` needs, or undefined while the repair before it is in flight. */
 export function neededAnswer(state: State, { claim, repair }: NonNullable<Connection['follow']>): Answer | undefined {
   const { memory } = serverOf(state)
   if (repair === 'sent') return undefined
@@ -271,7 +271,7 @@ export function answer(state: State, client: number, kind: Answer): Next {
   return post(state, client, { kind, server: { ...serverOf(state).memory, rejected } }, { follow: undefined, session })
 }
 
-/** Real servers refuse whole fields of a repair. So one forbidden or disputed change can cost the others too. */
+/** Real servers refuse whole fields of a repair. So one forbidden or disputed change can cost more changes. */
 export function receiveRepair(state: State, client: number, refused: Changes): Next {
   const follow = state.nodes[client]!.connection?.follow
   if (follow?.repair !== 'sent') return false

@@ -62,7 +62,7 @@ export function followSchedule(seed: number): Counts {
   for (const name of names) world.start(name)
   checked.setLocked(dice(3) === 0)
   let backup = checked.backUp()
-  /** This client is slow to reconnect, so that the server may decide anew before its repair. */
+  /** This client is slow to reconnect, so that the server may decide again before its repair. */
   let late: string | undefined
 
   function disconnect(client: string): void {

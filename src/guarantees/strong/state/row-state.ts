@@ -116,7 +116,7 @@ interface CallBase {
   readonly open: number
   /**
    * A position in the register's history before which the operation was not applied. Undefined until a member reports a
-   * recent one. With it, a member can tell a new write from one that the register has forgotten.
+   * recent one. With it, a member can distinguish a new write from one that the register has forgotten.
    *
    * Invariant: `since` grows only when all copies of the write have been answered. An open copy may have been applied
    * meanwhile. Once the register has forgotten that, a later position would let the write apply twice.

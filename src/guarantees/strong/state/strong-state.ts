@@ -96,7 +96,7 @@ export interface RowsState {
   /**
    * On a client: its operations, in the order of their requests.
    *
-   * Invariant: The first call of each register has begun, and all others are `waiting`. A member keeps only a client's
+   * Invariant: The first call of each register has begun, and the rest are `waiting`. A member keeps only a client's
    * latest request for a register. An abandoned call stays first until its answer arrives.
    */
   readonly calls: readonly RowCall[]

@@ -1,4 +1,4 @@
-// A server has accepted a change and lost it. Only its dots have come back, in the repair of another client. Then its
+// A server has accepted a change and lost it. Only its dots were returned, in the repair of another client. Then its
 // author reconnects, who has never received the confirmation.
 
 import { describe, expect, test } from 'vitest'

@@ -5,7 +5,7 @@ import type { Mutants } from './mutant'
 import { contendedMap, contendedRegister, contendedRow, strongWindow } from './row-scripts'
 
 export const strongClientMutants: Mutants<typeof invariants> = {
-  'The first call of each register has begun, and all others are `waiting`.': {
+  'The first call of each register has begun, and the rest are `waiting`.': {
     name: 'the end of a call does not start the next',
     path: 'guarantees/strong/rows/row-calls.ts',
     original: "next?.state === 'waiting'",

@@ -1,4 +1,4 @@
-// Tells a failure of the specification in plain words.
+// Describes a failure of the specification in plain words.
 
 import type { Failure } from './explore'
 import * as spec from './spec'
@@ -22,7 +22,7 @@ function describe(data: spec.Data): string {
   return sets.flatMap(([changes, how]) => (changes ? `${changeNames[changes]} ${how}` : [])).join(', ') || 'nothing'
 }
 
-export function tell({ promise, path, sequel, state }: Failure): string {
+export function failureText({ promise, path, sequel, state }: Failure): string {
   const outcome = state.nodes.map(
     ({ memory, disk }, at) => `  ${capitalized(nodeNames[at]!)} has ${describe(memory)}. On disk: ${describe(disk)}.`,
   )
