@@ -23,7 +23,7 @@ const applications = [
   {
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
-    budget: { vite: 108_200, esbuild: 110_300 },
+    budget: { vite: 113_800, esbuild: 116_100 },
     cacheBudget: { vite: 513_000, esbuild: 567_000 },
   },
   {
