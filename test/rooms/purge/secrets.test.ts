@@ -20,8 +20,11 @@ async function check(kind: Kind, releases: readonly Release[], numRuns: number, 
 
 const runs = byDepth(4, 30, 500)
 
-test.each(Object.entries(kinds))('a purge erases every hidden secret: %s', (_, kind) =>
-  check(kind, [current, current, current], isDeep ? runs : 2),
+/** The quick tests take one set, one text and one nested type. The slow ones take all. */
+const fewKinds = ['removeWinsSet', 'richText', 'tree of structs']
+
+test.each(isDeep ? Object.keys(kinds) : fewKinds)('a purge erases every hidden secret: %s', name =>
+  check(kinds[name]!, [current, current, current], isDeep ? runs : 2),
 )
 
 describe('with clients of release 0.3', slow, () => {
@@ -33,7 +36,7 @@ describe('with clients of release 0.3', slow, () => {
   test.each(Object.entries(kinds))('%s', (_, kind) => check(kind, [released, current, released], runs))
 })
 
-test.each(['removeWinsSet', 'richText', 'tree of structs'])('an ordinary compaction leaves secrets: %s', async name => {
+test.each(fewKinds)('an ordinary compaction leaves secrets: %s', async name => {
   const { type, ...rest } = kinds[name]!
   const ordinary: Kind['type'] = m => {
     const own = type(m)
