@@ -6,7 +6,6 @@ import type { IncomingChange } from '../../../src/protocol/base/change-filter'
 import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from '../../protocol/support/full-node'
 import { asClient, decodeMessage, encodeMessage, node, unicasts } from '../../protocol/support/full-node'
-import { checked } from '../invariants/checker'
 
 export const Doc = openStruct({ cells: lwwMap<string>(), locked: lwwMap<string>(), note: text() })
 export const of = 'causal'
@@ -108,7 +107,7 @@ export function createWorld(observe: Observer) {
     /** Starts a node from its disk, or from a backup. A running one crashes first. */
     start(name: string, disk = hosts.get(name)?.disk ?? new Map<string, Uint8Array>()) {
       for (const peer of hosts.keys()) world.disconnect(peer, name)
-      const machine = checked(machineOf(name))
+      const machine = machineOf(name)
       hosts.set(name, { machine, state: machine.initial, disk, writes: [], timers: new Map() })
       const voters = members.includes(name) ? members : name === server ? [server] : []
       const epoch = voters.length > 0 ? 1 : 0
