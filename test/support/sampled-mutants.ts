@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs'
 import type { Plugin } from 'vitest/config'
+import { withSwitches } from './mutant-switches.ts'
 
 /** Replaces one expression. That may contain the expressions of other mutants. */
 interface Mutant {
@@ -22,22 +23,13 @@ export function sampledMutants(): Plugin | undefined {
   return {
     name: 'sampled-mutants',
     enforce: 'pre',
-    transform: (code, file) => withSwitches(code, mutantsIn(file)),
+    transform: (code, file) =>
+      withSwitches(
+        code,
+        mutantsIn(file).map(mutant => ({ ...mutant, isOn: `__isMutant(${mutant.id})` })),
+      ),
     configureVitest({ experimental_defineCacheKeyGenerator }) {
       experimental_defineCacheKeyGenerator(({ id }) => JSON.stringify(mutantsIn(id)))
     },
   }
-}
-
-function withSwitches(code: string, mutants: readonly Mutant[]): string {
-  const outerFirst = mutants.toSorted((a, b) => a.start - b.start || b.end - a.end)
-  /** Returns a range of the code, with the switches of all mutants inside it. */
-  function range(start: number, end: number): string {
-    const [next] = outerFirst
-    if (next === undefined || next.end > end) return code.slice(start, end)
-    outerFirst.shift()
-    const switched = `__same(__isMutant(${next.id}) ? (${next.mutated}) : (${range(next.start, next.end)}))`
-    return code.slice(start, next.start) + switched + range(next.end, end)
-  }
-  return range(0, code.length)
 }

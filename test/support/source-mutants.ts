@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Plugin } from 'esbuild'
 import { importTs } from '../../scripts/run-ts.mjs'
+import { withSwitches } from './mutant-switches'
 
 export interface SourceMutant {
   readonly name: string
@@ -25,22 +26,13 @@ export function rangeOf(mutant: SourceMutant): readonly [start: number, end: num
   return [found[0]!.index, found[0]!.index + found[0]![0].length]
 }
 
-/** Returns a file with the switches of its mutants. One expression may contain, or equal, another. */
-function withSwitches(path: string, mutants: readonly SourceMutant[]): string {
-  const code = readFileSync(path, 'utf8')
-  const outerFirst = mutants
-    .map(mutant => ({ ...mutant, range: rangeOf(mutant) }))
-    .sort(({ range: a }, { range: b }) => a[0] - b[0] || b[1] - a[1])
-  function slice(start: number, end: number): string {
-    const [next] = outerFirst
-    if (next === undefined || next.range[1] > end) return code.slice(start, end)
-    outerFirst.shift()
-    const isOn = `globalThis.__mutant === ${JSON.stringify(next.name)}`
-    // A statement that starts with a bracket would continue the line before it.
-    const switched = `__pass(${isOn} ? (${next.mutated}) : (${slice(...next.range)}))`
-    return code.slice(start, next.range[0]) + switched + slice(next.range[1], end)
-  }
-  return `${slice(0, code.length)}\nfunction __pass(value) { return value }`
+/** Returns a file with the switches of its mutants. */
+function mutatedFile(path: string, mutants: readonly SourceMutant[]): string {
+  const switches = mutants.map(mutant => {
+    const [start, end] = rangeOf(mutant)
+    return { start, end, mutated: mutant.mutated, isOn: `globalThis.__mutant === ${JSON.stringify(mutant.name)}` }
+  })
+  return `${withSwitches(readFileSync(path, 'utf8'), switches)}\nfunction __same(value) { return value }`
 }
 
 /** Runs a function on the exports of the bundle, with one mutant or with none. */
@@ -56,7 +48,7 @@ export async function loadMutants<Exports>(
     setup({ onLoad }) {
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const own = mutants.filter(mutant => pathOf(mutant) === path)
-        return own.length === 0 ? undefined : { contents: withSwitches(path, own), loader: 'ts' }
+        return own.length === 0 ? undefined : { contents: mutatedFile(path, own), loader: 'ts' }
       })
     },
   }

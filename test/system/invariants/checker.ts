@@ -2,7 +2,7 @@
 
 import type { Machine } from 'meldkit'
 import type { NodeState } from '../../../src/protocol/state/node-state'
-import { Shell } from '../../../src/runtime/shell'
+import { withWrappedNodes } from '../../support/wrapped-nodes'
 import type { Area } from './invariant'
 import { outbox } from './outbox'
 import { partialSync } from './partial-sync'
@@ -53,17 +53,8 @@ export function checked<Node extends object>(node: Node, report: Report = fail):
 }
 
 /** Checks the steps of all stores that start during `run`. Stores from dist/ have another shell, and go unchecked. */
-export async function checkingStores<T>(report: Report, run: () => Promise<T>): Promise<T> {
-  const { start } = Shell.prototype
-  Shell.prototype.start = function (node, ...rest) {
-    start.call(this, checked(node, report), ...rest)
-  }
-  try {
-    return await run()
-  } finally {
-    Shell.prototype.start = start
-  }
-}
+export const checkingStores = <T>(report: Report, run: () => Promise<T>): Promise<T> =>
+  withWrappedNodes(node => checked(node, report), run)
 
 function fail(finding: string): never {
   throw new Error(finding)
