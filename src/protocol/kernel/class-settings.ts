@@ -68,6 +68,8 @@ export interface ClassSettings {
   /** Returns the code that checks the changes of peers. Throws while it is not loaded. */
   readonly peers: () => { readonly filterDelta: typeof filterDelta; readonly reportRejection: typeof reportRejection }
   readonly groupMs: number
+  /** See `NodeOptions`. */
+  readonly snapshotBytes: number
   /** True if there is no disk. */
   readonly isVolatile: boolean
   /** See `SyncOptions`. */

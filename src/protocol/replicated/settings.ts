@@ -21,6 +21,9 @@ export interface ReplicatedSettings {
   readonly groups: Groups
   readonly compactMs: number
   readonly compactDots: number
+  readonly compactAgainMs: number
+  readonly pastWritersMin: number
+  readonly pastAfterMs: number
   /** See `SyncOptions`. */
   readonly isReliable: boolean
   readonly messageBytes: number | undefined
@@ -38,8 +41,11 @@ interface Code {
   readonly peers: ClassSettings['peers']
 }
 
+const weekMs = 604_800_000
+
 export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Code): ReplicatedSettings {
   const { eventual, causal, groupMs = 0, isVolatile = false, compactMs = 60_000, compactDots = 1000 } = options
+  const { compactAgainMs = weekMs, snapshotBytes = 32_768, pastWritersMin = 256, pastAfterMs = weekMs } = options
   const { sync: syncOptions = {}, changeFilter } = options
   const isReliable = syncOptions.isReliable === true
   const limits = heldLimits(options.limits)
@@ -70,6 +76,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
       judge: ruleFor(of, type),
       peers,
       groupMs,
+      snapshotBytes,
       isVolatile,
       isReliable,
       isOrdered,
@@ -81,6 +88,9 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
     groups: options.groups ?? {},
     compactMs,
     compactDots,
+    compactAgainMs,
+    pastWritersMin,
+    pastAfterMs,
     isReliable,
     messageBytes: syncOptions.messageBytes,
     batchMs: syncOptions.batchMs ?? 5,

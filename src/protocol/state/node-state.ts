@@ -40,6 +40,14 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
    * The number of dots (units of change) that all members must have newly saved before a compaction. Default: 1,000.
    */
   readonly compactDots?: number
+  /** Data that changes little is compacted this often. Default: a week. */
+  readonly compactAgainMs?: number
+  /** Records that are smaller in all are never replaced with a snapshot. Default: 32 KiB. */
+  readonly snapshotBytes?: number
+  /** Fewer past writers are listed in a handshake, since a hash may cost another round trip. Default: 256. */
+  readonly pastWritersMin?: number
+  /** A writer counts as past once its last change is this old. Default: a week. */
+  readonly pastAfterMs?: number
   readonly limits?: StoreLimits
   /** Checks each incoming change before it is applied. By default, all are allowed. */
   readonly changeFilter?: ChangeFilter
