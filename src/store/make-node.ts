@@ -24,9 +24,19 @@ import { features } from './features'
 import { hasSame } from './make-plan'
 import { versionsOf } from './versions'
 
+/** The sizes and ages at which a node tidies its data. */
+export type Thresholds = Pick<
+  NodeOptions,
+  'snapshotBytes' | 'compactMs' | 'compactDots' | 'compactAgainMs' | 'pastWritersMin' | 'pastAfterMs'
+>
+
+/** Replaces the defaults in the nodes that start from now on. Only simulations set it, and no entry exports it. */
+export const simulated: { thresholds?: Thresholds | undefined } = {}
+
 /** The settings that stores must have in common to share a node machine. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
   RowOptions &
+  typeof simulated &
   Topology & {
     readonly isVolatile: boolean
     readonly isFiltered: boolean
@@ -65,6 +75,7 @@ export function nodeMaker(
     keepRows: options.keepRows,
     rowMaps: options.authorize && options.rules?.rowMaps,
     ...topologyOf(options),
+    ...simulated,
     ...(sync && { sync }),
     ...(limits && { limits }),
   }
@@ -172,12 +183,13 @@ const replicatedCode: ReplicatedCode = {
 
 function nodeOptions(
   plan: Plan,
-  { isVolatile, fitting, sync, limits, rowMaps, ...topology }: NodeLimits,
+  { isVolatile, fitting, sync, limits, rowMaps, thresholds, ...topology }: NodeLimits,
   changeFilter: ChangeFilter | undefined,
 ): NodeOptions {
   const grouped = plan.fields.filter(({ name, key }) => key !== name)
   const namesOf = (key: string) => grouped.filter(field => field.key === key).map(({ name }) => name)
   return {
+    ...thresholds,
     eventual: plan.eventual,
     causal: plan.causal,
     isOrdered: plan.isOrdered,

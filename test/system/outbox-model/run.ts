@@ -6,6 +6,7 @@ import type { Disk } from '../../support/world/disk'
 import type { Load } from '../../support/world/network'
 import { inWorld, type World } from '../../support/world/world'
 import { checkingStores } from '../invariants/checker'
+import { withTidying } from './age'
 import { App } from './app'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
@@ -446,11 +447,12 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
     serversOf(schedule.topology).length *
     (schedule.hasWindows ? 4 : schedule.hasRows ? 2 : 1) *
     (schedule.sizes ? 30 : schedule.isApp ? 4 : 1) *
-    (schedule.hasSleep ? 4 : 1)
+    (schedule.hasSleep ? 4 : 1) *
+    (schedule.thresholds ? 3 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
-    const run = () => new Run(world, schedule, history, probe).run(until)
+    const run = () => withTidying(schedule, history, () => new Run(world, schedule, history, probe).run(until))
     await checkingStores(finding => history.find('invariant', finding), probe ? () => probe.during(run) : run).catch(
       error => history.find('error', errorText(error)),
     )

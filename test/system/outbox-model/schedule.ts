@@ -2,7 +2,9 @@
 
 import type { WindowQuery } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
+import type { Thresholds } from '../../../src/store/make-node'
 import type { Capacity } from '../../support/world/network'
+import { withAge } from './age-schedule'
 import { type AppStep, withApp, withPurges } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
@@ -43,6 +45,13 @@ export const firstSeedWithEditors = 7_000_001
 export const firstSeedWithSleep = 8_000_001
 /** Seeds from here add purges to the schedule of an application. Every second one has windows. */
 export const firstSeedWithPurges = 9_000_001
+/** Seeds from this one on have past visitors and very low thresholds. They extend schedules of all earlier kinds. */
+export const firstSeedWithAge = 10_000_001
+const extendedByAge = [
+  ...[1, firstSeedWithRows, firstSeedOfSeveral, firstSeedWithSwitches, firstSeedWithLines, firstSeedOfApps],
+  ...[firstSeedWithWindows, firstSeedWithSleep, firstSeedWithPurges, firstSeedWithRows + 500_000],
+  ...[firstSeedWithEditors, firstSeedWithFeed],
+]
 const extendedBySleep = [firstSeedOfApps, 1, firstSeedOfApps + 500_000, firstSeedWithSwitches, firstSeedWithEditors]
 
 /** Seven seeds in a row have all topologies. */
@@ -184,6 +193,7 @@ export interface Schedule {
   readonly isApp?: true
   readonly hasWindows?: true
   readonly hasSleep?: true
+  readonly thresholds?: Thresholds | undefined
   /** Makes a small room build indexes, count in slices, and run out of spare rows. */
   readonly selectorSizes?:
     | { readonly fewRows: number; readonly sliceRows: number; readonly spareRows: number }
@@ -329,6 +339,11 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   let drawn = 0
   const below = (count: number): number => randomBits(salt, 0, drawn++) % count
   const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
+  if (seed >= firstSeedWithAge) {
+    const [at, { length }] = [seed - firstSeedWithAge, extendedByAge]
+    const young = scheduleOf(extendedByAge[at % length]! + (Math.floor(at / length) % 100_000), features)
+    return withAge({ ...young, seed }, dice)
+  }
   if (seed >= firstSeedWithPurges) {
     const at = Math.floor((seed - firstSeedWithPurges) / 2)
     const candidates = Array.from({ length: 28 }, (_, i) => firstSeedWithWindows + 28 * Math.floor(at / 7) + i)

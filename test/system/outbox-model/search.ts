@@ -83,6 +83,8 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
   if (serversOf(schedule.topology).length === 1) await adopt({ topology: schedule.isApp ? 'rooms' : 'server' })
   await adopt({ hasRoles: true })
+  for (const name of Object.keys(schedule.thresholds ?? {}))
+    await adopt({ thresholds: { ...schedule.thresholds, [name]: undefined } })
   if (schedule.selectorSizes) await adopt({ selectorSizes: undefined })
   for (const name of Object.keys(schedule.sizes ?? {})) await adopt({ sizes: { ...schedule.sizes, [name]: undefined } })
   return schedule
@@ -94,7 +96,7 @@ function editsAt({ steps }: Schedule, at: number) {
 }
 
 export function storyOf(
-  { seed, topology, hasRoles, fields, users, sizes, selectorSizes }: Schedule,
+  { seed, topology, hasRoles, fields, users, sizes, selectorSizes, thresholds }: Schedule,
   { trace }: History,
 ): string {
   // The last phase only adds probes.
@@ -105,6 +107,7 @@ export function storyOf(
     `Fields: ${fields.map(({ name, kind, of }) => `${name}: ${of}(${kind})`).join(', ')}`,
     ...(sizes ? [`Sizes: ${JSON.stringify(sizes)}`] : []),
     ...(selectorSizes ? [`Selectors: ${JSON.stringify(selectorSizes)}`] : []),
+    ...(thresholds ? [`Thresholds: ${JSON.stringify(thresholds)}`] : []),
     ...users.map(user => JSON.stringify(user)),
     ...trace.filter((line, at) => at < quietFrom || /WRONG| = |onRejected/.test(line)),
   ].join('\n')

@@ -1,0 +1,145 @@
+// Adds past visitors to a schedule, and thresholds at which its small room is tidied all the time.
+
+import { kinds } from './kinds'
+import { type Dice, type Field, type Schedule, type Step, serversOf } from './schedule'
+
+/** Longer than a store keeps deletions and losing writes for offline clients. */
+const monthMs = 31 * 86_400_000
+
+/** Leaves the maps with rows alone in their class. Only a field of the next version may join them. */
+function withMapsApart(schedule: Schedule, { below }: Dice): Schedule {
+  const { of } = schedule.fields[0]!
+  const isWithMaps = ({ kind, since }: Field) => kinds[kind]!.hasRows || (since > 1 && below(2) === 0)
+  const fields = schedule.fields.map(
+    (field): Field => ({ ...field, of: isWithMaps(field) ? of : of === 'causal' ? 'eventual' : 'causal' }),
+  )
+  const classOf = (name: string) => fields.find(field => field.name === name)!.of
+  const steps = schedule.steps.map(step =>
+    step.do === 'change'
+      ? { ...step, edits: step.edits.filter(({ field }) => classOf(field) === classOf(step.edits[0]!.field)) }
+      : step,
+  )
+  const maps = fields.filter(({ kind }) => kinds[kind]!.hasRows).map(({ name }) => name)
+  const users = schedule.users.map(user => (below(3) > 0 ? { ...user, onDemand: [maps, maps] } : user))
+  return { ...schedule, fields, users, steps }
+}
+
+export function withAge(young: Schedule, dice: Dice): Schedule {
+  const { below, pick, has } = dice
+  // Memberships must share the class of their rows.
+  const schedule = young.hasRows && !young.hasWindows && below(3) === 0 ? withMapsApart(young, dice) : young
+  const { users, hasRows, isApp, topology } = schedule
+  const tags = schedule.fields.find(({ name }) => name === 'tags')!
+  // A deletion in a text always leaves something to compact.
+  const draft: Field = { name: 'draft', kind: 'text', of: tags.of, since: 1 }
+  const fields = schedule.fields.toSpliced(schedule.fields.indexOf(tags), 0, draft)
+  const ordinary = fields.filter(({ name, kind }) => !kinds[kind]!.hasRows && name !== 'memberships')
+  const cards = fields[0]!
+  const thresholds = {
+    snapshotBytes: pick([1, 1, 100]),
+    compactMs: pick([20, 200, 700]),
+    compactDots: pick([1, 1, 3]),
+    compactAgainMs: pick([500, 5000]),
+    pastWritersMin: pick([1, 1, 2]),
+    pastAfterMs: pick([1, 100, 500, 2000]),
+  }
+
+  const wait = (...times: number[]): Step => ({ do: 'wait', ms: pick(times) })
+  const maybe = (...steps: Step[]): Step[] => (below(2) === 0 ? steps : [])
+  const edit = (by: string, { name, kind }: Field, edit: 'add' | 'remove'): Step => ({
+    do: 'change',
+    by,
+    edits: [{ field: name, edit: edit in kinds[kind]!.edits && has('removals') ? edit : 'add' }],
+    pick: below(1e6),
+  })
+  /** A tab that is killed has another writer at its next start. */
+  const quit = (by: string): Step => ({ do: by !== 'server' && has('client crashes') ? 'crash' : 'close', by })
+  const visit = (by: string, ...edits: Step[]): Step[] => [
+    ...[{ do: 'start', by } as const, wait(300), ...edits, wait(300)],
+    ...[quit(by), ...(by === 'server' ? [{ do: 'start', by } as const] : [])],
+  ]
+  const row = (by: string): Step[] => (hasRows ? [edit(by, cards, 'add')] : [])
+  const reconnect = (user: string): Step[] =>
+    has('cuts') ? [{ do: 'cut', user }, wait(1, 600, 2500), { do: 'heal', user }, wait(100, 1500)] : []
+  const tabsOf = ({ name, tabs }: Schedule['users'][number]) =>
+    Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
+
+  /** One visitor writes the ordinary fields, and the next empties them. Only the second leaves a row. */
+  function earlyVisits(): Step[] {
+    const [writer, remover] = [pick(['server', 'ann 1']), pick(['server', 'ann 1', `${pick(users).name} 1`])]
+    const some = ordinary.filter(field => field === tags || below(2) === 0)
+    return [
+      ...visit(writer, ...some.map(field => edit(writer, field, 'add')), ...maybe(...row(writer))),
+      ...(has('backups') && !isApp ? maybe({ do: 'back up' }) : []),
+      ...visit(remover, ...some.map(field => edit(remover, field, 'remove')), ...row(remover)),
+    ]
+  }
+
+  /** Nothing runs meanwhile, and no change is pending. */
+  function month(): Step[] {
+    const servers = serversOf(topology)
+    return [
+      ...[...users.flatMap(tabsOf), ...servers.toReversed()].map((by): Step => ({ do: 'close', by })),
+      wait(monthMs),
+      ...servers.map((by): Step => ({ do: 'start', by })),
+    ]
+  }
+
+  /** An old tab or a backup has a tag, and a new store has only heard of the writer who has removed it. */
+  function removedTag(): Step[] {
+    const { name: user, tabs } = pick(users)
+    const [old, young] = pick([[1, 2] as const, [2, 1] as const]).map(tab => `${user} ${Math.min(tab, tabs)}`)
+    const [writer, remover] = [pick(['server', 'ann 1']), pick(['server', 'ann 1'])]
+    const field = pick([tags, tags, pick(ordinary)])
+    const added = visit(writer, edit(writer, field, 'add'))
+    const removed = [
+      ...visit(remover, edit(remover, field, 'remove'), edit(remover, field, 'remove'), ...row(remover)),
+      wait(600, 2500),
+    ]
+    const arrive: Step[] = [
+      hasRows ? { do: 'subscribe', by: young!, field: cards.name, filter: {} } : { do: 'start', by: young! },
+      wait(500),
+    ]
+    if (has('backups') && !isApp && below(3) === 0)
+      return [...added, { do: 'back up' }, ...removed, ...arrive, { do: 'restore' }, { do: 'start', by: 'server' }]
+    if (tabs === 1 || !has('cuts')) return [...added, ...removed, ...arrive]
+    const home = serversOf(topology).slice(0, 1)
+    const apart = (verb: 'separate' | 'rejoin'): Step[] => (isApp ? [] : [{ do: verb, by: old! }])
+    return [
+      ...[{ do: 'close', by: young! } as const, { do: 'start', by: old! } as const, ...added],
+      ...[{ do: 'move', by: old!, to: [] } as const, ...apart('separate'), ...removed, ...arrive],
+      ...maybe({ do: 'cut', user }),
+      ...[...apart('rejoin'), wait(300, 3000), { do: 'move', by: old!, to: home } as const],
+      { do: 'heal', user },
+    ]
+  }
+
+  function drawSteps(): Step[] {
+    const user = pick(users)
+    const by = pick(tabsOf(user))
+    const field = pick(fields.filter(({ name }) => name !== 'memberships'))
+    return pick<() => Step[]>([
+      () => reconnect(user.name),
+      () => [edit(by, field, 'add'), wait(1, 300), edit(pick([by, 'server']), field, 'remove'), wait(1, 1000)],
+      () => visit(by, edit(by, field, pick(['add', 'remove']))),
+      // Offline work arrives after its writer has become a past one.
+      () => [
+        ...(has('cuts') ? [{ do: 'cut', user: user.name } as const] : []),
+        ...[...visit(by, edit(by, field, 'add')), edit('server', field, 'remove'), wait(2500)],
+        ...[{ do: 'heal', user: user.name } as const, { do: 'start', by } as const, wait(300)],
+        ...reconnect(pick(users).name),
+      ],
+      removedTag,
+    ])()
+  }
+
+  const first = [
+    ...earlyVisits(),
+    ...maybe(...earlyVisits()),
+    ...maybe(wait(1000), ...month()),
+    ...[edit('server', draft, 'add'), edit('server', draft, 'add'), edit('server', draft, 'remove')],
+    ...[{ do: 'start', by: 'ann 1' } as const, wait(2500), ...reconnect('ann')],
+  ]
+  const steps = schedule.steps.flatMap(step => [...(below(25) === 0 ? drawSteps() : []), step])
+  return { ...schedule, thresholds, fields, steps: [...first, ...steps] }
+}
