@@ -4,8 +4,8 @@
 import fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { byDepth, isDeep, slow } from '../../support/depth'
-import { current, histories, type Release, runHistory } from './support/history'
-import { lastRelease } from './support/last-release'
+import { current, lastRelease, type Release } from '../../support/last-release'
+import { histories, runHistory } from './support/history'
 import { type Kind, kinds, withoutCompression } from './support/secrets'
 
 async function check(kind: Kind, releases: readonly Release[], numRuns: number, isMutant = false): Promise<void> {

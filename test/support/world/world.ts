@@ -30,10 +30,12 @@ export interface OpenOptions extends Omit<StoreOptions, 'peers' | 'storage'> {
   readonly tab?: string
   /** The time by which the wall clock is ahead. */
   readonly aheadMs?: number
+  /** The code of the store. Default: this release. */
+  readonly release?: { readonly open: typeof open }
 }
 
 /** The options that a room client does not have go to its stores. */
-export interface ClientOptions extends Omit<OpenOptions, 'peers' | 'relay' | 'replica'> {
+export interface ClientOptions extends Omit<OpenOptions, 'peers' | 'relay' | 'replica' | 'release'> {
   readonly user: string
   readonly browser: Browser
   /** Keeps the room `doc`. The lists of the client are beside it. */
@@ -120,10 +122,10 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
     address: () => address(time, hasRoles),
     channel: latencyMs => channel(time, latencyMs),
     relay: () => relay(time),
-    async open<S>(schema: S, { name, peers, disk, relay, tab, aheadMs, ...options }: OpenOptions = {}) {
+    async open<S>(schema: S, { name, peers, disk, relay, tab, aheadMs, release, ...options }: OpenOptions = {}) {
       const process = time.process(name ?? options.replica ?? 'client', aheadMs)
       const listeners = new Set<(event: PageEvent) => void>()
-      const opening = open(schema as never, {
+      const opening = (release?.open ?? open)(schema as never, {
         onRefused() {},
         ...options,
         ...common(process, options),

@@ -2,11 +2,11 @@
 // history.
 
 import type { OperationId } from 'meldkit'
+import { withThresholds } from '../../support/thresholds'
 import type { Disk } from '../../support/world/disk'
 import type { Load } from '../../support/world/network'
 import { inWorld, type World } from '../../support/world/world'
 import { checkingStores } from '../invariants/checker'
-import { withTidying } from './age'
 import { App } from './app'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
@@ -452,7 +452,13 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
-    const run = () => withTidying(schedule, history, () => new Run(world, schedule, history, probe).run(until))
+    const { thresholds } = schedule
+    const plain = () => new Run(world, schedule, history, probe).run(until)
+    function onTidied(note: string, by: string): void {
+      history.log(`  ${by}: ${note}`)
+      history.count(note)
+    }
+    const run = thresholds ? () => withThresholds(thresholds, plain, onTidied) : plain
     await checkingStores(finding => history.find('invariant', finding), probe ? () => probe.during(run) : run).catch(
       error => history.find('error', errorText(error)),
     )

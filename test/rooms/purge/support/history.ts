@@ -1,18 +1,11 @@
 // A random history of a room with secrets: clients edit, undo, go offline and reload, and the server purges.
 
 import fc from 'fast-check'
-import * as meldkit from 'meldkit'
-import { undoOf } from 'meldkit/edit'
-import { memoryStorage } from 'meldkit/storage/memory'
-import { open } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { expect } from 'vitest'
+import { current, type Release } from '../../../support/last-release'
 import { table } from '../../support'
 import { type Draw, type Kind, type Library, type Loose, plain, secretOf, secretsIn } from './secrets'
-
-/** The exports that a client needs from its release. */
-export type Release = Library & { open: typeof open; undoOf: typeof undoOf; memoryStorage: typeof memoryStorage }
-export const current: Release = { ...meldkit, open, undoOf, memoryStorage }
 
 const local = ['eventual', 'causal'] as const
 const agreed = ['strong', 'quorum'] as const

@@ -1,13 +1,20 @@
-// Bundles the client of release 0.3 from the history of this repository.
+// Bundles the stores of release 0.3 from the history of this repository.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import type { Release } from './history'
+import * as meldkit from 'meldkit'
+import { undoOf } from 'meldkit/edit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open } from 'meldkit/store'
 
-const root = fileURLToPath(new URL('../../../..', import.meta.url))
+/** The exports that a store needs from its release. */
+export type Release = typeof meldkit & { open: typeof open; undoOf: typeof undoOf; memoryStorage: typeof memoryStorage }
+export const current: Release = { ...meldkit, open, undoOf, memoryStorage }
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
 const entries = ['meldkit', 'meldkit/store', 'meldkit/storage/memory']
 
 export async function lastRelease(): Promise<Release> {
