@@ -13,12 +13,20 @@ import { InvariantError } from '../core/base/error'
 import { type OperationId, type Outcome, operationId } from '../core/base/outcome'
 import type { PeerEvent } from '../protocol/base/peer-event'
 import type { Traffic } from '../protocol/base/traffic'
-import type { NodeEffect, NodeEvent, NodeReply, NodeRequest } from '../protocol/kernel/node-event'
+import type {
+  EncodedSnapshot,
+  EncodeEffect,
+  NodeEffect,
+  NodeEvent,
+  NodeReply,
+  NodeRequest,
+} from '../protocol/kernel/node-event'
 import type { Mutable, Part } from '../protocol/kernel/part'
 import type { Slicer } from '../protocol/kernel/slicer'
 import type { NodeMachine } from '../protocol/node'
 import type { NodeState } from '../protocol/state/node-state'
 import type { NodeMessage } from '../protocol/wire/node-message'
+import { encodeQuickly } from '../replica/encode'
 import type { RowsToCheck } from './access/rule-check'
 import type { StoreHost } from './host'
 import { InboundQueue } from './inbound-queue'
@@ -101,6 +109,8 @@ export class Shell {
   suspended: Suspended | undefined
   /** Set if the node checks the changes of peers. */
   declare slices?: Slices
+  /** Encodes a long snapshot in slices. A browser has none, and encodes it at once. */
+  declare encodeInSlices?: (effect: EncodeEffect, isStopped: () => boolean) => Promise<Uint8Array | undefined>
   #node!: NodeMachine
   #peers!: ShellPeers
   #disk!: Disk
@@ -363,6 +373,13 @@ export class Shell {
     this.#disk.flush()
   }
 
+  async #encode(effect: EncodeEffect): Promise<void> {
+    const { of, type, version } = effect
+    const bytes = await (this.encodeInSlices?.(effect, () => this.#isStopped) ?? encodeQuickly(type, version))
+    const request: EncodedSnapshot | undefined = bytes && { kind: 'encoded', of, version, bytes }
+    if (request) this.insist(`snapshot ${of}`, request)
+  }
+
   /** An effect that throws must not drop the later ones. */
   #tryEffect(effect: NodeEffect): void {
     try {
@@ -396,6 +413,9 @@ export class Shell {
         break
       case 'persist':
         this.#disk.put(effect.key, effect.value, effect.token)
+        break
+      case 'encode':
+        this.#encode(effect).catch(error => this.#isStopped || this.#disk.abort(error))
         break
       case 'disconnect':
         peers.disconnect(effect.peer, effect.reason)

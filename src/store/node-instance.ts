@@ -135,6 +135,8 @@ export function startInstance(
   const shell = new Shell(host)
   const peers = new Peers(host, shell)
   const disk = new Disk(session, shell, supervisor)
+  if (session && features.slices.isLoaded())
+    shell.encodeInSlices = (...work) => features.slices.get().encodeInSlices(host.clock, ...work)
   const earlier = replaced?.peers.access
   let changeFilter: ChangeFilter | undefined
   if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0) {

@@ -4,7 +4,7 @@
  */
 export function lossy<E extends { readonly kind: string }>(
   effects: readonly E[],
-): readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' | 'rejectedWrite' | 'defer' }>[] {
+): readonly Exclude<E, { readonly kind: 'broadcast' | 'warning' | 'error' | 'rejectedWrite' | 'defer' | 'encode' }>[] {
   if (effects.some(({ kind }) => kind === 'broadcast'))
     throw new Error('A machine sent one message to many peers although its network may lose it.')
   for (const effect of effects)
@@ -12,6 +12,6 @@ export function lossy<E extends { readonly kind: string }>(
   // The simulator has no console, and skips warnings and the reports of rejected writes.
   return effects as readonly Exclude<
     E,
-    { readonly kind: 'broadcast' | 'warning' | 'error' | 'rejectedWrite' | 'defer' }
+    { readonly kind: 'broadcast' | 'warning' | 'error' | 'rejectedWrite' | 'defer' | 'encode' }
   >[]
 }

@@ -31,6 +31,20 @@ export type NodeStart = Extract<ProtocolEvent<never, never, Uint8Array>, { reado
   readonly slicer?: Slicer | undefined
 }
 
+/** Asks the host to encode a long snapshot between other events. It answers with an `EncodedSnapshot`. */
+export interface EncodeEffect {
+  readonly kind: 'encode'
+  readonly of: DataClass
+  readonly type: AnyCrdt
+  readonly version: Delta<AnyCrdt>
+}
+
+/** The request that ends an `EncodeEffect`. Not answered. */
+export interface EncodedSnapshot extends Pick<EncodeEffect, 'of' | 'version'> {
+  readonly kind: 'encoded'
+  readonly bytes: Uint8Array
+}
+
 /** An action that a node requests from its host. */
 export type NodeEffect<Message = NodeMessage> =
   | ProtocolEffect<Message, NodeReply, Uint8Array>
@@ -58,6 +72,7 @@ export type NodeEffect<Message = NodeMessage> =
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
   /** Work for a later step. The host delivers it as the next message from the peer. See `Traffic.isSliceOver`. */
   | { readonly kind: 'defer'; readonly peer: string; readonly message: NodeMessage }
+  | EncodeEffect
   /** A line for the console. */
   | { readonly kind: 'warning'; readonly text: string }
   /** A problem for `onError`. */
@@ -163,6 +178,7 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
    * answered.
    */
   | { readonly kind: 'rewrite' }
+  | EncodedSnapshot
 
 /** The result of a successful request. */
 export type NodeReply =

@@ -12,7 +12,7 @@ export interface Slicer {
    */
   prepare<Result>(prefix: string, records: ReadonlyMap<string, Uint8Array>, steps: Steps<Result>): Result | undefined
   /** Prepares eventual or causal data. */
-  load(stored: Stored<AnyCrdt>): Loaded<AnyCrdt> | undefined
+  load(stored: Stored<AnyCrdt>, snapshotBytes: number): Loaded<AnyCrdt> | undefined
   decode(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined>
   measure(type: AnyCrdt, state: unknown): Steps<void>
 }

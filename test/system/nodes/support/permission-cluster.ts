@@ -235,6 +235,7 @@ function permissionNode(
             effect.kind !== 'rejected' &&
             effect.kind !== 'rejectedWrite' &&
             effect.kind !== 'warning' &&
+            effect.kind !== 'encode' &&
             effect.kind !== 'defer'
           )
             effects.push(effect)
