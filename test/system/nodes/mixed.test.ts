@@ -6,10 +6,21 @@ import { expect, test } from 'vitest'
 import type { NodeCode } from '../../../src/protocol/node'
 import { byDepth } from '../../support/depth'
 import { mixedRun } from './support/mixed-run'
+import { firstSeedWithAge, reliableRun } from './support/reliable-run'
 
 test('all nodes end with the same bytes, and each change counts once', () => {
   for (let seed = 1; seed <= byDepth(10, 40, 2000); seed++)
     expect(mixedRun(seed).problem, `seed ${seed}`).toBeUndefined()
+})
+
+test('also if the nodes write snapshots, compact and hash their past writers all the time', () => {
+  const notes = new Set<string>()
+  for (let seed = firstSeedWithAge; seed < firstSeedWithAge + byDepth(6, 40, 2000); seed++)
+    for (const run of [mixedRun(seed), reliableRun(seed)]) {
+      expect(run.problem, `seed ${seed}`).toBeUndefined()
+      for (const note of run.notes.keys()) notes.add(note)
+    }
+  expect([...notes]).toEqual(expect.arrayContaining(['snapshot', 'compacted', 'hash matched']))
 })
 
 test.each([

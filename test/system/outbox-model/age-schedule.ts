@@ -32,7 +32,9 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   const tags = schedule.fields.find(({ name }) => name === 'tags')!
   // A deletion in a text always leaves something to compact.
   const draft: Field = { name: 'draft', kind: 'text', of: tags.of, since: 1 }
-  const fields = schedule.fields.toSpliced(schedule.fields.indexOf(tags), 0, draft)
+  const uploads: Field = { name: 'uploads', kind: 'files', of: tags.of, since: 1 }
+  // The last fields take the probes.
+  const fields = schedule.fields.toSpliced(schedule.fields.indexOf(tags), 0, draft, uploads)
   const ordinary = fields.filter(({ name, kind }) => !kinds[kind]!.hasRows && name !== 'memberships')
   const cards = fields[0]!
   const thresholds = {
@@ -46,10 +48,10 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
 
   const wait = (...times: number[]): Step => ({ do: 'wait', ms: pick(times) })
   const maybe = (...steps: Step[]): Step[] => (below(2) === 0 ? steps : [])
-  const edit = (by: string, { name, kind }: Field, edit: 'add' | 'remove'): Step => ({
+  const edit = (by: string, { name, kind }: Field, edit: 'add' | 'remove', padding = 0): Step => ({
     do: 'change',
     by,
-    edits: [{ field: name, edit: edit in kinds[kind]!.edits && has('removals') ? edit : 'add' }],
+    edits: [{ field: name, edit: edit in kinds[kind]!.edits && has('removals') ? edit : 'add', padding }],
     pick: below(1e6),
   })
   /** A tab that is killed has another writer at its next start. */
@@ -63,6 +65,15 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     has('cuts') ? [{ do: 'cut', user }, wait(1, 600, 2500), { do: 'heal', user }, wait(100, 1500)] : []
   const tabsOf = ({ name, tabs }: Schedule['users'][number]) =>
     Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
+
+  /** A larger record is not merged with the next, so only a snapshot frees its content. */
+  function upload(by: string, meanwhile: Step): Step[] {
+    // A store refuses a single value that is longer than a message.
+    const padding = Math.min(3000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
+    const times = (draw: () => Step): Step[] => Array.from({ length: padding < 200 ? 6 : 1 }, draw)
+    const remove = () => edit(by, uploads, 'remove')
+    return [...times(() => edit(by, uploads, 'add', padding)), meanwhile, ...times(remove)]
+  }
 
   /** One visitor writes the ordinary fields, and the next empties them. Only the second leaves a row. */
   function earlyVisits(): Step[] {
@@ -129,11 +140,21 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
         ...[{ do: 'heal', user: user.name } as const, { do: 'start', by } as const, wait(300)],
         ...reconnect(pick(users).name),
       ],
+      // A store ends while it may be writing a snapshot.
+      () => {
+        const ended = pick([by, 'server'])
+        const how = has(ended === by ? 'client crashes' : 'server crashes') ? 'crash' : 'close'
+        return [
+          ...upload(by, wait(100, 1200)),
+          ...[wait(3, 10, 20, 50, 700), { do: how, by: ended } as const, { do: 'start', by: ended } as const],
+        ]
+      },
       removedTag,
     ])()
   }
 
   const first = [
+    ...[{ do: 'start', by: 'ann 1' } as const, wait(300), ...upload('ann 1', wait(300)), wait(1200), quit('ann 1')],
     ...earlyVisits(),
     ...maybe(...earlyVisits()),
     ...maybe(wait(1000), ...month()),

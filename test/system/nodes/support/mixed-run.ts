@@ -7,7 +7,7 @@ import { asClient, type NodeMachine, type NodeOptions } from '../../../protocol/
 import { connections } from './connections'
 import { handing } from './handing'
 import { guest, mixedEdits, pages, tagsIn } from './mixed-edits'
-import { dice, type Mistake, type Run } from './reliable-run'
+import { dice, type Mistake, type Run, thresholdsOf } from './reliable-run'
 
 /** The optional features of a run, besides one server and its clients. */
 const features = [
@@ -68,6 +68,7 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
     compactMs: pick([10, 30, 200]),
     groupMs: pick([0, 0, 40]),
     compactDots: pick([5, 1000]),
+    ...thresholdsOf(seed),
   }
   let steps = 0
   let isRestricted = true

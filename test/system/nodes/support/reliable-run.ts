@@ -68,6 +68,13 @@ export const savedBy = (state: NodeState, operation: OperationId): readonly stri
     operation,
   ).by
 
+/** Seeds from this one on have thresholds at which their nodes tidy their data all the time. */
+export const firstSeedWithAge = 1_000_001
+export const thresholdsOf = (seed: number): Partial<NodeOptions> =>
+  seed < firstSeedWithAge
+    ? {}
+    : { snapshotBytes: 1, compactMs: 200, compactDots: 1, compactAgainMs: 1000, pastWritersMin: 1, pastAfterMs: 100 }
+
 const pausesMs = [0, 0, 0, 0, 1, 2, 4, 7, 15, 40, 120, 400, 1600]
 
 export function reliableRun(seed: number, mistake: Mistake = {}): Run {
@@ -109,6 +116,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       isVolatile: volatile.includes(name),
       sync: { ...sync, isReliable: !old.includes(name) },
       ...compact,
+      ...thresholdsOf(seed),
       ...(clients.includes(name) && !old.includes(name) && { topology: asClient }),
       ...(isFiltering && servers.includes(name) && { changeFilter: () => undefined }),
     }),
