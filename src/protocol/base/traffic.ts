@@ -14,6 +14,10 @@ export type Lane = 'data' | 'calls' | 'votes' | 'weak'
 export const knowsTransfers = (connection: { readonly level?: number | undefined } | undefined): boolean =>
   (connection?.level ?? 0) >= 6
 
+/** Returns true if the release of a connection's peer can sync without a list of past writers. */
+export const knowsPastWriters = (connection: { readonly level?: number | undefined } | undefined): boolean =>
+  (connection?.level ?? 0) >= 7
+
 /** With the headers of DTLS and SCTP, this fits the 1,200 bytes that WebRTC and QUIC assume of every route. */
 export const datagramBytesMax = 1100
 
