@@ -86,7 +86,7 @@ export function isLargeMap(input: unknown): input is ReplicaMap<unknown> {
 }
 
 /** A small map serves as its own leaf. */
-function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
+export function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
   return (map as Large<Value>)[heapPart] ?? (map as Leaf<Value>)
 }
 
@@ -347,20 +347,20 @@ export function mapReplicasOnce<Value, Next>(
  * results. Both must be pure.
  */
 export function foldReplicasOnce<Value, Sum>(
-  of: (values: readonly Value[]) => Sum,
+  of: (values: readonly Value[], ids: readonly ReplicaId[]) => Sum,
   plus: (parts: readonly Sum[]) => Sum,
 ): (map: ReplicaMap<Value>) => Sum {
   const known = new WeakMap<Node<Value>, Sum>()
   const fold = (node: Node<Value>): Sum => {
     const before = known.get(node)
     if (before !== undefined) return before
-    const sum = node.nodes === undefined ? of(node.values) : plus(node.nodes.map(fold))
+    const sum = node.nodes === undefined ? of(node.values, node.ids) : plus(node.nodes.map(fold))
     known.set(node, sum)
     return sum
   }
   return map => {
     const root = (map as Large<Value>)[heapPart]
-    return root === undefined ? of(map.values) : fold(root)
+    return root === undefined ? of(map.values, map.ids) : fold(root)
   }
 }
 

@@ -7,6 +7,7 @@ import type { Limits } from '../../codec/format'
 import type { OperationId } from '../../core/base/outcome'
 import type { DataClass } from '../base/data-class'
 import type { Members } from '../base/members'
+import type { Hash } from '../sync/core/past-writers'
 import type { SyncMessage } from '../sync/core/sync-message'
 import type { BlobReader, BlobWriter } from './blobs'
 
@@ -25,6 +26,24 @@ export type NodeMessage = ClassMessage | FieldMessage | { readonly to: string }
 export interface ClassMessage {
   readonly to: DataClass
   readonly sync: SyncMessage
+}
+
+/** Names the past writers of one class (`sync/core/past-writers.ts`). */
+export interface Digest {
+  readonly stamp: number
+  readonly hash: Hash
+}
+
+/** The past writers that a message leaves out (docs/internals/past-writers.md). */
+export interface Omission extends Digest {
+  readonly of: DataClass
+  /** The lists that lack them, as one bit for each of `lists` in `outbox/common/shared-past.ts`. */
+  readonly lists: number
+}
+
+/** A message of anti-entropy or of the outbox protocol may have this, from handshake level 7. */
+export interface Shortened {
+  readonly omits?: readonly Omission[] | undefined
 }
 
 /** A message about one field or group of fields. It is never sent to a peer that may not read them. */

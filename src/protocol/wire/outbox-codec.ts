@@ -10,7 +10,7 @@ import { bytes, type Format, type Formats, flag, listOf, number, oneOf, recordOf
 import { readLedger, writeLedger } from './ledger-codec'
 import type { MessageCodec } from './node-message'
 import type { Body, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './outbox-messages'
-import { dots } from './sync-codec'
+import { digest, dots } from './sync-codec'
 
 const text: Format<string> = {
   write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
@@ -117,6 +117,7 @@ export const outboxBody: Format<Body> = /* @__PURE__ */ bodyFormat<Body>({
   hold,
   held: { ...hold, by: text },
   confirmed: { of, dots },
+  differs: { of, refused: recordOf(digest), earlier: listOf(recordOf(digest)) },
 })
 
 export const outboxCodec: MessageCodec<OutboxMessage> = {

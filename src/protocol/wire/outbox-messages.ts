@@ -10,6 +10,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
 import type { FieldSet } from '../base/field-set'
 import type { Ledger } from '../base/ledger'
+import type { Digest } from './node-message'
 
 /**
  * - An *authority* is a server that decides about changes, alone or with its equal servers.
@@ -205,6 +206,8 @@ export type Body =
   | Held
   /** The authority has lowered timestamps that were too far ahead of its time. */
   | { readonly kind: 'clock'; readonly wallMs: number }
+  /** The sender has dropped a message, because it has other past writers. It offers its own, up to `earlier` stamps. */
+  | { readonly kind: 'differs'; readonly of: DataClass; readonly refused: Digest; readonly earlier: readonly Digest[] }
   /** Some bytes of a long message. */
   | { readonly kind: 'chunk'; readonly isFirst: boolean; readonly isLast: boolean; readonly bytes: Uint8Array }
 

@@ -6,10 +6,24 @@ import { type CausalContext, versionOf } from '../../clocks/causal-context'
 import { compareVersions, type VersionVector } from '../../clocks/version-vector'
 import { readContext, readVector, writeContext, writeVector } from '../../codec/replica-map'
 import { classes } from '../base/data-class'
+import type { Hash } from '../sync/core/past-writers'
 import type { MessageOf, SyncMessage } from '../sync/core/sync-message'
 import { type BlobReader, type BlobWriter, readFlag } from './blobs'
-import { bytes, type Format, flag, number, oneOf, optional, orNone, recordOf, text, texts } from './formats'
-import type { ClassMessage } from './node-message'
+import {
+  bytes,
+  type Format,
+  type Formats,
+  flag,
+  listOf,
+  number,
+  oneOf,
+  optional,
+  orNone,
+  recordOf,
+  text,
+  texts,
+} from './formats'
+import type { ClassMessage, Digest, Omission } from './node-message'
 
 type PlainMessage = Exclude<SyncMessage, { kind: 'rejected' | 'part' | 'had part' }>
 
@@ -69,6 +83,19 @@ export function writeSync(to: BlobWriter, message: PlainMessage): void {
 export function readSync(from: BlobReader, kind: PlainMessage['kind']): SyncMessage {
   return Object.assign(formats[kind].read(from), { kind }) as SyncMessage
 }
+
+const hash: Format<Hash> = {
+  write(to, words) {
+    for (const word of words) number.write(to, word)
+  },
+  read: from => [0, 0, 0].map(() => number.read(from)),
+}
+
+export const digest: Formats<Digest> = { stamp: number, hash }
+
+export const omissions: Format<readonly Omission[]> = /* @__PURE__ */ listOf(
+  /* @__PURE__ */ recordOf<Omission>({ of: /* @__PURE__ */ oneOf(classes), lists: number, stamp: number, hash }),
+)
 
 /** A rejection, preceded by the kind of data that it is about: eventual or causal. */
 export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMessage>({

@@ -7,11 +7,12 @@
 
 import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
+import { classes } from '../base/data-class'
 import { type BlobReader, type BlobWriter, readBlobs, readText, tryDecode, withBlobs, writeText } from './blobs'
 import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
-import type { ClassMessage, MembersMessage, MessageCodec, NodeMessage } from './node-message'
-import { readChunk, readSync, rejected, writeChunk, writeSync } from './sync-codec'
+import type { ClassMessage, MembersMessage, MessageCodec, NodeMessage, Shortened } from './node-message'
+import { omissions, readChunk, readSync, rejected, writeChunk, writeSync } from './sync-codec'
 
 /** Returns the codec of a part; undefined for an unknown name. Throws while its code is not loaded. */
 export type Codecs = (part: string) => MessageCodec | undefined
@@ -62,9 +63,14 @@ const byName = kindsMax - 1
 /** A message that every release skips. */
 export const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byName))
 
+/** This name and the omissions precede a message that leaves out past writers. No part may have it. */
+const omitting = 'past'
+
 /** Equal messages encode to equal bytes. */
 export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array {
+  const { omits } = message as Shortened
   return withBlobs(to => {
+    if (omits !== undefined) omissions.write(writeKind(to, omitting), omits)
     if ('sync' in message) writeClassMessage(to, message)
     else if (message.to === 'members') writeMembership(to, message as MembersMessage)
     else writePartMessage(to, message, codecs(message.to))
@@ -95,23 +101,30 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
  * @throws DecodeError for anything else that `encodeMessage` does not write, or that is beyond the limits.
  */
 export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs): NodeMessage {
-  return readBlobs(bytes, limits, (from): NodeMessage => {
-    const { head } = from
-    const first = head.uint()
-    const version = Math.floor(first / kindsMax)
-    if (version !== wireVersion) head.refuse(`version ${wireVersion} of the messages`, version, 'version')
-    const number = first % kindsMax
-    const syncKind = syncKinds[number % syncKinds.length]
-    if (number < 2 * syncKinds.length && syncKind !== undefined)
-      return { to: number < syncKinds.length ? 'eventual' : 'causal', sync: readSync(from, syncKind) }
-    const [name, kind] = numbered[number - 2 * syncKinds.length] ?? [readPartName(from)]
-    if (name === 'rejected') return rejected.read(from)
-    if (name === 'part') return readChunk(from)
-    if (name === 'members') return { to: name, members: readMembers(from) } as MembersMessage
-    if (name === 'epoch') return { to: 'members', epoch: head.uint() } as MembersMessage
-    const codec = codecs(name === 'denied' ? oneOf(denying).read(from) : name)
-    return codec?.read(from, limits, kind) ?? head.refuse('a kind of message', number, 'upgrade')
-  })
+  return readBlobs(bytes, limits, from => readMessage(from, limits, codecs, true))
+}
+
+function readMessage(from: BlobReader, limits: Limits, codecs: Codecs, mayOmit: boolean): NodeMessage {
+  const { head } = from
+  const first = head.uint()
+  const version = Math.floor(first / kindsMax)
+  if (version !== wireVersion) head.refuse(`version ${wireVersion} of the messages`, version, 'version')
+  const number = first % kindsMax
+  const syncKind = syncKinds[number % syncKinds.length]
+  if (number < 2 * syncKinds.length && syncKind !== undefined)
+    return { to: number < syncKinds.length ? 'eventual' : 'causal', sync: readSync(from, syncKind) }
+  const [name, kind] = numbered[number - 2 * syncKinds.length] ?? [readPartName(from)]
+  if (name === omitting && mayOmit) {
+    const omits = omissions.read(from)
+    if (omits.length > classes.length) head.refuse('one hash for each class', omits.length)
+    return Object.assign(readMessage(from, limits, codecs, false), { omits })
+  }
+  if (name === 'rejected') return rejected.read(from)
+  if (name === 'part') return readChunk(from)
+  if (name === 'members') return { to: name, members: readMembers(from) } as MembersMessage
+  if (name === 'epoch') return { to: 'members', epoch: head.uint() } as MembersMessage
+  const codec = codecs(name === 'denied' ? oneOf(denying).read(from) : name)
+  return codec?.read(from, limits, kind) ?? head.refuse('a kind of message', number, 'upgrade')
 }
 
 /**

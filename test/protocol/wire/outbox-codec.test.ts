@@ -50,6 +50,7 @@ describe('messages', () => {
   const action = fc.constantFrom('open', 'repair', 'reset')
   const role = fc.constantFrom('authority', 'follower', 'equal')
   const hold = { of, round: count, dots, path: few(text), asked: few(text) }
+  const digest = fc.record({ stamp: count, hash: fc.array(fc.nat(2 ** 32 - 1), { minLength: 3, maxLength: 3 }) })
   const fields: Record<Body['kind'], Record<string, fc.Arbitrary<unknown>>> = {
     hello: { role, decides: flag, expectsServer: flag, path: few(text), lacks: byClass(lacks), isAsking: flag },
     follow: {
@@ -81,6 +82,7 @@ describe('messages', () => {
     compare: { claims: byClass(fc.record(claim)), isAsking: flag },
     hold,
     held: { ...hold, by: text },
+    differs: { of, refused: digest, earlier: few(digest) },
   }
   const bodies = fc.oneof(
     ...Object.entries(fields).map(([kind, rest]) => fc.record({ ...rest, kind: fc.constant(kind) })),

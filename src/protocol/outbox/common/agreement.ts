@@ -12,10 +12,8 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
-import { type ReplicaId, replicaId, replicaIdParts } from '../../../clocks/replica-id'
-import { eachReplica, replicaMapOf } from '../../../clocks/replica-map'
-import { hashWriter } from '../../../codec/hash-writer'
-import { memoByIdentity } from '../../../core/base/memo'
+import { type ReplicaId, replicaId } from '../../../clocks/replica-id'
+import { replicaMapOf } from '../../../clocks/replica-map'
 import { type FieldSet, hasField, noFields } from '../../base/field-set'
 import {
   commonDots,
@@ -27,23 +25,10 @@ import {
   rewriteName,
   voidsOnlyIn,
 } from '../../base/ledger'
+import { hashOf, type Marker, markersByWriter } from '../../base/markers'
 import { withoutPseudoFields } from '../../base/pseudo-fields'
 import { haveSameEdition } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
-
-/**
- * A *marker* is a void that records that a server has rebased or restamped some dots. Two servers may rewrite the same
- * dots differently, and no merge would notice. It has the writer `~rewritten<server>#<writer>`, and the counters of the
- * changes.
- */
-type Marker = readonly [id: ReplicaId, runs: Runs]
-
-/** Ids are hashed, because two of them do not fit into the id of a marker. */
-function hashOf(writer: ReplicaId): number {
-  const hash = hashWriter(0)
-  hash.id(writer)
-  return hash.hash() + 1
-}
 
 /**
  * Returns the markers which record that a server instance has rewritten some changes. Those without a server belong to
@@ -54,18 +39,6 @@ export function markersOf(server: ReplicaId | undefined, dots: CausalContext): C
   const name = rewriteName + (server === undefined ? 0 : hashOf(server))
   return replicaMapOf(dots.ids.map((id, at) => [replicaId(name, hashOf(id)), dots.values[at] as Runs]))
 }
-
-const markersByWriter = /* @__PURE__ */ memoByIdentity((voids: CausalContext): ReadonlyMap<number, Marker[]> => {
-  const markers = new Map<number, Marker[]>()
-  eachReplica(voids, (runs, id) => {
-    if (!id.startsWith(rewriteName)) return
-    const hash = replicaIdParts(id).incarnation
-    const ofWriter = markers.get(hash) ?? []
-    ofWriter.push([id, runs])
-    markers.set(hash, ofWriter)
-  })
-  return markers
-})
 
 /** Returns the dots among `dots` that a marker in `voids` names. */
 export function markedDots(voids: CausalContext, dots: CausalContext): CausalContext {

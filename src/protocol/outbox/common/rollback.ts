@@ -8,10 +8,10 @@ import type { StepContext } from '../../kernel/part'
 import { asked } from '../../state/link'
 import { markNeedsUpgrade } from '../../sync/core/receive-changes'
 import type { SyncState } from '../../sync/core/sync-state'
-import type { ClassMessage } from '../../wire/node-message'
+import type { ClassMessage, Shortened } from '../../wire/node-message'
 import type { OutboxMessage } from '../../wire/outbox-messages'
 
-export type Message = ClassMessage | OutboxMessage
+export type Message = (ClassMessage | OutboxMessage) & Shortened
 
 /** Returns a function that rolls the step back to this point. */
 export function checkpoint(context: StepContext): () => void {

@@ -19,7 +19,7 @@ import type { Contact, TimerName, Topology } from '../../state/outbox-state'
 import type { Outbox } from '../../state/pages'
 import type { Rejection } from '../../sync/core/sync'
 import type { MessageOf } from '../../sync/core/sync-message'
-import type { ClassMessage } from '../../wire/node-message'
+import type { ClassMessage, Omission } from '../../wire/node-message'
 import type { Body, BodyOf, Notice, OutboxMessage, Repair, Submit, Terms } from '../../wire/outbox-messages'
 import type { Offer } from './field-join'
 
@@ -104,6 +104,8 @@ export interface Serving {
   /** Handles a message by the roles of this store and of the sender. */
   readonly route: Step<[contact: Contact, message: ClassMessage | OutboxMessage]>
   readonly timerOut: Step<[name: TimerName]>
+  /** Drops a message whose past writers this store does not have, and asks for it again. */
+  readonly refusePast: Step<[from: string, message: ClassMessage | OutboxMessage, refused: readonly Omission[]]>
   /** Does one piece of the work that a step has left. Returns false if there is none. */
   readonly followUp: Step<[], boolean>
 

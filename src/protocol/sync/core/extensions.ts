@@ -31,7 +31,7 @@ export interface Step {
   readonly sending: SendingExtension | undefined
   /** A message event also has the context for decoding and checking its data. */
   readonly event: Moment &
-    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames'> & {
+    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames' | 'past'> & {
       readonly timer?: string
       /** A node passes this with each timer. */
       readonly traffic?: { readonly isBusy: (peer: string, lane: 'data') => boolean }

@@ -11,7 +11,7 @@ import { getOf, setOf } from '../../../clocks/replica-map'
 import { type VersionVector, versionLeq } from '../../../clocks/version-vector'
 import type { PeerDraft, Receiver, Step } from './extensions'
 import type { OutStream } from './stream'
-import type { Estimate, SyncMessage, SyncSession } from './sync-message'
+import type { Estimate, SyncMessage, SyncSession, WithPast } from './sync-message'
 import { copyPeer, type Peer, unknownPeer } from './sync-state'
 
 /**
@@ -63,7 +63,7 @@ export function setRow(step: Step, name: string, epoch: number, row: VersionVect
       : matrixUpdate(matrix, epoch, name, row)
 }
 
-export function send({ effects }: Step, to: string, message: SyncMessage & Estimate): void {
+export function send({ effects }: Step, to: string, message: SyncMessage & Estimate & WithPast): void {
   effects.push({ kind: 'send', to, message })
 }
 

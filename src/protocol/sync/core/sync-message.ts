@@ -9,6 +9,7 @@
 import type { CausalContext } from '../../../clocks/causal-context'
 import type { VersionVector } from '../../../clocks/version-vector'
 import type { Brief } from './brief'
+import type { PastWriters } from './past-writers'
 
 /** Identifies one run of a node. It is chosen at random on start. */
 export type SyncSession = number
@@ -145,6 +146,11 @@ export type SyncMessage =
 
 /** The message of one kind. */
 export type MessageOf<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>
+
+/** An `answer` has this if its header leaves out past writers. The node sends their hash instead. */
+export interface WithPast {
+  readonly past?: PastWriters
+}
 
 /** The estimated bytes that follow a message in its transfer. A connection reads this, and does not encode it. */
 export interface Estimate {

@@ -11,6 +11,7 @@ import type { Machine, Moment } from '../../../core/base/protocol'
 import type { Delta, Replica } from '../../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import type { Room } from './item-size'
+import type { PastWriters } from './past-writers'
 import type { SyncMessage, SyncSession } from './sync-message'
 
 // A rejected change is never merged, so each replica's state remains a function of the changes it has seen.
@@ -202,6 +203,11 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
          * @internal
          */
         readonly readsNames?: boolean
+        /**
+         * With a handshake: the past writers that the sender has too.
+         * @internal
+         */
+        readonly past?: PastWriters | undefined
       }
     | { readonly kind: 'timer'; readonly timer: string }
     | { readonly kind: 'members'; readonly members: readonly string[]; readonly epoch: number }

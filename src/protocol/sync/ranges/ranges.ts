@@ -18,13 +18,13 @@ import { applyDelta, catchInvalid } from '../core/receive-changes'
 import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../core/step'
 import { addFlight, flightOf, restartWait, rewind } from '../core/stream'
 import { sendsOnly } from '../core/sync'
-import type { MessageOf } from '../core/sync-message'
+import type { MessageOf, WithPast } from '../core/sync-message'
 import type { Difference } from '../core/transfer-state'
-import { encodeHead } from '../fragments/fragment'
 import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { finishedDiff, nextDifference, startDifference } from './difference'
 import { warmFingerprints } from './fingerprint'
+import { headerOf } from './header'
 import { answerRanges, askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-comparison'
 
 export const ranges: RangesExtension = {
@@ -104,8 +104,8 @@ function sendAnswer(step: Step, peer: PeerDraft): void {
   peer.query = { ...query, ask: undefined }
   const bytes = catchInvalid(step, peer, () => answerRanges(type, version, ask.bytes, limits))
   if (bytes === undefined) return
-  const head = round === 0 ? encodeHead(type, version) : undefined
-  send(step, peer.name, { kind: 'answer', session: step.state.session, to: query.life, begun, round, head, bytes })
+  const header = round === 0 ? headerOf(type, version, peer.past) : { head: undefined }
+  send(step, peer.name, { kind: 'answer', session: step.state.session, to: query.life, begun, round, bytes, ...header })
 }
 
 /** Computes some fingerprints of a version, and returns true if it has all. Otherwise it sets the `warm` timer. */
@@ -156,12 +156,12 @@ function receiveQuery(step: Step, peer: PeerDraft, ask: MessageOf<'ask'>): void 
 function receiveAnswer(
   step: Step,
   name: string,
-  { session, to, begun, round, head, bytes }: MessageOf<'answer'>,
+  { session, to, begun, round, head, past, bytes }: MessageOf<'answer'> & WithPast,
 ): void {
   const transfer = currentPeer(step, name, { session: to, by: session })?.transfer
   if (transfer?.kind !== 'ranges' || transfer.begun !== begun || transfer.asker.round !== round) return
   const peer = activePeer(step, name) as Receiver
-  const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step)))
+  const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step), past))
   if (asker === undefined) {
     endComparison(step, peer, undefined)
     return

@@ -14,6 +14,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import { bufferEnd, bufferFirst } from '../core/delta-buffer'
 import type { ExtensionName, Receiver, Step } from '../core/extensions'
 import { bytesOf, isLarge, isLong, noBytes } from '../core/item-size'
+import { countPast } from '../core/past-writers'
 import { note, scheduleBatch, send } from '../core/step'
 import { addFlight, flightOf, type OutStream } from '../core/stream'
 import { sendsOnly } from '../core/sync'
@@ -55,6 +56,16 @@ function hasNearlyAll({ options, state: { replica } }: Step, { seen, role }: Pee
   // A partial copy may lack the history of its texts. The peer would then have to upload them.
   if (options.canApply === sendsOnly) return false
   return bytesOf(options.type, replica.state) > (role === 'client' ? clientStateBytes : downloadBytesMin)
+}
+
+/** The approximate bytes of one writer in a snapshot. */
+const writerBytes = 27
+
+/** Returns true if a snapshot would spend much on past writers, which a comparison leaves out for this peer. */
+function hasManyPast({ options, state }: Step, { past }: Peer): boolean {
+  // The peer of a partial copy may have to upload its texts, so the writers must outweigh those.
+  const share = options.canApply === sendsOnly ? 1 : 1 / 4
+  return past !== undefined && writerBytes * countPast(past) > share * bytesOf(options.type, state.replica.state)
 }
 
 /** Up to this many changes are sent instead of a snapshot. */
@@ -122,7 +133,7 @@ type LackingKind = ReturnType<typeof loggedChanges>['kind'] | 'found'
 function sendLacking(step: Step, peer: Receiver, kind: LackingKind, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
   const lacking = { upTo: bufferEnd(step.state.buffer), delta, version: deltaOf(step.state.replica) }
-  const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer))
+  const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer) || hasManyPast(step, peer))
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
   if (isTooLong || bytes.length > messageBytes) startFragments(step, peer, lacking)

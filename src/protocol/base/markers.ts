@@ -1,0 +1,37 @@
+/** Finds the markers of a writer among the voids. `outbox/common/agreement.ts` makes and compares them. */
+
+import type { CausalContext, Runs } from '../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import { eachReplica } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
+import { memoByIdentity } from '../../core/base/memo'
+import { rewriteName } from './ledger'
+
+/**
+ * A *marker* is a void that records that a server has rebased or restamped some dots. Two servers may rewrite the same
+ * dots differently, and no merge would notice. It has the writer `~rewritten<server>#<writer>`, and the counters of the
+ * changes.
+ */
+export type Marker = readonly [id: ReplicaId, runs: Runs]
+
+/** Ids are hashed, because two of them do not fit into the id of a marker. */
+export function hashOf(writer: ReplicaId): number {
+  const hash = hashWriter(0)
+  hash.id(writer)
+  return hash.hash() + 1
+}
+
+/** Returns the markers among some voids, by the hash of the writer that they name. */
+export const markersByWriter: (voids: CausalContext) => ReadonlyMap<number, Marker[]> = /* @__PURE__ */ memoByIdentity(
+  (voids: CausalContext) => {
+    const markers = new Map<number, Marker[]>()
+    eachReplica(voids, (runs, id) => {
+      if (!id.startsWith(rewriteName)) return
+      const hash = replicaIdParts(id).incarnation
+      const ofWriter = markers.get(hash) ?? []
+      ofWriter.push([id, runs])
+      markers.set(hash, ofWriter)
+    })
+    return markers
+  },
+)

@@ -1,0 +1,156 @@
+/**
+ * Splits the writers of a version at a stamp, and hashes the earlier ones. Peers with the same hash can leave those out
+ * of their messages (docs/internals/past-writers.md).
+ *
+ * The hash is a sum over writers, so it is that of all writers minus that of the recent ones. Sums and latest stamps
+ * are cached for each node of a map's tree, and end with that node. So only the first call walks all writers.
+ */
+
+import type { CausalContext, Runs } from '../../../clocks/causal-context'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import {
+  changeReplicas,
+  countReplicas,
+  everyDifferentReplica,
+  foldReplicasOnce,
+  getOf,
+  joinReplicaMaps,
+  mapDifferentReplicas,
+  mapReplicas,
+  type ReplicaMap,
+  replicaMapOf,
+  rootOf,
+} from '../../../clocks/replica-map'
+import type { Node } from '../../../clocks/replica-tree'
+import { hashWriter } from '../../../codec/hash-writer'
+import { memoByIdentity } from '../../../core/base/memo'
+import type { Chains, Mark } from '../../../replica/chain'
+
+/** A number of entries, and the two halves of the sum of their 64-bit hashes. Each is an unsigned 32-bit integer. */
+export type Hash = readonly number[]
+
+/** The dots and marks of a version. */
+export interface Writers {
+  readonly seen: CausalContext
+  readonly chains: Chains
+}
+
+/** The *past writers* of a version are those without a change after a stamp: all of its writers but the recent ones. */
+export interface PastWriters extends Writers {
+  readonly stamp: number
+  /** Covers their ids, their dots and the chain hashes of their last changes. */
+  readonly hash: Hash
+  /** The marks of the other writers. */
+  readonly recent: Chains
+}
+
+type Marks = readonly Mark[]
+
+const lastStamp = (marks: Marks): number => marks.at(-1)?.stamp ?? 0
+
+const latestIn: (node: Node<Marks>) => number = /* @__PURE__ */ memoByIdentity((node: Node<Marks>) =>
+  Math.max(0, ...(node.nodes === undefined ? node.values.map(lastStamp) : node.nodes.map(latestIn))),
+)
+
+/** Returns the writers with a change after a stamp, or the `most` latest of them. O(r log w) for r of w writers. */
+function writersAfter(chains: Chains, stamp: number, most = Infinity): (readonly [ReplicaId, Marks])[] {
+  const latest = <Item>(items: readonly Item[], stampOf: (item: Item) => number): Item[] => {
+    const later = items.filter(item => stampOf(item) > stamp)
+    return later.length < most ? later : later.sort((a, b) => stampOf(b) - stampOf(a)).slice(0, most)
+  }
+  let nodes = [rootOf(chains)]
+  while (nodes[0]?.nodes !== undefined)
+    nodes = latest(
+      nodes.flatMap(node => node.nodes ?? []),
+      latestIn,
+    )
+  return latest(
+    (nodes as readonly Chains[]).flatMap(({ ids, values }) => ids.map((id, at) => [id, values[at] as Marks] as const)),
+    entry => lastStamp(entry[1]),
+  )
+}
+
+/** Returns the earliest stamp from `earliest` on that leaves at most `count` writers recent. */
+export function stampLeaving(chains: Chains, count: number, earliest = 0): number {
+  const next = writersAfter(chains, earliest, count + 1)[count]
+  return next === undefined ? earliest : lastStamp(next[1])
+}
+
+export const addHashes = (a: Hash, b: Hash, factor = 1): Hash =>
+  a.map((word, at) => (word + factor * (b[at] as number)) >>> 0)
+
+const sumOf = (hashes: readonly Hash[]): Hash => hashes.reduce((a, b) => addHashes(a, b), [0, 0, 0])
+
+/** Makes a function that hashes the entries of a map whose ids are not in `recent`. */
+export function hasherOf<Value>(
+  seed: number,
+  numbersOf: (value: Value) => readonly number[],
+): (map: ReplicaMap<Value>, recent: ReplicaMap<unknown>) => Hash {
+  const hashOfEntry = (id: ReplicaId, value: Value): Hash => {
+    const writer = hashWriter(seed)
+    writer.id(id)
+    for (const each of numbersOf(value)) writer.value(each)
+    const { low, high } = writer.lanes()
+    return [1, low, high]
+  }
+  const hashOf = foldReplicasOnce<Value, Hash>(
+    (values, ids) => sumOf(ids.map((id, at) => hashOfEntry(id, values[at] as Value))),
+    sumOf,
+  )
+  return (map, recent) => addHashes(hashOf(map), hashOf(entriesFor(map, recent)), -1)
+}
+
+const entriesFor = <Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> =>
+  mapReplicas(ids, (_, id) => getOf(map, id))
+
+const hashOfDots = /* @__PURE__ */ hasherOf<Runs>(1, runs => runs)
+/** Stamps are left out, because two replicas can have different ones for a change (`replacementStamp`). */
+const hashOfMarks = /* @__PURE__ */ hasherOf<Marks>(2, marks => marks.slice(-1).map(({ hash }) => hash))
+
+/** The last result for each version of the marks, which the clients of a restarted server share. */
+const lastFor = /* @__PURE__ */ new WeakMap<Chains, PastWriters>()
+
+/** Returns the writers of a version that have no change after a stamp. O(r log w) for r recent ones. */
+export function pastWritersOf({ seen, chains }: Writers, stamp: number): PastWriters {
+  const last = lastFor.get(chains)
+  if (last?.stamp === stamp && last.seen === seen) return last
+  const recent = replicaMapOf(writersAfter(chains, stamp))
+  const past = { seen, chains, stamp, recent, hash: addHashes(hashOfDots(seen, recent), hashOfMarks(chains, recent)) }
+  lastFor.set(chains, past)
+  return past
+}
+
+export const countPast = ({ seen, recent }: PastWriters): number => countReplicas(seen) - countReplicas(recent)
+
+/** Compares counters, runs or marks. */
+const isSame = (a: unknown, b: unknown): boolean => a === b || JSON.stringify(a) === JSON.stringify(b)
+
+/**
+ * Returns a map without the past entries of `all`: those whose ids are not in `recent`. One that has changed stays.
+ * Returns undefined if the map lacks one. O(d log w) for versions that differ in d entries.
+ */
+export function withoutPastEntries<Value>(
+  map: ReplicaMap<Value>,
+  all: ReplicaMap<Value>,
+  recent: ReplicaMap<unknown>,
+): ReplicaMap<Value> | undefined {
+  const hasPast =
+    countReplicas(map) + countReplicas(recent) >= countReplicas(all) &&
+    everyDifferentReplica(all, map, (_, value, id) => value !== undefined || getOf(recent, id) !== undefined)
+  if (!hasPast) return undefined
+  const changed = mapDifferentReplicas(map, all, (value, old) => (isSame(value, old) ? undefined : value))
+  return joinReplicaMaps(changed, entriesFor(map, recent), value => value)
+}
+
+/**
+ * Reverses `withoutPastEntries`, also from another version with the same past entries. The result shares the nodes of
+ * `all`, so comparing the two is cheap.
+ */
+export function withPastEntries<Value>(
+  listed: ReplicaMap<Value>,
+  all: ReplicaMap<Value>,
+  recent: ReplicaMap<unknown>,
+): ReplicaMap<Value> {
+  const kept = changeReplicas(all, recent, (value, _, id) => (getOf(listed, id) === undefined ? undefined : value))
+  return joinReplicaMaps(kept, listed, (ours, theirs) => (isSame(ours, theirs) ? ours : theirs))
+}
