@@ -62,6 +62,7 @@ import { checkStall, watchStall } from './client/stall'
 import { submitAll } from './client/submit'
 import { checkpoint, guarded, type Message } from './common/rollback'
 import type { OutboxSettings } from './common/settings'
+import { omitPast } from './common/shared-past'
 
 export function replicatedPart(settings: OutboxSettings): Part {
   const part: Part<unknown, Message, ReplicatedRequest> = {
@@ -98,6 +99,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
       afterEvent(context, settings, before)
     },
+    permit: (context, to, message) => omitPast(context, settings, to, message as Message),
     // A follower hands over nothing: its next node reads this one's state when it starts.
     handOver: state => (isFollower(state) ? [] : joinsOf(state)),
   }
