@@ -155,6 +155,8 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
   | { readonly kind: 'fence'; readonly fence: Fence | undefined }
   /** Hands this node's writer ids over to its next start, if the storage allows that. Not answered. */
   | { readonly kind: 'leave' }
+  /** Compacts before the node stops, if that is due. Not answered. */
+  | { readonly kind: 'compact' }
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */
   | { readonly kind: 'save' }
   | { readonly kind: 'flush' }
