@@ -402,21 +402,6 @@ describe('members', () => {
   })
 })
 
-test('one member compacts the changes that all have saved', slow, () => {
-  const net = started()
-  for (const each of ['a', 'b'])
-    net.ask('ann', {
-      kind: 'change',
-      of: 'eventual',
-      recipe: edit => (edit as { title: { set(text: string): void } }).title.set(each),
-    })
-  net.run(120_000)
-  const replicas = members.map(name => net.state(name).eventual.sync.replica)
-  expect(replicas.every(({ seen }) => JSON.stringify(seen) === JSON.stringify(replicas[0]!.seen))).toBe(true)
-  expect(net.state('ann').eventual.compactedDots).toBeGreaterThan(0)
-  expect(net.state('bob').eventual.compactedDots).toBe(0)
-})
-
 test('the status reports the progress of each peer', () => {
   const net = started()
   net.cut.add('cy')

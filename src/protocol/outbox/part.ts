@@ -68,7 +68,20 @@ export function replicatedPart(settings: OutboxSettings): Part {
     name: 'replicated',
     codec: outboxCodec,
     addresses: [...classes, 'outbox'],
-    requests: ['change', 'join', 'offer', 'attest', 'relayed', 'await', 'save', 'flush', 'leave', 'rewrite', 'fence'],
+    requests: [
+      'change',
+      'join',
+      'offer',
+      'attest',
+      'relayed',
+      'await',
+      'save',
+      'flush',
+      'leave',
+      'rewrite',
+      'fence',
+      'compact',
+    ],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
     message: (context, from, message) =>
@@ -176,11 +189,18 @@ function request(context: StepContext, settings: OutboxSettings, event: RequestE
   if (body.kind === 'join') join(context, settings, event, body)
   else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
   else if (body.kind === 'fence') setOutbox(context, { fence: body.fence })
+  else if (body.kind === 'compact') compactAtEnd(context, settings)
   else if (body.kind === 'relayed') {
     settings.deciding().receiveNotice(context, settings, body.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
   if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+}
+
+/** Makes the check that a member's timer waits for, if its result would outlast this node. */
+function compactAtEnd(context: StepContext, settings: OutboxSettings): void {
+  const { hasPeers, isRelayed } = settings.options
+  if (hasPeers || isRelayed || !settings.eventual.isVolatile) settings.peers().compactClasses(context, settings, true)
 }
 
 /** An import that fails changes nothing. */

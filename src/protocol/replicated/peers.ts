@@ -10,13 +10,13 @@ import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
 import type { SyncExtensions } from '../sync/core/extensions'
 import { receiving } from '../sync/core/receiving'
-import { compactClass } from './compaction'
+import { compactClasses } from './compaction'
 import type { offerAgain } from './offer'
 import { growCopies, joinCopy, needsReset, notifyCopy } from './partial-copies'
 import type { ReplicatedSettings } from './settings'
 
 export const peers = {
-  compactClass,
+  compactClasses,
   receiving,
   filterDelta,
   reportRejection,

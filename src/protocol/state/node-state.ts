@@ -80,7 +80,7 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly voting: Voting
   /** The names of the parts that were added on demand, because a message or a stored record needed them. */
   readonly added: readonly string[]
-  /** True while the compaction timer runs. Only a change starts it. */
+  /** True from a change until the next check for data to compact. */
   readonly isCompacting: boolean
   /** The token of the last requested write. */
   readonly token: number

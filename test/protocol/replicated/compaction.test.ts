@@ -22,7 +22,7 @@ function compactors(compactDots: number, isReliable: boolean, isAnnAway = false)
     net.dispatch('bob', { kind: 'disconnected', peer: 'ann' })
   }
   net.run(20_000)
-  return members.filter(name => net.state(name).eventual.compactedDots > 0)
+  return members.filter(name => net.disk(name).has('compacted/eventual'))
 }
 
 test.each([true, false])('the first reachable member compacts (reliable connections: %s)', slow, isReliable => {
