@@ -247,6 +247,10 @@ class LocalRoom implements Room, Transport, DiskOwner {
     await this.feeds?.restart(session)
   }
 
+  compact(): void {
+    if (!this.isGone() && !this.rewriting) this.opened.context.compact()
+  }
+
   async save(): Promise<boolean> {
     const { supervisor } = this.opened.context
     // After a conflict with another process, the store opens its storage again at once.
@@ -304,6 +308,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const { clock, closeMs } = this.#kind
     // Hooks may change the room, and feeds deliver only what is saved.
     const work = async (): Promise<void> => {
+      this.compact()
       await Promise.all([this.save(), this.#kind.lanes.idle(this.#name)])
       while (!(await this.save()) && !this.isGone());
       await this.settle()

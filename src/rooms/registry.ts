@@ -20,6 +20,8 @@ export interface Registration {
 }
 
 export interface Closable {
+  /** Compacts it if that is due. */
+  readonly compact?: () => void
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */
   readonly save: () => Promise<boolean>
   /**
@@ -203,6 +205,7 @@ class Entry<Room extends Closable> implements Held<Room> {
 
   #idle(ms: number): void {
     const closeIfUnused = async (): Promise<void> => {
+      this.room.compact?.()
       const isSaved = await this.room.save()
       if (isSaved) await this.room.settle?.()
       if (this.#cancelIdle !== cancel) return

@@ -57,6 +57,8 @@ export class OpenStore implements StoreContext, ReportSource {
   undoRecords: StoreContext['undoRecords']
   questions: StoreContext['questions']
   isClosed = false
+  /** Unset for the stores of rooms, which compact before their last hooks and feeds run. */
+  declare compactsAtClose?: boolean
   /** Reads `store.value`. Created on first use. */
   read: (() => { readonly [name: string]: never }) | undefined
   /** The imports that wait for lazy code. Created on first use. */
@@ -188,6 +190,7 @@ export class OpenStore implements StoreContext, ReportSource {
         this.imports = undefined
         return this.close()
       })
+    if (this.compactsAtClose && !this.isClosed) this.compact()
     this.isClosed = true
     for (const need of this.needs?.values() ?? []) need.stop()
     const done = ok(undefined)
@@ -206,6 +209,11 @@ export class OpenStore implements StoreContext, ReportSource {
       .finally(() => waiters.end('The store was closed.'))
       .then(closeEngines, closeEngines)
     return this.#closing
+  }
+
+  /** Makes a member compact now if that is due, since it may close before its timer fires. */
+  compact(): void {
+    if (this.state().isCompacting) this.currentNode().shell.insist('compact', { kind: 'compact' })
   }
 
   #isDrained(): boolean {

@@ -55,7 +55,9 @@ export async function open<const S>(
 ): Promise<Store<S>> {
   const site = callSite(open)
   try {
-    return (await openWithParts(schema as Schema, options as StoreOptions)).store as Store<S>
+    const { store, context } = await openWithParts(schema as Schema, options as StoreOptions)
+    context.compactsAtClose = true
+    return store as Store<S>
   } catch (error) {
     throw withCaller(error, site)
   }
@@ -125,6 +127,8 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
     isEager && options.storage && features.slices,
     isEager && peers.length > 0 && (isPlainClient ? codeForTransfers : codeForPeers),
     engine?.relay && codeForPeers,
+    // A member compacts when it closes.
+    isEager && options.members && features.peers,
     agreed.length > 0 && features.recovery,
     engine !== undefined && features.engines,
     observer && features.observer,
