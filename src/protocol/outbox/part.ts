@@ -82,6 +82,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       'rewrite',
       'encoded',
       'fence',
+      'compact',
     ],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
@@ -191,11 +192,18 @@ function request(context: StepContext, settings: OutboxSettings, event: RequestE
   if (body.kind === 'join') join(context, settings, event, body)
   else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
   else if (body.kind === 'fence') setOutbox(context, { fence: body.fence })
+  else if (body.kind === 'compact') compactAtEnd(context, settings)
   else if (body.kind === 'relayed') {
     settings.deciding().receiveNotice(context, settings, body.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
   if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+}
+
+/** Makes the check that a member's timer waits for, if its result would outlast this node. */
+function compactAtEnd(context: StepContext, settings: OutboxSettings): void {
+  const { hasPeers, isRelayed } = settings.options
+  if (hasPeers || isRelayed || !settings.eventual.isVolatile) settings.peers().compactClasses(context, settings, true)
 }
 
 /** An import that fails changes nothing. */
