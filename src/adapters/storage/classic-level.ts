@@ -6,6 +6,7 @@ import { isError } from '../../core/base/realms'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../runtime/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
 import { audited, checkTables, databaseFile, markLost } from './classic-level-damage'
+import { compacting } from './classic-level-space'
 
 /** Options of `classicLevelStorage`. */
 export interface ClassicLevelOptions {
@@ -56,7 +57,7 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
     try {
       await checkTables(ClassicLevel, folder)
       const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
-      return await openWatchingFolder(audited(level, folder), folder, label)
+      return await openWatchingFolder(compacting(audited(level, folder), level), folder, label)
     } catch (cause) {
       if (isLocked(cause)) return 'locked'
       if (isDamaged(cause)) {
