@@ -33,7 +33,7 @@ import {
   type Version,
   versionWith,
 } from './history'
-import { type Held, heldBy, heldWith } from './records'
+import { contentIn, type Held, hasLostRows, heldBy, heldWith } from './records'
 import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumField, setQuorum } from './state'
 
 // A subscribed quorum field also keeps its last value on disk, as entries that `live/last-values.ts` saves. A map or
@@ -46,6 +46,9 @@ const hashEntry = '\u0001hash'
 /** Caches the decoded copy of saved entries by type, so that a live value shares its rows with the read cache. */
 const decoded = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new Map<AnyCrdt, Held>())
 
+/** The size of the rows that each saved snapshot had when this store first held it. */
+const contents = /* @__PURE__ */ new WeakMap<Uint8Array, number>()
+
 /** Returns the entries for a copy that was read. They extend those that were saved before, where that is possible. */
 export function entriesFor(field: QuorumField, held: Held, before: RegisterValue = {}): RegisterValue {
   const { copy, history } = held
@@ -55,13 +58,16 @@ export function entriesFor(field: QuorumField, held: Held, before: RegisterValue
   const changes = history && typeof hash === 'number' ? changesAfter(history, hash) : undefined
   const longer = changes && log instanceof RowLog ? appended(log, changes.map(encode)) : undefined
   const whole = () => (copy === undefined ? null : history ? logOf(encode(copy)) : encode(copy))
-  const entries = { [copyEntry]: longer && !isOvergrown(longer) ? longer : whole(), [hashEntry]: history?.hash ?? null }
+  const isKept = longer && !isOvergrown(longer) && !hasLostRows(contents.get(longer.snapshot) ?? 0, held)
+  const entries = { [copyEntry]: isKept ? longer : whole(), [hashEntry]: history?.hash ?? null }
   return rememberDecoded(entries, field, held)
 }
 
 /** Records the copy that some entries encode, so that they need not be decoded. */
 export function rememberDecoded(entries: RegisterValue, { declared }: QuorumField, held: Held): RegisterValue {
   decoded(entries).set(declared.type, held)
+  const log = entries[copyEntry]
+  if (log instanceof RowLog && !contents.has(log.snapshot)) contents.set(log.snapshot, contentIn(log.snapshot, held))
   return entries
 }
 

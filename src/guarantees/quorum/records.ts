@@ -2,15 +2,17 @@
  * The records of quorum fields. Each has a snapshot, and a map or set also has a numbered log of the changes since.
  *
  * A new snapshot replaces the log once the log is as large as the snapshot. So on average, a change writes about twice
- * its own size to disk.
+ * its own size to disk. A snapshot also follows the deletion of much content.
  */
 
 import { DecodeError } from '../../codec/format'
+import { contentSize } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
 import { champGet, champSet } from '../../core/collections/champ'
 import { persist, persistVote } from '../../protocol/kernel/effects'
 import type { Slicer } from '../../protocol/kernel/slicer'
 import { schemasOf } from '../../protocol/state/schema-state'
+import { deadBytesMin, hasShrunk } from '../../protocol/storage/dead-content'
 import { ForkedReplicaError } from '../../replica/chain'
 import type { Schemas } from '../../types/contract'
 import { hasRecords } from '../membership/field-types'
@@ -79,16 +81,26 @@ export function saveCopy(
   const terms = JSON.stringify(given)
   const changes = before && before.terms === terms && next.history && changesAfter(next.history, before.history.hash)
   const record = changes && encodeLog(changes.map(encode))
-  if (before && record && costOf(record) <= before.room) {
+  if (before && record && costOf(record) <= before.room && !hasLostRows(before.content, next)) {
     persistVote(context, logName(key, before.records), record)
-    hold(context, key, next, { records: before.records + 1, room: before.room - costOf(record), terms })
+    hold(context, key, next, { ...before, records: before.records + 1, room: before.room - costOf(record) })
     return
   }
   const snapshot = encodeRecord(encode(next.copy as Copy), given)
   persistVote(context, recordPrefix + key, snapshot)
   // Deletes the log from its end, so that a crash leaves no gap in it.
   for (let number = (before?.records ?? 0) - 1; number >= 0; number--) persist(context, logName(key, number), undefined)
-  hold(context, key, next, { records: 0, room: snapshot.length, terms })
+  hold(context, key, next, { records: 0, room: snapshot.length, content: contentIn(snapshot, next), terms })
+}
+
+/** Returns the size of the rows that a snapshot holds, or 0 if it is too small to be worth replacing. */
+export function contentIn(snapshot: Uint8Array, { history }: Held): number {
+  return history && snapshot.length > deadBytesMin ? contentSize(history.copy.state) : 0
+}
+
+/** Returns true if a map or set has lost much of the `content` that it had. */
+export function hasLostRows(content: number, { history }: Held): boolean {
+  return content > 0 && hasShrunk(content, contentSize(history?.copy.state))
 }
 
 const costOf = ({ length }: Uint8Array): number => Math.max(length, recordBytesMin)
@@ -114,6 +126,7 @@ export function* readCopy(
   const layouts = hasRecords(type) ? schemas : undefined
   let held: Held = { copy: undefined }
   let room = 0
+  let content = 0
   let terms = undefined as string | undefined
   for (let number = -1; number < records.size - 1; number++) {
     const name = number < 0 ? recordPrefix + key : logName(key, number)
@@ -131,10 +144,11 @@ export function* readCopy(
     }
     if (number < 0) {
       room = bytes.length
+      content = contentIn(bytes, held)
       terms = JSON.stringify(decodeRecord(bytes).terms)
     } else room -= costOf(bytes)
   }
-  return { held, log: { records: records.size - 1, room, terms } }
+  return { held, log: { records: records.size - 1, room, content, terms } }
 }
 
 /** Loads a field's copy from its records, unless they were `read` already. Returns the error if that has failed. */

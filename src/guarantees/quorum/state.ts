@@ -32,6 +32,8 @@ export interface Kept {
   readonly records: number
   /** The bytes that the log may still grow by. */
   readonly room: number
+  /** The `contentSize` of the rows in its snapshot, or 0 if that is small. */
+  readonly content: number
   /** The `FieldTerms` in its snapshot, as JSON. */
   readonly terms: string | undefined
 }

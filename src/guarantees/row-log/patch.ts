@@ -9,13 +9,14 @@ import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../c
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
 import { mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
-import { heapSize } from '../../core/base/heap-size'
+import { contentSize, heapSize } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
 import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import type { Slicer } from '../../protocol/kernel/slicer'
 import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
+import { deadBytesMin, hasShrunk } from '../../protocol/storage/dead-content'
 import { type BlobReader, readBlobs, tryDecode, withBlobs } from '../../protocol/wire/blobs'
 import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
@@ -215,6 +216,13 @@ function releaseOld(last: Patch): void {
   let count = 0
   for (let patch: Patch | undefined = last; patch !== undefined && count < 2 * decodedMin; patch = patch.parent)
     if (decoded.has(patch) && ++count > decodedMin) decoded.delete(patch)
+}
+
+/** Returns true if patches have removed much of the snapshot's content. Their own size does not show that. */
+export function hasLostRows(rowType: RowType, log: RowLog): boolean {
+  if (log.count === 0 || log.snapshot.length <= deadBytesMin) return false
+  const { state } = rowsOfLog(rowType, log)
+  return hasShrunk(contentSize(decoded.get(log.last)?.first.state), contentSize(state))
 }
 
 /** Returns the same version on a new snapshot. The snapshot has the layout of `type`. */

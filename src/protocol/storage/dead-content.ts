@@ -30,6 +30,12 @@ export function hasMuchDead(records: readonly DiskRecord<AnyCrdt>[], version: De
   return 3 * dead > all || (2 * dead > bytes && bytes > 2 * (records[0]?.bytes ?? 0))
 }
 
+/** Less dead content is not worth a snapshot of a strong or quorum field. */
+export const deadBytesMin = 16_384
+
+/** Returns true if data has lost a third of its size since its snapshot. This is the rule of all other logs. */
+export const hasShrunk = (before: number, now: number): boolean => before > 1.5 * now + deadBytesMin
+
 /** Returns true if a start should replace the records that it has loaded. */
 export function needsSnapshot(
   records: readonly DiskRecord<AnyCrdt>[],

@@ -1,11 +1,12 @@
 /**
  * The records of one register: a whole one, and the differences since then. So a vote writes only what it has changed.
  *
- * The whole record is written again when the differences outgrow it. The first difference has the number 1. Number 0
- * holds ballots that are newer than the last difference, so that reads add no records.
+ * The whole record is written again when the differences outgrow it, or when the value has shrunk. The first difference
+ * has the number 1. Number 0 holds ballots that are newer than the last difference, so that reads add no records.
  */
 
 import { DecodeError } from '../../../codec/format'
+import { deadBytesMin, hasShrunk } from '../../../protocol/storage/dead-content'
 import { checked, opened, readFlag } from '../../../protocol/wire/blobs'
 import { isBelow, isSameBallot } from '../../../quorum/protocols/acceptor'
 import { numberedRecord, numberMark } from '../../membership/numbered-records'
@@ -18,7 +19,7 @@ import {
   writeDiff,
   writeOptional,
 } from '../register/codec'
-import type { StrongAcceptor } from '../register/register-value'
+import { bytesOfAll, type StrongAcceptor } from '../register/register-value'
 import { diffOf, type StateDiff, withDiffs } from '../register/state-diff'
 import type { SavedRegister } from '../state/strong-state'
 
@@ -167,7 +168,8 @@ export function writeRegister(
 ): { readonly changes: readonly RecordChange[]; readonly saved: SavedRegister } {
   const { promised, accepted, value } = after
   const { wholeBytes, count, diffBytes, top } = saved
-  if (wholeBytes >= wholeBytesMin && value !== undefined) {
+  const isSmaller = wholeBytes > deadBytesMin && hasShrunk(bytesOfAll(before?.value), bytesOfAll(value?.value))
+  if (wholeBytes >= wholeBytesMin && value !== undefined && !isSmaller) {
     const diff = diffOf(before, value)
     if (isEmpty(diff) && !diff.hasAllRows && diff.places === before?.places && diff.version === before.version) {
       const ballots = encodeVote({ promised, accepted, count, diff: undefined })

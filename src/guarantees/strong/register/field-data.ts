@@ -16,6 +16,7 @@ import { memoByIdentity, once } from '../../../core/base/memo'
 import type { Scalar } from '../../../core/collections/key'
 import type { NodeState } from '../../../protocol/state/node-state'
 import { layoutOfAll, parseDescription } from '../../../protocol/state/schema-state'
+import { deadBytesMin } from '../../../protocol/storage/dead-content'
 import { messageBytesDefault } from '../../../protocol/sync/core/item-size'
 import { withBlobs } from '../../../protocol/wire/blobs'
 import { change } from '../../../replica/change'
@@ -39,6 +40,7 @@ import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } 
 import {
   compacted,
   digestOfRows,
+  hasLostRows,
   mostlyCompacted,
   patchBetween,
   type Rows,
@@ -318,9 +320,15 @@ export function withPatch(
   const content = hasOwnLayout(field, data) ? entryIn(data, field.name) : undefined
   const log = appended(logOf((content as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
   const next = withFieldEntry(field, data, log)
+  const rowType = rowTypeOf(field, next, versions)
   const isFull = bytesOfAll(next) > messageBytesDefault
-  if (!isFull && !isOvergrown(log)) return next
-  return withFieldEntry(field, next, (isFull ? compacted : mostlyCompacted)(rowTypeOf(field, next, versions), log))
+  return withFieldEntry(field, next, isFull ? compacted(rowType, log) : shortLog(rowType, log))
+}
+
+/** Compacts a log if its patches have outgrown its snapshot, or have removed much of it. */
+function shortLog(rowType: RowType, log: RowLog): RowLog {
+  if (hasLostRows(rowType, log)) return compacted(rowType, log)
+  return isOvergrown(log) ? mostlyCompacted(rowType, log) : log
 }
 
 const encodedRows = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
@@ -343,7 +351,7 @@ export function withoutLogs(
 }
 
 /**
- * Compacts the logs that have grown by the patches of other stores. Returns undefined if a log is much too long, and
+ * Compacts the logs that the patches of other stores have changed. Returns undefined if a log is much too long, and
  * none of these fields has its layout. The store must then fetch a new snapshot.
  */
 export function withShortLogs(
@@ -353,12 +361,13 @@ export function withShortLogs(
 ): RegisterValue | undefined {
   let next = data
   for (const [name, log] of Object.entries(data)) {
-    if (!(log instanceof RowLog && isOvergrown(log))) continue
+    if (!(log instanceof RowLog && (isOvergrown(log) || log.snapshot.length > deadBytesMin))) continue
     const field = fields.find(
       each => each.name === name && hasOwnLayout(each, data) && isReadable(each, data, versions),
     )
-    if (field !== undefined) next = { ...next, [name]: mostlyCompacted(rowTypeOf(field, data, versions), log) }
-    else if (isOvergrown(log, 2)) return undefined
+    if (field === undefined && isOvergrown(log, 2)) return undefined
+    const short = field ? shortLog(rowTypeOf(field, data, versions), log) : log
+    if (short !== log) next = { ...next, [name]: short }
   }
   return next
 }
