@@ -21,6 +21,8 @@ import { InvariantError } from '../../core/base/error'
 import { type ChangeFilter, incomingOf } from '../../protocol/base/change-filter'
 import { classes, type DataClass } from '../../protocol/base/data-class'
 import { hasDots } from '../../protocol/base/ledger'
+import { deadBytesMin, hasShrunk } from '../../protocol/storage/dead-content'
+import { contentOf } from '../../protocol/storage/record-log'
 import { changesFrom } from '../../protocol/sync/core/queries'
 import { diff, loggedChanges } from '../../replica/diff'
 import { merge } from '../../replica/merge'
@@ -51,6 +53,11 @@ export const pauseAfter = (changes: number, { gatherMs = gatherMsDefault }: Rela
 export interface SnapshotDuty {
   /** Counts a message. Returns true if its sender must write a snapshot now. */
   readonly read: (bytes: number) => boolean
+  /**
+   * Returns true after an own message if the content is much smaller than the snapshot and messages. It then returns
+   * true once more, because an engine keeps all messages since the second to last snapshot.
+   */
+  readonly hasShrunk: (versions: () => StreamContent, isOwn: boolean) => boolean
   /** Restarts the count after a snapshot, whose size may be unknown. */
   readonly saved: (size: number | undefined) => void
 }
@@ -59,6 +66,9 @@ export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2
   let bytes = 0
   let messages = 0
   let lastSize = 0
+  /** The most content since the last deletion that caused a snapshot. So a low estimate cannot cause one each time. */
+  let peak = Infinity
+  let isRepeated = false
   /** The progress towards the next snapshot, in quarters of the interval. */
   const quarters = () =>
     Math.floor(4 * Math.max(bytes / Math.max(snapshotBytes, 2 * lastSize), messages / snapshotMessages))
@@ -69,6 +79,20 @@ export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2
       messages++
       const now = quarters()
       return now >= 4 && now > before
+    },
+    hasShrunk(versions, isOwn) {
+      if (isRepeated && isOwn) {
+        isRepeated = false
+        return true
+      }
+      const deadMax = lastSize + bytes - snapshotBytes / 4
+      if (deadMax <= deadBytesMin) return false
+      const content = Object.values(versions()).reduce((sum, version) => sum + (version ? contentOf(version) : 0), 0)
+      peak = Math.max(peak, content)
+      if (!isOwn) return false
+      isRepeated = deadMax > 3 * content && hasShrunk(peak, content)
+      if (isRepeated) peak = content
+      return isRepeated
     },
     saved(size) {
       lastSize = size ?? lastSize

@@ -257,8 +257,10 @@ export function engineRelay(
       }
       if (blocked !== undefined) return
       upTo = position
+      const isOwn = chunk?.from.startsWith(self) === true
+      const isDue = duty.read(bytes.length) || (status.isCaughtUp && duty.hasShrunk(held.versions, isOwn))
       // A closing store no longer applies what it reads, so its snapshot would lack that.
-      if (duty.read(bytes.length) && chunk?.from.startsWith(self) && !isEnding) void attempt(save)
+      if (isDue && isOwn && !isEnding) void attempt(save)
       look()
     })
     if (clock.monotonicMs() < sliceEndMs) return
