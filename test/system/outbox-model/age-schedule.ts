@@ -70,7 +70,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   function upload(by: string, meanwhile: Step): Step[] {
     // A store refuses a single value that is longer than a message.
     const padding = Math.min(3000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
-    const times = (draw: () => Step): Step[] => Array.from({ length: padding < 200 ? 6 : 1 }, draw)
+    const times = (draw: () => Step): Step[] => Array.from({ length: Math.min(16, Math.ceil(1000 / padding)) }, draw)
     const remove = () => edit(by, uploads, 'remove')
     return [...times(() => edit(by, uploads, 'add', padding)), meanwhile, ...times(remove)]
   }
@@ -154,6 +154,8 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   }
 
   const first = [
+    // A relay server takes a few seconds to read its stream.
+    ...(topology === 'relay' ? [wait(5000)] : []),
     ...[{ do: 'start', by: 'ann 1' } as const, wait(300), ...upload('ann 1', wait(300)), wait(1200), quit('ann 1')],
     ...earlyVisits(),
     ...maybe(...earlyVisits()),
