@@ -82,4 +82,7 @@ export function ledgerOf(
 /** The start of the ids that mark rebased or restamped changes (`outbox/common/agreement.ts`). */
 export const rewriteName = '~rewritten'
 
+/** The writer name of the void that each dispute adds to the ledger (`outbox/peers/disputes.ts`). */
+export const disputeName = '~disputed'
+
 export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(rewriteName))

@@ -7,6 +7,7 @@ import { hashKey } from '../../core/collections/key'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
+import type { FieldSet } from '../base/field-set'
 import type { Follow, Reason } from '../wire/outbox-messages'
 import type { StaleRows } from '../wire/row-messages'
 import type { StepContext } from './part'
@@ -15,6 +16,8 @@ import type { StepContext } from './part'
 export type RestartSync = (context: StepContext, of: DataClass) => void
 
 export interface RowsHooks {
+  /** Updates the lists of writers. With `canStart`, it also starts the one for followers with these hidden fields. */
+  listWriters(context: StepContext, of: DataClass, hidden: FieldSet, canStart: boolean): void
   /** Starts to send rows to a peer whose `follow` was accepted. */
   serve(context: StepContext, peer: string, follow: Follow, restartSync: RestartSync | undefined): void
   /** Stops sending rows to a peer that has sent `unfollow`, and loading them for it. */

@@ -5,7 +5,7 @@
  * `client/`, `server/` and `rejections/`.
  */
 
-import { subtractContexts } from '../../clocks/causal-context'
+import { emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { classes, type DataClass } from '../base/data-class'
 import { hasDots } from '../base/ledger'
@@ -53,7 +53,7 @@ import { editionOf } from '../storage/old-editions'
 import { loadOutbox, type Stored } from '../storage/outbox-records'
 import { outboxCodec } from '../wire/outbox-codec'
 import type { Role } from '../wire/outbox-messages'
-import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
+import { compareCutoffs, importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
 import { detachAndEndResets, requestSavedReports } from './client/follow'
 import { receive, showJoined } from './client/receive'
 import { arrange, connected, firstRole, forget } from './client/roles'
@@ -209,6 +209,7 @@ function join(
   if (isResetting(context)) detachAndEndResets(context, settings)
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
   if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
+  const { replica } = context[of].sync
   requestReplicated(context, settings, event)
   const last = context.effects.at(-1)
   if (last?.kind === 'reply' && last.outcome.kind !== 'ok') {
@@ -216,6 +217,7 @@ function join(
     context.effects.push(last)
     return
   }
+  if (context[of].sync.replica !== replica) compareCutoffs(context, settings[of], exported?.voids ?? emptyContext())
   showJoined(context, settings)
   importEntries(context, settings, of, entries)
   arrange(context, settings)

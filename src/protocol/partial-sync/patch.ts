@@ -29,6 +29,7 @@ import { hiddenFor, syncWith } from '../state/partial-state'
 import { bytesOf } from '../sync/core/item-size'
 import type { PatchEnd, RowsMessage } from '../wire/row-messages'
 import { comparisonFor } from './compare'
+import { extraWriters } from './extra-writers'
 import {
   addWriters,
   dotsBy,
@@ -233,8 +234,7 @@ export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stre
     return { kind: 'patch', portions: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
   }
 
-  // The follower's next timestamps must be later than those of the deletions that it has missed.
-  if (mode !== 'offer' && !hasPatch) addLatestWriter(writers, step.now)
+  if (mode !== 'offer' && !hasPatch) for (const id of extraWriters(step.now, peer, stream)) writers.add(id)
   for (const id of neighborWriters(serving, step.now.seen)) writers.add(id)
   const diffed = withRowDiffs(step.type, stream.base ?? step.before, step.now, updates, step.editBytesMax)
   const content = diffed
@@ -319,11 +319,6 @@ function streamAfter(
 function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
   const partial = partialMaps(fieldSet(hiddenFor(context, peer)), of)
   return partial.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
-}
-
-function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {
-  const id = chains.ids.find((_, at) => chains.values[at]?.at(-1)?.stamp === stamp)
-  if (id !== undefined) writers.add(id)
 }
 
 const sharedRowsMax = 64

@@ -15,7 +15,7 @@ import { baseOf, byClass } from '../kernel/outbox-context'
 import type { Filter } from '../selection/filter'
 import { mayRead, rightsIn } from '../selection/rights'
 import type { Version } from '../selection/version'
-import { hiddenFor } from '../state/partial-state'
+import { copyFor, hiddenFor } from '../state/partial-state'
 import type { Resume, RowsBody, RowsMessage } from '../wire/row-messages'
 import { knowsSeries } from './earlier-releases'
 import { cellsIn, eachCell, type RowMap, type RowsSettings, stateOf } from './fields'
@@ -42,7 +42,7 @@ const parkedMax = 1024
 
 /** The session changes whenever known dots get other content, as in a repair or a reset. */
 const termsOf = (context: RowsContext, peer: string, of: DataClass): string =>
-  JSON.stringify([context[of].sync.session, hiddenFor(context, peer)])
+  JSON.stringify([context[of].sync.session, hiddenFor(context, peer), copyFor(context, of, peer)?.cutoff])
 
 const endOf = ({ first, portions }: PinnedPatch): number => first + portions.length
 

@@ -1,10 +1,14 @@
 /** The fields that this node may not read, and the partial copies that it sends to peers with a `read` list. */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import type { ReplicaMap } from '../../clocks/replica-map'
 import { once } from '../../core/base/memo'
+import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
 import type { DataClass } from '../base/data-class'
 import { type FieldSet, fieldSet, hasField, historyOf, isHidden, noFields, parseList, unite } from '../base/field-set'
+import type { Ledger } from '../base/ledger'
 import { membersKey } from '../base/members'
 import { rowsPseudoField } from '../base/pseudo-fields'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/core/sync'
@@ -24,6 +28,36 @@ export interface PartialState {
   readonly count: number
   /** The classes that have had top-level fields of another schema version. */
   readonly withUnknown: readonly DataClass[]
+  readonly lists: readonly WriterList[]
+}
+
+/**
+ * The writers that have affected the fields which some followers hold whole. It ends if it cannot account for a change,
+ * or stays unused (`partial-sync/writer-lists.ts`).
+ */
+export interface WriterList {
+  /** Names its records. */
+  readonly number: number
+  readonly of: DataClass
+  /** The fields that it is not about. */
+  readonly omitted: FieldSet
+  /**
+   * Each writer, with the number of its record.
+   *
+   * Invariant: A list has each writer that its fields name, and has seen all of confirmed state. Otherwise a copy would
+   * have content without its dots, or a removal without its author.
+   */
+  readonly writers: ReplicaMap<number>
+  /** Empty if the list has all writers from before its start. */
+  readonly cutoff: CausalContext
+  /** The number of dots at its start. */
+  readonly firstDots: number
+  /** The number of all writers when a follower last used it, roughly. */
+  readonly usedAt: number
+  /** The confirmed state that it accounts for, with the session of its sync machine and its ledger. */
+  readonly version: Delta<AnyCrdt>
+  readonly session: number
+  readonly ledger: Ledger
 }
 
 /**
@@ -38,6 +72,8 @@ export interface PartialCopy {
   readonly omitted: FieldSet
   /** True if its peers do not learn of changes that have no content for them. */
   readonly isQuiet: boolean
+  /** Set if it has started without the past writers. It is empty if its followers need no cutoff. */
+  readonly cutoff: CausalContext | undefined
   /** True if it is a copy without history, in which a deletion was undone. */
   readonly hasRevivals: boolean
   readonly type: AnyCrdt
@@ -66,7 +102,7 @@ export interface PartialCopy {
 
 /** The state in which all peers share all fields. */
 export const emptyPartial: () => PartialState = /* @__PURE__ */ once(() => {
-  return { lacks: [], denied: [], copies: new Map(), count: 0, withUnknown: [] }
+  return { lacks: [], denied: [], copies: new Map(), count: 0, withUnknown: [], lists: [] }
 })
 
 /** A node, or one in the middle of a step. */

@@ -9,15 +9,18 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
+  sameContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
 import { merge } from '../../../replica/merge'
 import { deltaOf, replicaOf } from '../../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
+import { cutoffsIn, mixedCutoff } from '../../base/cutoff'
 import type { DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
 import { commonDots, hasDots, hasMissing, type Ledger } from '../../base/ledger'
 import { privateMapsIn } from '../../base/pseudo-fields'
+import type { ClassSettings } from '../../kernel/class-settings'
 import {
   addIrreversible,
   addVoids,
@@ -165,6 +168,15 @@ export function importVoids(
   if (!hasDots(news)) return
   addVoids(context, settings[of], news)
   if (hasSinks(context)) settings.serving().publishVoids(context, of, news)
+}
+
+/**
+ * Makes a store reset after an import with another cutoff. The merge may bring back what a writer has removed whom only
+ * one side knows.
+ */
+export function compareCutoffs(context: StepContext, settings: ClassSettings, voids: CausalContext): void {
+  const own = cutoffsIn(ledgerIn(context, settings.of).voids)
+  if (hasDots(own) && !sameContexts(own, cutoffsIn(voids))) addVoids(context, settings, mixedCutoff())
 }
 
 /** Appends imported entries to the outbox. A store without one merges them. */

@@ -17,6 +17,7 @@ import { replicaMapOf } from '../../../clocks/replica-map'
 import { type FieldSet, hasField, noFields } from '../../base/field-set'
 import {
   commonDots,
+  disputeName,
   hasDots,
   type Ledger,
   ledgerOf,
@@ -85,9 +86,6 @@ export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): b
 /** Returns true if two versions have the same verdicts, and no change is rebased or restamped differently in them. */
 export const haveSameDecisions = (a: Version, b: Version): boolean =>
   haveSameVerdicts(a, b) && !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
-
-/** The writer name of the void that each dispute adds to the ledger (`outbox/peers/disputes.ts`). */
-export const disputeName = '~disputed'
 
 export const disputesIn = ({ ids }: CausalContext): readonly string[] =>
   ids.filter(id => id.startsWith(`${disputeName}#`))

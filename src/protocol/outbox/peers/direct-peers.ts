@@ -3,6 +3,7 @@
  * earlier releases. It refuses peers that would need an outbox.
  */
 
+import { sameContexts } from '../../../clocks/causal-context'
 import type { Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
@@ -20,10 +21,11 @@ import {
   setServers,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
+import { voidOf } from '../../replicated/kept-writers'
 import { notifyMachines } from '../../replicated/part'
 import { copyFor, fieldsOf } from '../../state/partial-state'
 import { replaceConfirmed, stopSync } from '../client/follow'
-import { hiddenFrom } from '../common/hidden-fields'
+import { hiddenFrom, writersFor } from '../common/hidden-fields'
 import type { OutboxSettings } from '../common/settings'
 import { closeSink } from '../server/answer-follow'
 
@@ -52,14 +54,16 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
 }
 
 /**
- * Handles a new field that this schema does not know, which `read` lists therefore hide. The affected peers get no sync
- * messages from this step, and restart their sync.
+ * Restarts the sync with the peers whose partial copy no longer fits. Their cutoff has changed, or their `read` list
+ * hides a new field that this schema does not know. They get no sync messages from this step.
  */
-export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
+export function leaveOutdatedCopies(context: StepContext, settings: OutboxSettings, of: DataClass): void {
   const isAffected = (name: string): boolean => {
     const { isSink, isDirect } = contactOf(context, name)
     if (!isSink && !isDirect) return false
-    return !sameFields(copyFor(context, of, name)?.hidden ?? noFields, hiddenFrom(context, settings[of], name))
+    const copy = copyFor(context, of, name)
+    const hasSameCutoff = sameContexts(voidOf(copy), voidOf(writersFor(context, settings, of, name)))
+    return !hasSameCutoff || !sameFields(copy?.hidden ?? noFields, hiddenFrom(context, settings[of], name))
   }
   const names = peerNames(context).filter(isAffected)
   const kept = context.effects.splice(0).flatMap((effect): NodeEffect | [] => {

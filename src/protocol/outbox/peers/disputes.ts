@@ -15,18 +15,11 @@ import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { noFields } from '../../base/field-set'
-import { type Ledger, missingAnywhere, voidsOnlyIn } from '../../base/ledger'
+import { disputeName, type Ledger, missingAnywhere, voidsOnlyIn } from '../../base/ledger'
 import { newInstanceId } from '../../kernel/effects'
 import { ledgerIn, markDirty, setClass, syncedOf } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import {
-  disputeName,
-  disputesIn,
-  haveSameDecisions,
-  haveSameDisputes,
-  haveSameVerdicts,
-  isSameLedger,
-} from '../common/agreement'
+import { disputesIn, haveSameDecisions, haveSameDisputes, haveSameVerdicts, isSameLedger } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, forcedGains, withGains } from '../common/field-join'
 import type { OutboxSettings } from '../common/settings'
 import { forgetsRemoval } from '../server/checks'

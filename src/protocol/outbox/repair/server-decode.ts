@@ -8,16 +8,30 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
+import { authoredDots } from '../../../clocks/initial-writer'
+import { cutoffsIn } from '../../base/cutoff'
 import { type FieldSet, sameFields, unite } from '../../base/field-set'
-import { commonDots, filterWriters, hasDots, voidsOnlyIn } from '../../base/ledger'
-import { withoutPseudoFields, withPartialMaps } from '../../base/pseudo-fields'
+import {
+  commonDots,
+  filterWriters,
+  hasDots,
+  type Ledger,
+  ledgerOf,
+  missingAnywhere,
+  missingIn,
+  unionOf,
+  voidsOnlyIn,
+} from '../../base/ledger'
+import { partialMaps, withoutPseudoFields, withPartialMaps } from '../../base/pseudo-fields'
 import { contactOf, isFollower, ownerOf } from '../../kernel/outbox-context'
+import type { StepContext } from '../../kernel/part'
 import { hasConflictingEdition, inEditionOf } from '../../storage/old-editions'
 import type { Repair } from '../../wire/outbox-messages'
 import { haveSameVerdicts } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
 import { lacksFor } from '../common/hidden-fields'
 import { decodeDelta, permissionProblem, typeOf } from '../common/incoming'
+import { withReturned } from '../common/returned-dots'
 import type { ClassStep, Inbound } from '../common/settings'
 import { withValidStamps } from '../server/checks'
 import { withIncludedDots } from './server-row-versions'
@@ -95,12 +109,37 @@ function offerOf(
   // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
-  const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
+  const sent = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
+  const ledger = knowsCutoffs(context, repair) ? sent : withUnsureDots(sent, held, delta, partialMaps(repair.lacks, of))
   const lacks = unite(lacked, withoutPseudoFields(lacksFor(context, settings[of], from)))
   if (!sameFields(lacks, lacked)) return { delta, ledger, lacks }
   // A client of an earlier release could not change the fields that it lacked.
   const complete = filterWriters(repair.unverified, id => ownerOf(id) === ownerOf(from))
   return { delta, ledger, lacks, complete }
+}
+
+/** Returns true if this server still has all that it had at the sender's cutoff, or the sender has none. */
+function knowsCutoffs({ partial }: StepContext, { ledger }: Repair): boolean {
+  return contextLeq(
+    cutoffsIn(ledger.voids),
+    unionOf(partial.lists, ({ cutoff }) => cutoff),
+  )
+}
+
+/**
+ * A sender with an unknown cutoff may have the dot of a removal, but not the dot that this removes. So its whole fields
+ * are joined like returned rows: their content counts, and the changes stay missing until a complete copy arrives.
+ */
+function withUnsureDots(ledger: Ledger, held: Confirmed, { seen }: Offer['delta'], maps: readonly string[]): Ledger {
+  const complete = subtractContexts(held.replica.seen, missingAnywhere(held.ledger))
+  const unsure = authoredDots(subtractContexts(subtractContexts(seen, complete), ledger.voids))
+  const isMap = (field: string | undefined): boolean => field !== undefined && maps.includes(field)
+  const fields = [...ledger.missing.keys(), ...maps]
+  const lost = unionOf([undefined, ...fields], field => (isMap(field) ? emptyContext() : missingIn(ledger, field)))
+  const next = ledgerOf(ledger.voids, fields, field =>
+    isMap(field) ? missingIn(ledger, field) : joinContexts(missingIn(ledger, field), unsure),
+  )
+  return withReturned(next, subtractContexts(unsure, lost))
 }
 
 /** Returns the fields of the offered changes that this server has voided. Undefined stands for all. */

@@ -22,6 +22,7 @@ import {
 import type { StepContext } from '../../kernel/part'
 import { type RestartSync, rowsHooks } from '../../kernel/row-hooks'
 import { notifySync } from '../../replicated/class-data'
+import { isQuietFor } from '../../replicated/kept-writers'
 import { notifyMachines, receiveSyncMessage } from '../../replicated/part'
 import { newLink } from '../../state/link'
 import { newContact } from '../../state/outbox-state'
@@ -29,7 +30,8 @@ import { standingDots } from '../../state/pages'
 import type { ByClass, Follow, Verdict } from '../../wire/outbox-messages'
 import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
-import { hiddenFrom } from '../common/hidden-fields'
+import { hiddenFrom, writersFor } from '../common/hidden-fields'
+import { hasEqualServers } from '../common/other-servers'
 import { lacksRuledMaps } from '../common/ruled-maps'
 import type { Inbound, OutboxSettings } from '../common/settings'
 import { hasMore, reasonsFor, verdictOn } from './follow-verdict'
@@ -67,6 +69,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     setContact(context, from, { asked })
     return
   }
+  for (const of of classes) prepareWriters(context, settings, from, of)
   const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
   if (eventual === undefined || causal === undefined) {
     if (isAuthority(context)) warnOfOtherHistory(context, from)
@@ -81,6 +84,14 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
   for (const of of classes) reportRefusals(context, from, verdicts[of])
   if (eventual.action === 'open' && causal.action === 'open') openSink(context, settings, from, asked, verdicts)
+}
+
+/** Only a single server sees each change by itself, and all its followers get one cutoff. So no other starts a list. */
+function prepareWriters(context: StepContext, settings: OutboxSettings, from: string, of: DataClass): void {
+  const hidden = hiddenFrom(context, settings[of], from)
+  if (!isQuietFor(hidden, of)) return
+  partFor(context, 'rows')
+  rowsHooks(context)?.listWriters(context, of, hidden, isAuthority(context) && !hasEqualServers(context, settings))
 }
 
 function warnOfOtherHistory(context: StepContext, from: string): void {
@@ -146,7 +157,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   // Load the sending code now, so that the follower does not wait for a timer.
   settings.sync.sending()
   if (isEmpty(hidden)) notifySync(context, settings[of], connected)
-  else settings.peers().joinCopy(context, settings[of], hidden, connected)
+  else settings.peers().joinCopy(context, settings[of], hidden, connected, writersFor(context, settings, of, from))
   const { seen } = asked.claims[of]
   // Only the disks of members count, and a follower is not a member.
   const sync = {

@@ -22,6 +22,7 @@ import {
   missingAnywhere,
   missingIn,
   voidsOnlyIn,
+  withVoids,
 } from '../../base/ledger'
 import { withPartialMaps } from '../../base/pseudo-fields'
 import type { ClassSettings } from '../../kernel/class-settings'
@@ -38,11 +39,12 @@ import {
   syncedOf,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
+import { voidOf } from '../../replicated/kept-writers'
 import { lacksOf } from '../../state/partial-state'
 import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
 import { claimOf } from '../client/follow'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
-import { lacksFor } from '../common/hidden-fields'
+import { lacksFor, writersFor } from '../common/hidden-fields'
 import { lostAnywhere } from '../common/returned-dots'
 import type { OutboxSettings } from '../common/settings'
 
@@ -59,7 +61,9 @@ export function verdictOn(
 ): Verdict | undefined {
   const theirs = asked.claims[of]
   const lacks = lacksFor(context, settings[of], from)
-  const ledger = ledgerIn(context, of)
+  const cutoff = voidOf(writersFor(context, settings, of, from))
+  const withCutoff = (ledger: Ledger): Ledger => (hasDots(cutoff) ? withVoids(ledger, cutoff) : ledger)
+  const ledger = withCutoff(ledgerIn(context, of))
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
   const none = emptyContext()
@@ -74,7 +78,7 @@ export function verdictOn(
   }
   const hasNews = hasContentToReturn(context, of, asked, ours)
   const canKeep = canKeepState(context, settings, of, asked, ours)
-  const published = publishedLedger(context, of)
+  const published = withCutoff(publishedLedger(context, of))
   const newVoids = voidsOnlyIn(published, theirs.ledger)
   if (canKeep && !hasNews) {
     const reasons = reasonsFor(context, of, from, newVoids)

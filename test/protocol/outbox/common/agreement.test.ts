@@ -5,12 +5,11 @@ import { expect, test } from 'vitest'
 import { rangeContext } from '../../../../src/clocks/causal-context'
 import { replicaId } from '../../../../src/clocks/replica-id'
 import { fieldSet, noFields } from '../../../../src/protocol/base/field-set'
-import { emptyLedger, missingIn, withVoids } from '../../../../src/protocol/base/ledger'
+import { disputeName, emptyLedger, missingIn, withVoids } from '../../../../src/protocol/base/ledger'
 import {
   agree,
   announced,
   canCombine,
-  disputeName,
   joinLedgers,
   markedDots,
   markersOf,

@@ -1,0 +1,71 @@
+/**
+ * Chooses the writers that a quiet partial copy starts with. Its followers need only those that have written to their
+ * *whole fields*: the fields that they hold completely. Patches bring the writers of their rows.
+ */
+
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
+import { latestStamp } from '../../replica/chain'
+import { type Delta, makeDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { emptyCutoff } from '../base/cutoff'
+import type { DataClass } from '../base/data-class'
+import { type FieldSet, hasField, sameFields } from '../base/field-set'
+import {
+  allDotsPseudoField,
+  hasPartialMaps,
+  partialMaps,
+  withoutPseudoFields,
+  withPartialMaps,
+} from '../base/pseudo-fields'
+import type { StepContext } from '../kernel/part'
+import type { WriterList } from '../state/partial-state'
+import type { ReplicatedSettings } from './settings'
+
+/** The writers that a copy keeps. It leaves out all others. */
+export type KeptWriters = Pick<WriterList, 'writers' | 'cutoff'>
+
+/** Returns true if peers with these hidden fields need not learn of the changes that have no content for them. */
+export const isQuietFor = (hidden: FieldSet, of: DataClass): boolean =>
+  partialMaps(hidden, of).length > 0 && !hasField(hidden, allDotsPseudoField(of))
+
+/** Returns the true fields that such peers do not hold whole. */
+export const omittedFor = (hidden: FieldSet, of: DataClass): FieldSet =>
+  withoutPseudoFields(withPartialMaps(hidden, of))
+
+export function listFor({ partial }: StepContext, of: DataClass, hidden: FieldSet): WriterList | undefined {
+  const omitted = omittedFor(hidden, of)
+  return partial.lists.find(list => list.of === of && sameFields(list.omitted, omitted))
+}
+
+/** A field of another schema version counts while this node has seen content in it. */
+export function hasWholeFields({ partial }: StepContext, type: AnyCrdt, of: DataClass, hidden: FieldSet): boolean {
+  const omitted = omittedFor(hidden, of)
+  return partial.withUnknown.includes(of) || type.children.some(([name]) => !hasField(omitted, name))
+}
+
+/** Returns undefined if the peers with these hidden fields get all writers. */
+export function keptWritersFor(
+  context: StepContext,
+  settings: ReplicatedSettings,
+  of: DataClass,
+  hidden: FieldSet,
+): KeptWriters | undefined {
+  const isYoung = countReplicas(context[of].sync.replica.seen) < settings.pastWritersMin
+  // A store with partial maps passes on the writers and the cutoff that it has received.
+  if (isYoung || !isQuietFor(hidden, of) || hasPartialMaps(context.partial.lacks)) return undefined
+  const list = listFor(context, of, hidden)
+  if (list !== undefined || hasWholeFields(context, settings[of].type, of, hidden)) return list
+  return { writers: emptyReplicaMap(), cutoff: emptyCutoff() }
+}
+
+/** Returns the void that some kept writers add to the ledger of its followers, if any. */
+export const voidOf = (kept: { readonly cutoff: CausalContext | undefined } | undefined): CausalContext =>
+  kept?.cutoff ?? emptyContext()
+
+/** Returns a version with the dots of only some writers. They must include those that its state names. */
+export function withWriters(version: Delta<AnyCrdt>, writers: ReplicaMap<unknown>): Delta<AnyCrdt> {
+  const seen = mapReplicas(writers, (_, id) => getOf(version.seen, id))
+  const chains = mapReplicas(seen, (_, id) => getOf(version.chains, id))
+  return makeDelta<AnyCrdt>(false, seen, version.ahead, chains, latestStamp(chains), version.state)
+}
