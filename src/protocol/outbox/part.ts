@@ -141,6 +141,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     event,
   )
   findWriters(context, event)
+  if (event.previous === undefined) trimWithoutPeers(context, settings)
 }
 
 /** Prepares a class whose storage has retired writers (`old-storage/retired-writers.ts`). */
@@ -219,11 +220,15 @@ function join(
   arrange(context, settings)
 }
 
+function trimWithoutPeers(context: StepContext, settings: OutboxSettings): void {
+  if (isFollower(context) && context.outbox.contacted === 'no peers')
+    for (const of of classes) trimOutbox(context, settings[of])
+}
+
 function saved(context: StepContext, settings: OutboxSettings, token: number): void {
   const before = context.outbox
   savedUpTo(context, settings, token)
-  if (before.role === 'follower' && before.contacted === 'no peers')
-    for (const of of classes) trimOutbox(context, settings[of])
+  trimWithoutPeers(context, settings)
   for (const of of before.role === 'authority' ? classes : []) {
     const voids = subtractContexts(before[of].unsavedVoids, context.outbox[of].unsavedVoids)
     if (hasDots(voids)) settings.deciding().releaseVoids(context, settings, of, voids)
