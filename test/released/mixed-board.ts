@@ -41,7 +41,7 @@ export class Edits {
       const all = [...items]
       const item = all[below(all.length || 1)]
       if (item !== undefined) use(item)
-      return item ?? 'nothing'
+      return item?.trim() ?? 'nothing'
     }
     // A vote and a deletion of one row would conflict, so a row gets only one of the two.
     const keys = (prefix: string) => [...store.tasks.value.keys()].filter(key => key.startsWith(prefix))
@@ -49,11 +49,12 @@ export class Edits {
     switch (kind) {
       case 0:
         tags.add(name)
-        store.tags.change(edit => edit.add(name))
+        // Only a snapshot frees the record of a long value.
+        store.tags.change(edit => edit.add(name.padEnd(number % 3 === 1 ? 10_000 : 0)))
         return `adds the tag ${name}`
       case 1:
         return `removes the tag ${some(store.tags.value, tag => {
-          tags.delete(tag)
+          tags.delete(tag.trim())
           store.tags.change(edit => edit.delete(tag))
         })}`
       case 2:
@@ -113,7 +114,7 @@ type Row = readonly [string, { readonly column: number; readonly votes: number }
 
 const sorted = (rows: Iterable<Row>, tags: Iterable<string>, names: Iterable<string>, letters: Iterable<string>) => ({
   tasks: [...rows].map(([key, { column, votes }]) => `${key} in ${column} with ${votes}`).sort(),
-  tags: [...tags].sort(),
+  tags: [...tags].map(tag => tag.trim()).sort(),
   names: [...names].sort(),
   letters: [...letters].sort(),
 })

@@ -28,7 +28,11 @@ test.each(cases)(
       for (const note of outcome.occurred) occurred.add(note)
     }
     const hasNewServer = name !== 'new clients with a server of 0.3'
-    expect([...occurred]).toEqual(expect.arrayContaining(hasNewServer ? ['compacted'] : []))
+    const wanted = [
+      ...['snapshot', 'hash matched', ...(hasNewServer ? ['compacted'] : [])],
+      ...(hasNewServer && rows === 'rows on demand' ? ['past writers left out'] : []),
+    ]
+    expect(wanted.filter(note => !occurred.has(note))).toEqual([])
   },
   30_000 * seeds,
 )

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { current, type Release } from '../support/last-release'
 import { withThresholds } from '../support/thresholds'
 import type { Disk } from '../support/world/disk'
-import type { Line, Peer } from '../support/world/network'
+import type { Channel, Line, Peer } from '../support/world/network'
 import { inWorld, type World } from '../support/world/world'
 import { type Board, boardOf, Edits, firstColumn, valuesOf } from './mixed-board'
 
@@ -48,6 +48,7 @@ class MixedRoom {
   private readonly edits: Edits
   private readonly below: (count: number) => number
   private readonly isApart: boolean
+  private readonly channel: Channel
   private backup: Disk | undefined
 
   constructor(
@@ -67,10 +68,11 @@ class MixedRoom {
       const line = at === 0 ? undefined : addresses[0]!.line()
       this.places.set(name, { disk: world.disk(), peers: [addresses[at]!, ...(line ? [line] : [])], line, starts: 0 })
     }
-    const [channel, shared] = [world.channel(), world.disk()]
+    this.channel = world.channel()
+    const shared = world.disk()
     for (const name of clients) {
       const [isTab, line] = [name.startsWith('ann'), this.pick(addresses).line()]
-      const peers = isTab ? [channel, line] : [line]
+      const peers = isTab ? [this.channel, line] : [line]
       this.places.set(name, { disk: isTab ? shared : world.disk(), peers, line, starts: 0 })
     }
   }
@@ -111,7 +113,7 @@ class MixedRoom {
   }
 
   private async step(step: number): Promise<void> {
-    const [choice, name] = [this.below(20), this.pick(clients)]
+    const [choice, name] = [this.below(22), this.pick(clients)]
     if (step === 15) this.backup = this.places.get('server')!.disk.copy()
     else if (step === 40) await this.restore()
     else if (choice < 10) await this.edit(name)
@@ -119,11 +121,37 @@ class MixedRoom {
     else if (choice < 13) this.connect(this.pick([...clients, ...this.servers.slice(1)]), false)
     else if (choice < 16) for (const each of this.places.keys()) this.connect(each, true)
     else if (choice < 19) await this.end(name)
+    else if (choice < 21) await this.meetLate()
     else {
       const server = this.pick(this.servers)
       await this.end(server)
       await this.start(server)
     }
+  }
+
+  /** One of Ann's tabs misses a removal. The other starts after it, and they meet without a server. */
+  private async meetLate(): Promise<void> {
+    const { world, channel } = this
+    const [old, young] = this.below(2) === 0 ? ['ann 1', 'ann 2'] : ['ann 2', 'ann 1']
+    await this.end(young)
+    for (const name of [old, 'eve', 'bob']) this.connect(name, true)
+    await this.start(old)
+    await this.edit('eve', 0)
+    await this.end('eve')
+    await this.start('bob')
+    await world.pass(1000)
+    this.connect(old, false)
+    this.log(`${old} leaves the channel`)
+    channel.cut(old)
+    for (const kind of [1, 1, 10]) await this.edit('bob', kind)
+    await this.end('bob')
+    this.connect(young, true)
+    await this.start(young)
+    await world.pass(1000)
+    this.connect(young, false)
+    this.log(`${old} returns to the channel`)
+    channel.heal(old)
+    await world.pass(1000)
   }
 
   private connect(name: string, isOn: boolean): void {

@@ -1,48 +1,72 @@
 // Adds past visitors to a schedule, and thresholds at which its small room is tidied all the time.
 
 import { kinds } from './kinds'
-import { type Dice, type Field, type Schedule, type Step, serversOf } from './schedule'
+import { type DataClass, type Dice, type Field, type Schedule, type Step, serversOf } from './schedule'
 
 /** Longer than a store keeps deletions and losing writes for offline clients. */
 const monthMs = 31 * 86_400_000
 
-/** Leaves the maps with rows alone in their class. Only a field of the next version may join them. */
-function withMapsApart(schedule: Schedule, { below }: Dice): Schedule {
-  const { of } = schedule.fields[0]!
-  const isWithMaps = ({ kind, since }: Field) => kinds[kind]!.hasRows || (since > 1 && below(2) === 0)
-  const fields = schedule.fields.map(
-    (field): Field => ({ ...field, of: isWithMaps(field) ? of : of === 'causal' ? 'eventual' : 'causal' }),
-  )
+const otherThan = (of: DataClass): DataClass => (of === 'causal' ? 'eventual' : 'causal')
+
+/** Moves fields to other classes. A transaction keeps the edits that share the class of its first one. */
+function withClasses(schedule: Schedule, newClassOf: (field: Field) => DataClass): Schedule {
+  const fields = schedule.fields.map(field => ({ ...field, of: newClassOf(field) }))
   const classOf = (name: string) => fields.find(field => field.name === name)!.of
   const steps = schedule.steps.map(step =>
     step.do === 'change'
       ? { ...step, edits: step.edits.filter(({ field }) => classOf(field) === classOf(step.edits[0]!.field)) }
       : step,
   )
-  const maps = fields.filter(({ kind }) => kinds[kind]!.hasRows).map(({ name }) => name)
-  const users = schedule.users.map(user => (below(3) > 0 ? { ...user, onDemand: [maps, maps] } : user))
-  return { ...schedule, fields, users, steps }
+  return { ...schedule, fields, steps }
 }
+
+/** Leaves the maps with rows alone in their class. Only a field of the next version may join them. */
+function withMapsApart(schedule: Schedule, { below }: Dice): Schedule {
+  const { of } = schedule.fields[0]!
+  const isWithMaps = ({ kind, since }: Field) => kinds[kind]!.hasRows || (since > 1 && below(2) === 0)
+  const maps = schedule.fields.slice(0, 2).map(({ name }) => name)
+  const users = schedule.users.map(user => (below(3) > 0 ? { ...user, onDemand: [maps, maps] } : user))
+  return withClasses({ ...schedule, users }, field => (isWithMaps(field) ? of : otherThan(of)))
+}
+
+/** Lets the first user hold all of the class without cards, since only a whole class has a hash. */
+function withWholeClass(schedule: Schedule): Schedule {
+  const { fields, users } = schedule
+  const [cards, slots] = fields as [Field, Field]
+  if (cards.of === slots.of) return schedule
+  // Users share a hub only with private maps.
+  if (users.some(({ isOnHub }) => isOnHub))
+    return withClasses(schedule, field => (field === slots ? cards.of : field.of))
+  const onDemand = users[0]!.onDemand!.map(names => names.filter(name => name !== slots.name))
+  return {
+    ...schedule,
+    fields: fields.with(1, { ...slots, isPublic: true }),
+    users: users.with(0, { ...users[0]!, onDemand }),
+  }
+}
+
+/** Memberships must share the class of their rows, so a schedule with windows never has its maps apart. */
+const withLayout = (schedule: Schedule, dice: Dice): Schedule =>
+  !schedule.hasWindows && dice.below(3) === 0 ? withMapsApart(schedule, dice) : withWholeClass(schedule)
 
 export function withAge(young: Schedule, dice: Dice): Schedule {
   const { below, pick, has } = dice
-  // Memberships must share the class of their rows.
-  const schedule = young.hasRows && !young.hasWindows && below(3) === 0 ? withMapsApart(young, dice) : young
+  const schedule = young.hasRows ? withLayout(young, dice) : young
   const { users, hasRows, isApp, topology } = schedule
   const tags = schedule.fields.find(({ name }) => name === 'tags')!
-  // A deletion in a text always leaves something to compact.
-  const draft: Field = { name: 'draft', kind: 'text', of: tags.of, since: 1 }
+  const cards = schedule.fields[0]!
+  // A deletion in a text always leaves something to compact, and its writers something to hash.
+  const draft: Field = { name: 'draft', kind: 'text', of: hasRows ? otherThan(cards.of) : tags.of, since: 1 }
   const uploads: Field = { name: 'uploads', kind: 'files', of: tags.of, since: 1 }
   // The last fields take the probes.
   const fields = schedule.fields.toSpliced(schedule.fields.indexOf(tags), 0, draft, uploads)
   const ordinary = fields.filter(({ name, kind }) => !kinds[kind]!.hasRows && name !== 'memberships')
-  const cards = fields[0]!
   const thresholds = {
     snapshotBytes: pick([1, 1, 100]),
     compactMs: pick([20, 200, 700]),
     compactDots: pick([1, 1, 3]),
     compactAgainMs: pick([500, 5000]),
-    pastWritersMin: pick([1, 1, 2]),
+    pastWritersMin: pick([1, 1, 2, 4]),
     pastAfterMs: pick([1, 100, 500, 2000]),
   }
 
@@ -78,7 +102,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   /** One visitor writes the ordinary fields, and the next empties them. Only the second leaves a row. */
   function earlyVisits(): Step[] {
     const [writer, remover] = [pick(['server', 'ann 1']), pick(['server', 'ann 1', `${pick(users).name} 1`])]
-    const some = ordinary.filter(field => field === tags || below(2) === 0)
+    const some = ordinary.filter(field => field === tags || field === draft || below(2) === 0)
     return [
       ...visit(writer, ...some.map(field => edit(writer, field, 'add')), ...maybe(...row(writer))),
       ...(has('backups') && !isApp ? maybe({ do: 'back up' }) : []),
@@ -157,8 +181,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     // A relay server takes a few seconds to read its stream.
     ...(topology === 'relay' ? [wait(5000)] : []),
     ...[{ do: 'start', by: 'ann 1' } as const, wait(300), ...upload('ann 1', wait(300)), wait(1200), quit('ann 1')],
-    ...earlyVisits(),
-    ...maybe(...earlyVisits()),
+    ...Array.from({ length: Math.ceil(thresholds.pastWritersMin / 2) + below(2) }, earlyVisits).flat(),
     ...maybe(wait(1000), ...month()),
     ...[edit('server', draft, 'add'), edit('server', draft, 'add'), edit('server', draft, 'remove')],
     ...[{ do: 'start', by: 'ann 1' } as const, wait(2500), ...reconnect('ann')],

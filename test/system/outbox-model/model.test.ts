@@ -18,6 +18,7 @@ import {
   allFeatures,
   firstSeedOfApps,
   firstSeedOfSeveral,
+  firstSeedWithAge,
   firstSeedWithEditors,
   firstSeedWithFeed,
   firstSeedWithLines,
@@ -255,6 +256,22 @@ test.skipIf(only !== undefined)(
     expect(result.statistics.has('undo in the editor of a row')).toBe(true)
   },
 )
+
+describe.skipIf(only !== undefined)('with very low thresholds', () => {
+  // Twelve seeds in a row extend schedules of all kinds.
+  const seeds = shareOf('seeds with low thresholds', seedsFrom(firstSeedWithAge, byDepth(12, 60, 2000)))
+
+  test.each(seeds)(
+    'the seed %i writes snapshots, compacts, hashes past writers, and satisfies the oracle',
+    async seed => {
+      const schedule = scheduleOf(seed)
+      const { findings, statistics } = await runSchedule(schedule)
+      expect(findings, 'Replay the seed with MELDKIT_OUTBOX_SEED').toEqual([])
+      expect(['snapshot', 'compacted', 'hash matched'].filter(note => !statistics.has(note))).toEqual([])
+    },
+    120_000,
+  )
+})
 
 describe.skipIf(only !== undefined)('the model finds that', { tags: ['search'] }, () => {
   /** The seeds that have passed without a mistake. Several mutants share one. */
