@@ -194,6 +194,8 @@ class MixedRoom {
       ...(this.isOnDemand(name) && { onDemand: ['tasks'] }),
     })
     if (this.isOnDemand(name)) place.store.tasks.rows(firstColumn).subscribe(() => {})
+    // A tab can save only once it has met the one that holds its storage.
+    if (name.startsWith('ann')) await world.pass(50)
     return place.store
   }
 

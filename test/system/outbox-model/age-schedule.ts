@@ -1,7 +1,7 @@
 // Adds past visitors to a schedule, and thresholds at which its small room is tidied all the time.
 
 import { kinds } from './kinds'
-import { type DataClass, type Dice, type Field, type Schedule, type Step, serversOf } from './schedule'
+import { type DataClass, type Dice, type Field, type Schedule, type Step, serversOf, type User } from './schedule'
 
 /** Longer than a store keeps deletions and losing writes for offline clients. */
 const monthMs = 31 * 86_400_000
@@ -87,7 +87,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   const row = (by: string): Step[] => (hasRows ? [edit(by, cards, 'add')] : [])
   const reconnect = (user: string): Step[] =>
     has('cuts') ? [{ do: 'cut', user }, wait(1, 600, 2500), { do: 'heal', user }, wait(100, 1500)] : []
-  const tabsOf = ({ name, tabs }: Schedule['users'][number]) =>
+  const tabsOf = ({ name, tabs }: User) =>
     Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
 
   /** A larger record is not merged with the next, so only a snapshot frees its content. */
@@ -120,9 +120,24 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ]
   }
 
+  /** Offline work arrives when its surroundings are compacted, its writer is a past one, and another user is away. */
+  function lateWork(user: string, field: Field): Step[] {
+    if (!has('cuts')) return []
+    const away = pick(users.filter(({ name }) => name !== user)).name
+    const by = `${user} 1`
+    return [
+      ...[{ do: 'start', by } as const, { do: 'start', by: `${away} 1` } as const],
+      ...[edit('server', field, 'add'), wait(300), { do: 'cut', user } as const],
+      ...visit(by, edit(by, field, 'add'), edit(by, tags, 'add')),
+      ...[...Array.from({ length: 3 }, () => edit('server', field, 'remove')), wait(2500)],
+      ...[edit('server', field, 'add'), edit('server', tags, 'add'), wait(300), { do: 'cut', user: away } as const],
+      ...[{ do: 'heal', user } as const, { do: 'start', by } as const, wait(1000)],
+      ...[{ do: 'heal', user: away } as const, wait(500)],
+    ]
+  }
+
   /** An old tab or a backup has a tag, and a new store has only heard of the writer who has removed it. */
-  function removedTag(): Step[] {
-    const { name: user, tabs } = pick(users)
+  function removedTag({ name: user, tabs }: User): Step[] {
     const [old, young] = pick([[1, 2] as const, [2, 1] as const]).map(tab => `${user} ${Math.min(tab, tabs)}`)
     const [writer, remover] = [pick(['server', 'ann 1']), pick(['server', 'ann 1'])]
     const field = pick([tags, tags, pick(ordinary)])
@@ -157,13 +172,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
       () => reconnect(user.name),
       () => [edit(by, field, 'add'), wait(1, 300), edit(pick([by, 'server']), field, 'remove'), wait(1, 1000)],
       () => visit(by, edit(by, field, pick(['add', 'remove']))),
-      // Offline work arrives after its writer has become a past one.
-      () => [
-        ...(has('cuts') ? [{ do: 'cut', user: user.name } as const] : []),
-        ...[...visit(by, edit(by, field, 'add')), edit('server', field, 'remove'), wait(2500)],
-        ...[{ do: 'heal', user: user.name } as const, { do: 'start', by } as const, wait(300)],
-        ...reconnect(pick(users).name),
-      ],
+      () => lateWork(user.name, field),
       // A store ends while it may be writing a snapshot.
       () => {
         const ended = pick([by, 'server'])
@@ -173,7 +182,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
           ...[wait(3, 10, 20, 50, 700), { do: how, by: ended } as const, { do: 'start', by: ended } as const],
         ]
       },
-      removedTag,
+      () => removedTag(user),
     ])()
   }
 
@@ -185,7 +194,15 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ...maybe(wait(1000), ...month()),
     ...[edit('server', draft, 'add'), edit('server', draft, 'add'), edit('server', draft, 'remove')],
     ...[{ do: 'start', by: 'ann 1' } as const, wait(2500), ...reconnect('ann')],
+    ...maybe(...lateWork('ann', draft)),
   ]
-  const steps = schedule.steps.flatMap(step => [...(below(25) === 0 ? drawSteps() : []), step])
-  return { ...schedule, thresholds, fields, steps: [...first, ...steps] }
+  // A later reset would hide what these leave wrong in a client.
+  const last = [
+    { do: 'start', by: 'server' } as const,
+    ...users.flatMap(({ name: user }): Step[] => [{ do: 'heal', user }]),
+    ...(has('permissions') ? [{ do: 'permit', user: 'ann', role: users[0]!.role } as const] : []),
+    ...(hasRows && below(3) > 0 ? removedTag(users[0]!) : lateWork('ann', draft)),
+  ]
+  const steps = schedule.steps.flatMap(step => [...(below(40) === 0 ? drawSteps() : []), step])
+  return { ...schedule, thresholds, fields, steps: [...first, ...steps, ...last] }
 }

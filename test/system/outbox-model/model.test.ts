@@ -8,6 +8,7 @@ import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { shareOf, turn } from '../../../scripts/turns.mjs'
 import * as pages from '../../../src/protocol/state/pages'
 import { byDepth, isLong } from '../../support/depth'
+import { ageMutants } from './age-mutants'
 import { feedFault } from './cluster'
 import { combinations } from './combinations'
 import combined from './combined.json'
@@ -276,7 +277,7 @@ describe.skipIf(only !== undefined)('with very low thresholds', () => {
 describe.skipIf(only !== undefined)('the model finds that', { tags: ['search'] }, () => {
   /** The seeds that have passed without a mistake. Several mutants share one. */
   const passed = new Set<number>()
-  test.each(mutants.map(mutant => [mutant.name, mutant] as const))(
+  test.each([...mutants, ...ageMutants].map(mutant => [mutant.name, mutant] as const))(
     '%s',
     async (_, { seed: known, apply, kind }) => {
       // A change of the protocol can shift the timing of a run, so later seeds may stand in for the known one.
