@@ -1,0 +1,173 @@
+// A client with some rows of an old room gets no past writers, and still never shows what one of them has removed.
+
+import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
+import { loadMutants, rangeOf, type SourceMutant } from '../../support/source-mutants'
+import * as stories from './old-room'
+
+type Stories = typeof stories
+const olderSchema = stories.layouts['only a map']
+
+interface Case {
+  readonly title: string
+  readonly check: (run: Stories) => Promise<void>
+  /** The mistakes that it must catch. */
+  readonly mutants?: readonly (readonly [path: string, original: string, mutated: string])[]
+  readonly isQuick?: boolean
+}
+
+const kept = 'protocol/replicated/kept-writers.ts'
+const copies = 'protocol/replicated/partial-copies.ts'
+const lists = 'protocol/partial-sync/writer-lists.ts'
+const records = 'protocol/partial-sync/writer-records.ts'
+const forgetting = 'protocol/partial-sync/forget-writers.ts'
+
+const loads = (loading: stories.Loading, how: string, mutants: Case['mutants'] = []): Case => ({
+  title: `a first load does not grow with the visits: ${loading.layout}${how}`,
+  async check(run) {
+    const { bytes, ...rest } = await run.firstLoads(loading)
+    expect(rest).toEqual({ tasks: ['task 37', 'task 38', 'task 39'], errors: [] })
+    expect(bytes[1]).toBeLessThan(1.15 * bytes[0]!)
+  },
+  mutants,
+})
+
+const losesTag = (isWatched: boolean, interlude: keyof typeof stories.interludes): Case['check'] => {
+  return async run =>
+    expect(await run.returningDevice(isWatched, interlude)).toEqual({ before: ['urgent'], after: [], errors: [] })
+}
+
+const tabsAgree = (isWatched: boolean, serverSchema?: object): Case['check'] => {
+  return async run =>
+    expect(await run.twoTabs(isWatched, serverSchema && run.layouts['only a map'])).toEqual({
+      offline: [],
+      online: [[], []],
+      hasEdit: true,
+      errors: [],
+    })
+}
+
+const cases: readonly Case[] = [
+  loads({ layout: 'only a map' }, '', [[copies, 'commonDots(version.seen, disk.saved)', 'disk.saved']]),
+  loads({ layout: 'only a causal map' }, ''),
+  loads({ layout: 'only a map', hasRule: true }, ', under a read rule'),
+  loads({ layout: 'a map beside other fields' }, ''),
+  loads({ layout: 'a map beside other fields', isWatched: true }, ', whose writers were always listed', [
+    [lists, 'subtractContexts(news, unrelated).ids', 'news.ids'],
+  ]),
+  loads({ layout: 'a map beside other fields', history: false }, ', without history', [
+    [copies, 'withWriters(all, list.writers)', 'all'],
+  ]),
+  loads({ layout: 'a causal map beside other fields', hasRule: true }, ', under a read rule'),
+  {
+    title: 'the handshake of a device does not grow with the rows that it once held',
+    async check(run) {
+      const { early, late, errors } = await run.weeklyHandshakes()
+      expect(errors).toEqual([])
+      expect(late).toBeLessThan(1.15 * early)
+    },
+    mutants: [[forgetting, 'before?.dots ?? emptyContext()', 'emptyContext()']],
+  },
+  {
+    title: 'a returning device loses a tag that a listed writer has removed',
+    check: losesTag(true, 'nothing'),
+    mutants: [
+      [lists, 'possibleWriters(context, settings[of].type, list)', 'namedIn(settings[of].type, replica, list.omitted)'],
+    ],
+  },
+  {
+    title: 'a returning device loses a tag that was removed before the cutoff',
+    check: losesTag(false, 'nothing'),
+    mutants: [[kept, 'kept?.cutoff ?? emptyContext()', 'emptyContext()']],
+    isQuick: true,
+  },
+  {
+    title: 'a returning device loses a tag that an earlier release of the server has removed',
+    check: losesTag(true, 'an earlier release writes beside them'),
+    mutants: [[records, 'read(writersPrefix + head.of, number) === dotsOf(head.of)', 'true']],
+  },
+  {
+    title: 'a returning device loses a removed tag after a page of the list is lost',
+    check: losesTag(true, 'one of their pages is lost'),
+    mutants: [[records, 'countReplicas(writers) === count', 'true']],
+  },
+  {
+    title: 'a returning device loses a removed tag after the list is damaged',
+    check: losesTag(true, 'they are damaged'),
+  },
+  { title: 'an old tab does not give a new one a tag that a listed writer has removed', check: tabsAgree(true) },
+  { title: 'an old tab does not give a new one a tag that was removed before the cutoff', check: tabsAgree(false) },
+  {
+    title: 'an old tab does not give a new one the tag of an emptied field that the server does not know',
+    check: tabsAgree(false, olderSchema),
+    mutants: [[kept, 'emptyCutoff()', 'emptyContext()']],
+  },
+  {
+    title: 'clients with some rows restore a removal that came after the start of the list',
+    async check(run) {
+      const later = ['later']
+      expect(await run.restoredBackup(true)).toEqual({ early: later, last: [later, later, later, later], errors: [] })
+    },
+  },
+  {
+    title: 'after a backup from before the cutoff, they restore their tags, and a complete client the removal',
+    async check(run) {
+      const { early, ...rest } = await run.restoredBackup(false)
+      expect(early).toContain('later')
+      expect(rest).toEqual({ last: Array(4).fill(['later']), errors: [] })
+    },
+    mutants: [['protocol/outbox/repair/server-decode.ts', 'knowsCutoffs(context, repair)', 'true']],
+  },
+  {
+    title: 'a complete client also restores the removal in a field that the server does not know',
+    async check(run) {
+      const { last, errors } = await run.restoredBackup(false, run.layouts['only a map'])
+      expect({ last, errors }).toEqual({ last: [[], [], [], []], errors: [] })
+    },
+  },
+  {
+    title: 'a late removal of a tag from before the cutoff leaves a storage that opens',
+    check: async run => expect(await run.lateRemoval()).toEqual({ hasTask: true, tags: ['later'], errors: [] }),
+    mutants: [[copies, 'needsOtherWriters(context, copy, own)', 'false']],
+  },
+  {
+    title: 'an export from before the cutoff does not bring a removed tag back',
+    check: async run => expect(await run.oldExport()).toEqual({ tags: [], errors: [] }),
+    mutants: [['protocol/outbox/client/carry-over.ts', '!sameContexts(own, cutoffsIn(voids))', 'false']],
+  },
+  {
+    title: 'a saved deletion can be undone after a reset',
+    check: async run => expect(await run.lateUndo('a reset')).toEqual({ isBack: true, errors: [] }),
+    mutants: [['protocol/partial-sync/extra-writers.ts', 'latestWritersOf(version, peer)', '[]']],
+  },
+  {
+    title: 'a saved deletion can be undone after some weeks',
+    check: async run => expect(await run.lateUndo('some weeks')).toEqual({ isBack: true, errors: [] }),
+    mutants: [[forgetting, 'latestWritersOf(version, context.self)', '[]']],
+  },
+  {
+    title: 'a tab that stays connected while its room becomes old syncs with a new tab offline',
+    check: async run =>
+      expect(await run.lastingTab()).toEqual({ tasks: expect.arrayContaining(['offline', 'task 10']), errors: [] }),
+    mutants: [[copies, '!sameContexts(voidOf(other), voidOf(kept))', 'false']],
+  },
+]
+
+for (const { title, check, isQuick } of cases) test(title, isQuick ? {} : slow, () => check(stories))
+
+const mutants = cases.flatMap(({ check, mutants = [] }) =>
+  mutants.map(([path, original, mutated]) => ({ name: `${mutated} for ${original}`, path, original, mutated, check })),
+) satisfies SourceMutant[]
+
+test('the mistakes fit the source', () => {
+  for (const mutant of mutants) expect(rangeOf(mutant)).toHaveLength(2)
+})
+
+describe('a story catches the mistake', slow, () => {
+  let loaded: ReturnType<typeof loadMutants<Stories>> | undefined
+  test.each(mutants)('$name', async ({ name, check }) => {
+    loaded ??= loadMutants<Stories>('test/protocol/partial-sync/old-room.ts', mutants)
+    const withMutant = await loaded
+    await expect(withMutant(name, check)).rejects.toThrow(/^expected /)
+  })
+})

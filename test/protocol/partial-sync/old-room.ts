@@ -1,0 +1,401 @@
+// Stories of an old room whose clients load tasks on demand. Each returns what its users see, so that it can also run
+// with a mistake in the source.
+
+import { addWinsSet, causal, eventual, lwwRegister, orMap, struct, text } from 'meldkit'
+import { undoOf } from 'meldkit/edit'
+import { type Connection, rulesOf, type Store } from 'meldkit/store'
+import { withThresholds } from '../../support/thresholds'
+import type { Disk } from '../../support/world/disk'
+import type { Peer } from '../../support/world/network'
+import { inWorld, type OpenOptions, type World } from '../../support/world/world'
+
+const dayMs = 86_400_000
+
+/** From eight writers on, a room counts as old. */
+const asOld = <T>(run: () => Promise<T>): Promise<T> => withThresholds({ pastWritersMin: 8 }, run)
+
+/** With the usual thresholds, the server of such a small room lists no writers, like one of an earlier release. */
+const asUnwatched = <T>(run: () => Promise<T>): Promise<T> => run()
+
+const task = struct({ at: lwwRegister(0) })
+const schemaOf = (guarantee: typeof eventual) => ({
+  tasks: guarantee(orMap(task)),
+  tags: guarantee(addWinsSet<string>()),
+  notes: guarantee(text()),
+})
+const full = schemaOf(eventual)
+type Schema = typeof full
+type Client = Store<Schema>
+
+export const layouts = {
+  'only a map': { tasks: full.tasks },
+  'only a causal map': { tasks: causal(orMap(task)) },
+  'a map beside other fields': full,
+  'a causal map beside other fields': schemaOf(causal as never),
+}
+
+const onDemand = { onDemand: ['tasks'] }
+const tagsOf = ({ tags }: Client): string[] => [...tags.value].sort()
+
+function roomIn(world: World, schema: object = full, hasRule = false) {
+  const at = world.address()
+  const rules = hasRule ? { rules: rulesOf(schema as Schema, { tasks: { read: ({ row }) => row.at >= 0 } }) } : {}
+  const room = {
+    at,
+    disk: world.disk(),
+    visits: 0,
+    server: undefined as { close(): Promise<void> } | undefined,
+    async start(serverSchema = schema) {
+      if (room.server) await world.close(room.server)
+      const authorize = ({ credentials }: { credentials?: unknown }) => ({
+        write: true,
+        user: { id: 'ann' },
+        history: credentials !== 'guest',
+      })
+      room.server = await world.rooms(serverSchema as Schema, { at, disk: room.disk, authorize, ...rules })
+    },
+    async stop() {
+      await world.close(room.server!)
+      room.server = undefined
+    },
+    /** Opens a store that shows the three newest tasks. */
+    async open(name: string, options: OpenOptions = onDemand): Promise<Client> {
+      const store = await world.open(schema as Schema, { name, peers: [at.line()], ...options })
+      store.tasks.rows({ sortBy: 'at', descending: true, limit: 3 }).subscribe(() => {})
+      await world.pass(1000)
+      return store
+    },
+    /** A new writer replaces the oldest of three tasks. */
+    async visit(edit?: (store: Client) => unknown, options: OpenOptions = {}) {
+      const number = ++room.visits
+      const store = await room.open(`visitor ${number}`, options)
+      await edit?.(store)
+      store.tasks.change(tasks => {
+        tasks.at(`task ${number}`).at.set(number)
+        tasks.delete(`task ${number - 3}`)
+      })
+      await world.pass(500)
+      await world.close(store)
+    },
+    async visitors(count: number) {
+      for (let i = 0; i < count; i++) await room.visit()
+    },
+    addTag: () => room.visit(({ tags }) => tags.change(all => all.add('urgent'))),
+    removeTag: () => room.visit(({ tags }) => tags.change(all => all.delete('urgent'))),
+  }
+  return room
+}
+
+async function editRecords(world: World, disk: Disk, changes: readonly (readonly [string, Uint8Array | undefined])[]) {
+  const session = await world.wait(disk.storage(world.process('editor')).open())
+  if (!('records' in session)) throw new Error('The disk is in use.')
+  await world.wait(session.write(changes.map(([key, value]) => ({ key, value }))))
+  await world.wait(session.close())
+}
+
+const listRecords = (disk: Disk) => [...disk.records].filter(([key]) => key.startsWith('rows/writers/'))
+
+async function deleteAndUndo(world: World, store: Client): Promise<void> {
+  const history = undoOf(store, ['notes'])
+  store.notes.change(notes => notes.delete(0, 1))
+  await world.pass(1000)
+  history.undo()
+}
+
+export interface Loading {
+  readonly layout: keyof typeof layouts
+  readonly isWatched?: boolean
+  readonly hasRule?: boolean
+  readonly history?: boolean
+}
+
+/** Returns the bytes that a new client receives after few visits and after many, and the tasks that it shows last. */
+export const firstLoads = ({ layout, isWatched, hasRule, history = true }: Loading) =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = roomIn(world, layouts[layout], hasRule)
+      const options = { ...(hasRule ? {} : onDemand), credentials: history ? 'member' : 'guest' }
+      await room.start()
+      await room.visit(store => store.notes?.change(notes => notes.insert(0, 'Agenda')))
+      if (isWatched) await world.close(await room.open('early', options))
+      const bytes: number[] = []
+      let tasks: string[] = []
+      for (const visits of [12, 24]) {
+        await room.visitors(visits)
+        await room.start()
+        const line = room.at.line()
+        let received = 0
+        line.onFrame = frame => {
+          received += frame.length
+        }
+        const store = await room.open(`reader ${visits}`, { ...options, peers: [line] })
+        await room.visit(each => each.notes && deleteAndUndo(world, each))
+        bytes.push(received)
+        tasks = [...store.tasks.value.keys()].sort()
+        await world.close(store)
+      }
+      return { bytes, tasks, errors: world.errors }
+    }),
+  )
+
+/** Counts the bytes that a client sends on a line. */
+function counted(line: Peer): Peer & { sent: number } {
+  const peer: Peer & { sent: number } = {
+    sent: 0,
+    transport(process) {
+      const transport = line.transport(process)
+      const counting = (end: Connection): Connection => ({
+        ...end,
+        send(frame) {
+          peer.sent += frame.length
+          return end.send(frame)
+        },
+      })
+      return {
+        ...transport,
+        start: host => transport.start({ ...host, connected: end => host.connected(counting(end)) }),
+      }
+    },
+  }
+  return peer
+}
+
+/** Returns the bytes that one device sends in its handshake each week, while the tasks change every day. */
+export const weeklyHandshakes = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = roomIn(world)
+      const disk = world.disk()
+      await room.start()
+      const sent: number[] = []
+      for (let day = 0; day < 63; day++) {
+        await room.visitors(2)
+        const line = counted(room.at.line())
+        await world.close(await room.open('device', { ...onDemand, disk, peers: [line] }))
+        sent.push(line.sent)
+        await world.pass(dayMs)
+      }
+      return { early: Math.max(...sent.slice(7, 28)), late: Math.max(...sent.slice(42)), errors: world.errors }
+    }),
+  )
+
+/** What happens to the server's lists while a device is away. */
+export const interludes = {
+  nothing: async () => {},
+  'an earlier release writes beside them': (world: World, disk: Disk, before: Disk) =>
+    editRecords(world, disk, [...listRecords(disk).map(([key]) => [key, undefined] as const), ...listRecords(before)]),
+  'one of their pages is lost': (world: World, disk: Disk) =>
+    editRecords(world, disk, [['rows/writers/1/1', undefined]]),
+  'they are damaged': (world: World, disk: Disk) =>
+    editRecords(
+      world,
+      disk,
+      listRecords(disk).map(([key, bytes]) => [key, bytes.map(byte => byte ^ 1)]),
+    ),
+}
+
+/** A device has a tag, which is removed while it is away. Returns its tags before and after. */
+export const returningDevice = (isWatched: boolean, interlude: keyof typeof interludes = 'nothing') =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const disk = world.disk()
+    const before = await (isWatched ? asOld : asUnwatched)(async () => {
+      await room.start()
+      await room.visit()
+      await world.close(await room.open('device', { ...onDemand, disk }))
+      await room.addTag()
+      await room.visitors(8)
+      const device = await room.open('device', { ...onDemand, disk })
+      const tags = tagsOf(device)
+      await world.close(device)
+      const earlier = room.disk.copy()
+      await room.removeTag()
+      await room.visitors(4)
+      await room.stop()
+      await interludes[interlude](world, room.disk, earlier)
+      return tags
+    })
+    return asOld(async () => {
+      await room.start()
+      return { before, after: tagsOf(await room.open('device', { ...onDemand, disk })), errors: world.errors }
+    })
+  })
+
+/**
+ * An old tab has a tag, and a new tab has a task of the writer who has removed it. They meet without a server. Returns
+ * the new tab's tags then, and those of both once the server is back.
+ *
+ * @param serverSchema may lack the tags, which the server then only passes on.
+ */
+export const twoTabs = (isWatched: boolean, serverSchema: object = full) =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const [disk, channel, line] = [world.disk(), world.channel(), room.at.line()]
+    await (isWatched ? asOld : asUnwatched)(async () => {
+      await room.start(serverSchema)
+      await room.visit()
+      await world.close(await room.open('old', { ...onDemand, disk }))
+      await room.addTag()
+      await world.close(await room.open('old', { ...onDemand, disk }))
+      await room.visitors(8)
+      await room.removeTag()
+    })
+    return asOld(async () => {
+      await room.start(serverSchema)
+      const young = await room.open('young', { ...onDemand, peers: [channel, line] })
+      line.cut()
+      const old = await room.open('old', { ...onDemand, disk, peers: [channel, line] })
+      const offline = tagsOf(young)
+      old.tasks.change(tasks => tasks.at('offline').at.set(100))
+      line.heal()
+      await world.pass(60_000)
+      const hasEdit = young.tasks.value.has('offline')
+      return { offline, online: [tagsOf(young), tagsOf(old)], hasEdit, errors: world.errors }
+    })
+  })
+
+/**
+ * A backup has a tag that was removed later. After its restore, two clients with some tasks return first, and then one
+ * with all. Returns the server's tags after the first two, and the tags of all stores at the end.
+ */
+export const restoredBackup = (isWatched: boolean, serverSchema: object = full) =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const backup = await (isWatched ? asOld : asUnwatched)(async () => {
+      await room.start(serverSchema)
+      await room.visit()
+      await world.close(await room.open('early'))
+      await room.visitors(8)
+      await room.addTag()
+      await room.visitors(3)
+      const copy = room.disk.copy()
+      await room.removeTag()
+      return copy
+    })
+    return asOld(async () => {
+      await room.start(serverSchema)
+      if (serverSchema === full) await room.visit(({ tags }) => tags.change(all => all.add('later')))
+      const lines = [room.at.line(), room.at.line(), room.at.line()]
+      const stores: Client[] = []
+      for (const [at, line] of lines.entries())
+        stores.push(await room.open(`client ${at}`, { ...(at < 2 && onDemand), peers: [line] }))
+      for (const line of lines) line.cut()
+      await room.stop()
+      room.disk = backup
+      await room.start(serverSchema)
+      let early: string[] = []
+      for (const line of lines) {
+        early = tagsOf(stores[0]!)
+        line.heal()
+        await world.pass(60_000)
+      }
+      stores.push(await room.open('new', {}))
+      return { early, last: stores.map(tagsOf), errors: world.errors }
+    })
+  })
+
+/** An offline device removes a tag that is gone already. A reader then loads a task of its writer, and makes a backup. */
+export const lateRemoval = () =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const offline = world.disk()
+    await room.start()
+    await room.visit(store => {
+      store.tags.change(all => all.add('urgent'))
+      store.tasks.change(tasks => tasks.at('archived').at.set(-1))
+    })
+    await world.close(await room.open('device', { disk: offline }))
+    await room.visit(({ tags }) => tags.change(all => all.delete('urgent')), {
+      disk: offline,
+      name: 'device',
+      peers: [],
+    })
+    await room.removeTag()
+    await room.visit(({ tags }) => tags.change(all => all.add('later')))
+    await room.visitors(8)
+    return asOld(async () => {
+      await room.start()
+      const reader = await room.open('reader')
+      await room.open('device', { disk: offline })
+      reader.tasks.rows({ keys: ['archived'] }).subscribe(() => {})
+      await world.pass(1000)
+      const backup = world.disk()
+      await world.wait(reader.backup(backup.storage(world.process('backup'))))
+      const again = await room.open('restored', { ...onDemand, disk: backup, peers: [] })
+      return { hasTask: again.tasks.value.has('archived'), tags: tagsOf(again), errors: world.errors }
+    })
+  })
+
+/** A client imports its own export from before a tag was removed. Returns its tags afterwards. */
+export const oldExport = () =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    await room.start()
+    await room.addTag()
+    const early = await room.open('early')
+    const bytes = await world.wait(Promise.resolve(early.export()))
+    await world.close(early)
+    await room.visitors(8)
+    await room.removeTag()
+    return asOld(async () => {
+      await room.start()
+      const store = await room.open('client')
+      await world.wait(Promise.resolve(store.import(bytes)))
+      await world.pass(5000)
+      return { tags: tagsOf(store), errors: world.errors }
+    })
+  })
+
+/** A user deletes a task, and undoes that after a reset or after some weeks. Returns true if the task is back. */
+export const lateUndo = (after: 'a reset' | 'some weeks') =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const options = { ...onDemand, disk: world.disk() }
+    async function openDevice() {
+      const store = await room.open('device', options)
+      const history = undoOf(store, ['tasks'])
+      await world.pass(1000)
+      return { store, history }
+    }
+    await (after === 'a reset' ? asUnwatched : asOld)(async () => {
+      await room.start()
+      await room.visit(store => store.tasks.change(tasks => tasks.at('mine').at.set(1000)))
+      await room.visitors(8)
+      const { store } = await openDevice()
+      store.tasks.change(tasks => tasks.delete('mine'))
+      await world.pass(1000)
+      await world.close(store)
+    })
+    return asOld(async () => {
+      await room.start()
+      for (let week = 0; week < (after === 'a reset' ? 1 : 4); week++) {
+        await room.visitors(4)
+        await world.close((await openDevice()).store)
+        await world.pass(8 * dayMs)
+      }
+      const { store, history } = await openDevice()
+      history.undo()
+      await world.pass(1000)
+      return { isBack: store.tasks.value.has('mine'), errors: world.errors }
+    })
+  })
+
+/** One tab stays connected while its room becomes old. Returns true if it then syncs with a new tab offline. */
+export const lastingTab = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = roomIn(world, layouts['only a map'])
+      const [channel, lines] = [world.channel(), [room.at.line(), room.at.line()]]
+      await room.start()
+      await room.visit()
+      const old = await room.open('old', { ...onDemand, peers: [channel, lines[0]!] })
+      await room.visitors(8)
+      const young = await room.open('young', { ...onDemand, peers: [channel, lines[1]!] })
+      lines[0]!.cut()
+      await room.visit()
+      lines[1]!.cut()
+      young.tasks.change(tasks => tasks.at('offline').at.set(100))
+      await world.pass(5000)
+      return { tasks: [...old.tasks.value.keys()].sort(), errors: world.errors }
+    }),
+  )
