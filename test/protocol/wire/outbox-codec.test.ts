@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import {
   type CausalContext,
   change,
+  DecodeError,
   emptyContext,
   encode,
   InvariantError,
@@ -18,8 +19,9 @@ import { describe, expect, test } from 'vitest'
 import { fieldSet } from '../../../src/protocol/base/field-set'
 import { decodeEntries, type Entry, encodeEntries } from '../../../src/protocol/state/entry'
 import { readBlobs, withBlobs } from '../../../src/protocol/wire/blobs'
-import { outboxBody } from '../../../src/protocol/wire/outbox-codec'
+import { outboxBody, outboxCodec } from '../../../src/protocol/wire/outbox-codec'
 import type { Body } from '../../../src/protocol/wire/outbox-messages'
+import { decodeMessage, encodeMessage } from '../../../src/protocol/wire/wire'
 import { blankDelta } from '../../../src/replica/settle'
 import { fixtures } from '../../support/arbitraries'
 import { byDepth, slow } from '../../support/depth'
@@ -103,6 +105,28 @@ describe('messages', () => {
       }
     })
     fc.assert(law, { numRuns: byDepth(200, 2000, 50_000) })
+  })
+
+  test('keep the hash of the past writers that they leave out, and are refused or readable with damage', () => {
+    const codecs = () => outboxCodec as never
+    const omits = fc.array(fc.tuple(digest, of, fc.nat(7)), { minLength: 1, maxLength: 2 })
+    const law = fc.property(bodies, omits, few(splices), (body, some, damages) => {
+      const message = { to: 'outbox', body, omits: some.map(([digest, of, lists]) => ({ ...digest, of, lists })) }
+      const bytes = encodeMessage(message, codecs)
+      expect(decodeMessage(bytes, {}, codecs)).toEqual(message)
+      for (const damage of damages) {
+        const accepted = unlessRefused(() => decodeMessage(damaged(bytes, damage), {}, codecs))
+        if (accepted !== undefined) expect(decodeMessage(encodeMessage(accepted, codecs), {}, codecs)).toEqual(accepted)
+      }
+    })
+    fc.assert(law, { numRuns: byDepth(30, 1000, 50_000) })
+  })
+
+  test('with more hashes than classes are refused', () => {
+    const omits = Array(3).fill({ of: 'causal', lists: 1, stamp: 1, hash: [1, 2, 3] })
+    const codecs = () => outboxCodec as never
+    const message = { to: 'outbox', body: { kind: 'again' }, omits }
+    expect(() => decodeMessage(encodeMessage(message, codecs), {}, codecs)).toThrow(DecodeError)
   })
 
   test('of an unknown kind ask for an upgrade', () => {
