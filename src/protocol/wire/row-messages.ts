@@ -18,7 +18,7 @@ export interface Want {
   readonly onDemand: readonly string[]
   readonly filters: readonly Filter[]
   readonly held: readonly Digests[]
-  /** The dots of its pending changes, and of the rows that they build on. */
+  /** The dots of its pending changes, and of the rows that they build on. In a reset, those of all its rows. */
   readonly dots: Readonly<Record<DataClass, CausalContext>>
 }
 

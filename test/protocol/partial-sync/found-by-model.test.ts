@@ -324,3 +324,30 @@ test(
     expect([...shown]).toEqual(['own', 'gift,own'])
   }),
 )
+
+test(
+  'a row that is edited during a reset stays while that change is pending, also if the new state lacks it',
+  rowStory(async w => {
+    // This client keeps a partial copy from before the card, so the server sends its writer only with the row.
+    await w.client('ben', { onDemand })
+    const author = await w.client('cem')
+    author.store.cards.change(cards => {
+      cards.create('a')
+      cards.at('a').body.insert(0, 'Draft')
+    })
+    const { store, line } = await w.client('ann', { onDemand })
+    store.cards.rows({ where: { column: 'todo' } }).subscribe(() => {})
+    await w.pass(1000)
+
+    line.latencyMs = 50
+    w.server.permit('ann', { write: true, user: { id: 'ann', isAdmin: false } })
+    await w.pass(50)
+    w.server.cards.change(cards => cards.at('a').column.set('done'))
+    // The client has asked for the new state by now.
+    await w.pass(110)
+    const receipt = store.cards.change(cards => cards.at('a').votes.increment())
+    const bodies = new Set<string | undefined>()
+    for (; store.status().server.pending > 0; await w.pass(5)) bodies.add(store.cards.value.get('a')?.body)
+    expect([[...bodies], await w.reached(receipt)]).toEqual([['Draft'], 'ok'])
+  }),
+)
