@@ -9,8 +9,9 @@ const twoYears: Age = { writers: 1000, everyMs: 0.75 * dayMs }
 const valuesOf = ({ cells, steps }: Room) => [new Map(cells.value), new Map(steps.value)]
 
 function write(store: Room, key: string): void {
-  store.cells.change(cells => cells.set(key, 1))
-  store.steps.change(steps => steps.set(key, 1))
+  const count = (store.cells.value.get(key) ?? 0) + 1
+  store.cells.change(cells => cells.set(key, count))
+  store.steps.change(steps => steps.set(key, count))
 }
 
 /** Checks that all stores have the same data, with some keys. */
@@ -31,7 +32,11 @@ async function missEdit(w: OldRoom, server: Room, { store, line }: Client, meanw
   line.cut()
   await meanwhile?.()
   write(server, 'missed')
-  const traffic = await w.trafficOf(line.heal)
+  const traffic = await w.trafficOf(async () => {
+    line.heal()
+    // A client repeats a handshake that stalls, which would hide a lost answer.
+    ok(await w.until(() => store.steps.value.get('missed') === server.steps.value.get('missed'), 1000))
+  })
   agree(['missed'], server, store)
   return traffic
 }
@@ -193,9 +198,12 @@ export const scenarios = {
         const line = w.at.line()
         line.cut()
         const { store } = await w.client(name, { aheadMs }, line)
-        store.cells.change(cells => cells.set('bad', 1))
-        store.cells.change(cells => cells.delete('bad'))
-        store.cells.change(cells => cells.set(name, 1))
+        store.cells.change(cells => {
+          cells.set('bad', 1)
+          cells.set('old0', -1)
+        })
+        // The server rebases this change, and records that with a marker.
+        store.cells.change(cells => cells.set('old0', -2))
         line.heal()
         await w.pass(2000)
         await w.close(store)

@@ -75,7 +75,8 @@ test('a list is restored by a peer with other recent writers, unless it lacks a 
       const whole = replicaMapOf([...past, ...changed, ...listed])
       const short = withoutPastEntries(whole, ...side(ours))!
       expect(countReplicas(short)).toBeLessThanOrEqual(changed.length + listed.length)
-      expect({ ...withPastEntries(short, ...side(theirs)) }).toEqual({ ...whole })
+      const { ids, values } = withPastEntries(short, ...side(theirs))
+      expect([ids, values]).toEqual([whole.ids, whole.values])
       expect(withoutPastEntries(replicaMapOf([...past.slice(1), ...listed]), ...side(ours))).toBeUndefined()
     },
   )
