@@ -82,6 +82,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       'rewrite',
       'encoded',
       'fence',
+      'compact',
     ],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
@@ -143,6 +144,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     event,
   )
   findWriters(context, event)
+  if (event.previous === undefined) trimWithoutPeers(context, settings)
 }
 
 /** Prepares a class whose storage has retired writers (`old-storage/retired-writers.ts`). */
@@ -191,11 +193,18 @@ function request(context: StepContext, settings: OutboxSettings, event: RequestE
   if (body.kind === 'join') join(context, settings, event, body)
   else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
   else if (body.kind === 'fence') setOutbox(context, { fence: body.fence })
+  else if (body.kind === 'compact') compactAtEnd(context, settings)
   else if (body.kind === 'relayed') {
     settings.deciding().receiveNotice(context, settings, body.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
   if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+}
+
+/** Makes the check that a member's timer waits for, if its result would outlast this node. */
+function compactAtEnd(context: StepContext, settings: OutboxSettings): void {
+  const { hasPeers, isRelayed } = settings.options
+  if (hasPeers || isRelayed || !settings.eventual.isVolatile) settings.peers().compactClasses(context, settings, true)
 }
 
 /** An import that fails changes nothing. */
@@ -223,11 +232,15 @@ function join(
   arrange(context, settings)
 }
 
+function trimWithoutPeers(context: StepContext, settings: OutboxSettings): void {
+  if (isFollower(context) && context.outbox.contacted === 'no peers')
+    for (const of of classes) trimOutbox(context, settings[of])
+}
+
 function saved(context: StepContext, settings: OutboxSettings, token: number): void {
   const before = context.outbox
   savedUpTo(context, settings, token)
-  if (before.role === 'follower' && before.contacted === 'no peers')
-    for (const of of classes) trimOutbox(context, settings[of])
+  trimWithoutPeers(context, settings)
   for (const of of before.role === 'authority' ? classes : []) {
     const voids = subtractContexts(before[of].unsavedVoids, context.outbox[of].unsavedVoids)
     if (hasDots(voids)) settings.deciding().releaseVoids(context, settings, of, voids)
