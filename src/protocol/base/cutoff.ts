@@ -1,6 +1,6 @@
 /**
  * Separates the followers that lack past writers from those that may still show what these writers have removed.
- * docs/internals/past-writers.md explains why.
+ * "Past writers" in docs/internals/partial-rows.md explains why.
  */
 
 import { type CausalContext, hasSeen, rangeContext } from '../../clocks/causal-context'

@@ -44,8 +44,8 @@ export interface WriterList {
   /**
    * Each writer, with the number of its record.
    *
-   * Invariant: A list has each writer that its fields name, and has seen all of confirmed state. Otherwise a copy would
-   * have content without its dots, or a removal without its author.
+   * Invariant: A list has each writer of the copies that it has started. The next copy could otherwise lack a removal,
+   * or a dot that a resumed patch waits for.
    */
   readonly writers: ReplicaMap<number>
   /** Empty if the list has all writers from before its start. */

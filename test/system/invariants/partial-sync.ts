@@ -2,9 +2,11 @@
 // src/protocol/partial-sync/state.ts and src/protocol/state/partial-state.ts.
 
 import { contextLeq, contextsDisjoint, sameContexts } from '../../../src/clocks/causal-context'
+import { getOf } from '../../../src/clocks/replica-map'
 import { champGet, emptyChamp } from '../../../src/core/collections/champ'
 import { logItems } from '../../../src/core/collections/log'
 import { classes, type DataClass } from '../../../src/protocol/base/data-class'
+import { sameFields } from '../../../src/protocol/base/field-set'
 import { baseOf, confirmedOf, findContact, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { cellsIn, type RowMap } from '../../../src/protocol/partial-sync/fields'
@@ -17,6 +19,7 @@ import {
   streamsOf,
   type WithRows,
 } from '../../../src/protocol/partial-sync/state'
+import { omittedFor } from '../../../src/protocol/replicated/kept-writers'
 import { basicOf, type Filter, type Filters, withoutLimit } from '../../../src/protocol/selection/filter'
 import { type Cells, changedCells } from '../../../src/protocol/selection/version'
 import { dotsOf } from '../../../src/protocol/state/entry'
@@ -218,6 +221,12 @@ const ofSinks = {
 } satisfies Invariants
 
 const ofCopies = {
+  'A list has each writer of the copies that it has started.': ({ partial: { copies, lists } }) =>
+    [...copies.values()].every(({ of, hidden, cutoff, sync }) =>
+      lists
+        .filter(list => list.of === of && list.cutoff === cutoff && sameFields(list.omitted, omittedFor(hidden, of)))
+        .every(({ writers }) => sync.replica.seen.ids.every(id => getOf(writers, id) !== undefined)),
+    ),
   'Each peer of a copy syncs its class with no other machine.': node =>
     [...node.partial.copies.values()].every(({ number, of, peers }, _, all) =>
       [...peers].every(

@@ -2,7 +2,7 @@
 
 import type { invariants } from '../partial-sync'
 import type { Mutants } from './mutant'
-import { brokenDownload, importedRows, movingWindow, newReadList } from './row-scripts'
+import { brokenDownload, importedRows, movingWindow, newReadList, oldRoom } from './row-scripts'
 
 export const partialSyncMutants: Mutants<typeof invariants> = {
   'Confirmed state has no rows of a map that has some in `table`.': {
@@ -123,6 +123,13 @@ export const partialSyncMutants: Mutants<typeof invariants> = {
     original: "input.kind === 'disconnected'",
     mutated: 'false',
     run: newReadList,
+  },
+  'A list has each writer of the copies that it has started.': {
+    name: 'a list gains no writers',
+    path: 'protocol/partial-sync/writer-lists.ts',
+    original: 'possibleWriters(context, settings[of].type, list)',
+    mutated: '[]',
+    run: oldRoom,
   },
   'A copy with peers has the dots of confirmed state, or some of them if it `isQuiet`.': {
     name: 'every copy skips the changes of hidden fields',

@@ -3,6 +3,7 @@
 
 import { causal, lwwMap, pnCounter, strong } from 'meldkit'
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
+import { withThresholds } from '../../../support/thresholds'
 import { type Run, script } from './mutant'
 
 type Issue = { readonly rank: number; readonly text?: Uint8Array }
@@ -32,6 +33,19 @@ export const movingWindow = script(async world => {
   unsubscribe()
   await world.pass(500)
 })
+
+/** In a room that counts as old from its first writer on, another one changes a field that a client holds whole. */
+export const oldRoom = script(world =>
+  withThresholds({ pastWritersMin: 1 }, async () => {
+    const at = world.address()
+    const server = await world.open(tracker, { replica: 'server', peers: [at], authorize })
+    server.issues.change(issues => issues.set('old', { rank: 2 }))
+    const client = await world.open(tracker, { peers: [at.line()], onDemand })
+    await world.pass(500)
+    client.likes.change(likes => likes.increment())
+    await world.pass(500)
+  }),
+)
 
 /** An offline client imports the newer rows of another. */
 export const importedRows = script(async world => {
