@@ -1,15 +1,15 @@
 // Plausible mistakes in the code that tidies an old room. Only schedules with low thresholds reach it.
 
 import { emptyContext, encode } from 'meldkit'
+import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { copyReplicaMap, replicaMapOf } from '../../../src/clocks/replica-map'
 import { fieldSet, withoutFields } from '../../../src/protocol/base/field-set'
+import type { ClassSettings } from '../../../src/protocol/kernel/class-settings'
 import { addWriters } from '../../../src/protocol/partial-sync/fields'
 import * as keptWriters from '../../../src/protocol/replicated/kept-writers'
 import { peers } from '../../../src/protocol/replicated/peers'
 import * as snapshots from '../../../src/protocol/storage/snapshots'
 import * as pastWriters from '../../../src/protocol/sync/core/past-writers'
-import type { ReplicaId } from '../../../src/clocks/replica-id'
-import type { ClassSettings } from '../../../src/protocol/kernel/class-settings'
 import type { AnyCrdt } from '../../../src/types/contract'
 import { type Mutant, replacing } from './mutants'
 import { firstSeedWithAge } from './schedule'
@@ -25,7 +25,7 @@ export const ageMutants: readonly Mutant[] = [
   {
     name: 'a snapshot has the dots of a field without its content',
     seed: firstSeedWithAge,
-    apply: replacing(snapshots, 'checkRecords', real => (context, settings) => {
+    apply: replacing(snapshots, 'watchRecords', real => (context, settings) => {
       const { of, type } = settings
       real(context, settings)
       const { next } = context[of].disk.snapshots

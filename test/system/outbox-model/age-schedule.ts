@@ -87,8 +87,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   const row = (by: string): Step[] => (hasRows ? [edit(by, cards, 'add')] : [])
   const reconnect = (user: string): Step[] =>
     has('cuts') ? [{ do: 'cut', user }, wait(1, 600, 2500), { do: 'heal', user }, wait(100, 1500)] : []
-  const tabsOf = ({ name, tabs }: User) =>
-    Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
+  const tabsOf = ({ name, tabs }: User) => Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
 
   /** A larger record is not merged with the next, so only a snapshot frees its content. */
   function upload(by: string, meanwhile: Step): Step[] {
@@ -128,7 +127,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     return [
       ...[{ do: 'start', by } as const, { do: 'start', by: `${away} 1` } as const],
       ...[edit('server', field, 'add'), wait(300), { do: 'cut', user } as const],
-      ...visit(by, edit(by, field, 'add'), edit(by, tags, 'add')),
+      ...visit(by, edit(by, field, 'add'), edit(by, field, 'add'), edit(by, tags, 'add')),
       ...[...Array.from({ length: 3 }, () => edit('server', field, 'remove')), wait(2500)],
       ...[edit('server', field, 'add'), edit('server', tags, 'add'), wait(300), { do: 'cut', user: away } as const],
       ...[{ do: 'heal', user } as const, { do: 'start', by } as const, wait(1000)],
@@ -194,13 +193,14 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ...maybe(wait(1000), ...month()),
     ...[edit('server', draft, 'add'), edit('server', draft, 'add'), edit('server', draft, 'remove')],
     ...[{ do: 'start', by: 'ann 1' } as const, wait(2500), ...reconnect('ann')],
-    ...maybe(...lateWork('ann', draft)),
+    ...lateWork('ann', draft),
   ]
-  // A later reset would hide what these leave wrong in a client.
+  // A later reset or repair would hide what these steps leave wrong.
   const last = [
     { do: 'start', by: 'server' } as const,
     ...users.flatMap(({ name: user }): Step[] => [{ do: 'heal', user }]),
     ...(has('permissions') ? [{ do: 'permit', user: 'ann', role: users[0]!.role } as const] : []),
+    ...[wait(1200), ...upload('server', wait(1200)), wait(1200)],
     ...(hasRows && below(3) > 0 ? removedTag(users[0]!) : lateWork('ann', draft)),
   ]
   const steps = schedule.steps.flatMap(step => [...(below(40) === 0 ? drawSteps() : []), step])
