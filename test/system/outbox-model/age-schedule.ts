@@ -60,7 +60,8 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   const uploads: Field = { name: 'uploads', kind: 'files', of: tags.of, since: 1 }
   // The last fields take the probes.
   const fields = schedule.fields.toSpliced(schedule.fields.indexOf(tags), 0, draft, uploads)
-  const ordinary = fields.filter(({ name, kind }) => !kinds[kind]!.hasRows && name !== 'memberships')
+  const edited = fields.filter(({ name }) => name !== 'memberships' && name !== uploads.name)
+  const ordinary = edited.filter(({ kind }) => !kinds[kind]!.hasRows)
   const thresholds = {
     snapshotBytes: pick([1, 1, 100]),
     compactMs: pick([20, 200, 700]),
@@ -92,7 +93,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   /** A larger record is not merged with the next, so only a snapshot frees its content. */
   function upload(by: string, meanwhile: Step): Step[] {
     // A store refuses a single value that is longer than a message.
-    const padding = Math.min(3000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
+    const padding = Math.min(schedule.sizes ? 3000 : 20_000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
     const times = (draw: () => Step): Step[] => Array.from({ length: Math.min(16, Math.ceil(1000 / padding)) }, draw)
     const remove = () => edit(by, uploads, 'remove')
     return [...times(() => edit(by, uploads, 'add', padding)), meanwhile, ...times(remove)]
@@ -128,7 +129,8 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
       ...[{ do: 'start', by } as const, { do: 'start', by: `${away} 1` } as const],
       ...[edit('server', field, 'add'), wait(300), { do: 'cut', user } as const],
       ...visit(by, edit(by, field, 'add'), edit(by, field, 'add'), edit(by, tags, 'add')),
-      ...[...Array.from({ length: 3 }, () => edit('server', field, 'remove')), wait(2500)],
+      ...Array.from({ length: 3 }, () => edit('server', field, 'remove')),
+      ...[edit('server', field, 'add'), wait(2500)],
       ...[edit('server', field, 'add'), edit('server', tags, 'add'), wait(300), { do: 'cut', user: away } as const],
       ...[{ do: 'heal', user } as const, { do: 'start', by } as const, wait(1000)],
       ...[{ do: 'heal', user: away } as const, wait(500)],
@@ -166,7 +168,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
   function drawSteps(): Step[] {
     const user = pick(users)
     const by = pick(tabsOf(user))
-    const field = pick(fields.filter(({ name }) => name !== 'memberships'))
+    const field = pick(edited)
     return pick<() => Step[]>([
       () => reconnect(user.name),
       () => [edit(by, field, 'add'), wait(1, 300), edit(pick([by, 'server']), field, 'remove'), wait(1, 1000)],
