@@ -25,6 +25,7 @@ export const ageMutants: readonly Mutant[] = [
   {
     name: 'a snapshot has the dots of a field without its content',
     seed: firstSeedWithAge,
+    kind: 'diverged',
     apply: replacing(snapshots, 'watchRecords', real => (context, settings) => {
       const { of, type } = settings
       real(context, settings)
@@ -37,6 +38,7 @@ export const ageMutants: readonly Mutant[] = [
   {
     name: 'a compaction keeps nothing for offline clients',
     seed: firstSeedWithAge,
+    kind: 'collateral',
     apply: replacing(peers, 'compactClasses', real => (context, settings, isEnding) => {
       const [eventual, causal] = [withoutClients(settings.eventual), withoutClients(settings.causal)]
       real(context, { ...settings, eventual, causal }, isEnding)
@@ -45,11 +47,13 @@ export const ageMutants: readonly Mutant[] = [
   {
     name: 'all past writers have the same hash',
     seed: firstSeedWithAge,
+    kind: 'diverged',
     apply: replacing(pastWriters, 'pastWritersOf', real => (...args) => ({ ...real(...args), hash: [1, 0, 0] })),
   },
   {
     name: 'a client with rows gets only the writers that its whole fields still show, and no cutoff',
     seed: firstSeedWithAge,
+    kind: 'diverged',
     apply: replacing(keptWriters, 'keptWritersFor', real => (context, settings, of, hidden) => {
       if (real(context, settings, of, hidden) === undefined) return undefined
       const { type } = settings[of]

@@ -90,10 +90,10 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     has('cuts') ? [{ do: 'cut', user }, wait(1, 600, 2500), { do: 'heal', user }, wait(100, 1500)] : []
   const tabsOf = ({ name, tabs }: User) => Array.from({ length: tabs }, (_, tab) => `${name} ${tab + 1}`)
 
-  /** A larger record is not merged with the next, so only a snapshot frees its content. */
+  /** A long record is never merged, so only a snapshot frees its content. */
   function upload(by: string, meanwhile: Step): Step[] {
     // A store refuses a single value that is longer than a message.
-    const padding = Math.min(schedule.sizes ? 3000 : 20_000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
+    const padding = Math.min(schedule.sizes ? 3000 : 45_000, (schedule.sizes?.messageBytes ?? Infinity) / 4)
     const times = (draw: () => Step): Step[] => Array.from({ length: Math.min(16, Math.ceil(1000 / padding)) }, draw)
     const remove = () => edit(by, uploads, 'remove')
     return [...times(() => edit(by, uploads, 'add', padding)), meanwhile, ...times(remove)]
