@@ -52,7 +52,7 @@ export const ageMutants: readonly Mutant[] = [
   },
   {
     name: 'a client with rows gets only the writers that its whole fields still show, and no cutoff',
-    seed: firstSeedWithAge,
+    seed: 10_000_040,
     kind: 'diverged',
     apply: replacing(keptWriters, 'keptWritersFor', real => (context, settings, of, hidden) => {
       if (real(context, settings, of, hidden) === undefined) return undefined
