@@ -5,7 +5,7 @@
  * `client/`, `server/` and `rejections/`.
  */
 
-import { subtractContexts } from '../../clocks/causal-context'
+import { emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { classes, type DataClass } from '../base/data-class'
 import { hasDots } from '../base/ledger'
@@ -53,7 +53,7 @@ import { editionOf } from '../storage/old-editions'
 import { loadOutbox, type Stored } from '../storage/outbox-records'
 import { outboxCodec } from '../wire/outbox-codec'
 import type { Role } from '../wire/outbox-messages'
-import { importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
+import { compareCutoffs, importEntries, importVoids, settledHere, takeOverFrom } from './client/carry-over'
 import { detachAndEndResets, requestSavedReports } from './client/follow'
 import { receive, showJoined } from './client/receive'
 import { arrange, connected, firstRole, forget } from './client/roles'
@@ -62,6 +62,7 @@ import { checkStall, watchStall } from './client/stall'
 import { submitAll } from './client/submit'
 import { checkpoint, guarded, type Message } from './common/rollback'
 import type { OutboxSettings } from './common/settings'
+import { omitPast } from './common/shared-past'
 
 export function replicatedPart(settings: OutboxSettings): Part {
   const part: Part<unknown, Message, ReplicatedRequest> = {
@@ -81,6 +82,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       'rewrite',
       'encoded',
       'fence',
+      'compact',
     ],
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
@@ -111,6 +113,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
       afterEvent(context, settings, before)
     },
+    permit: (context, to, message) => omitPast(context, settings, to, message as Message),
     // A follower hands over nothing: its next node reads this one's state when it starts.
     handOver: state => (isFollower(state) ? [] : joinsOf(state)),
   }
@@ -190,11 +193,18 @@ function request(context: StepContext, settings: OutboxSettings, event: RequestE
   if (body.kind === 'join') join(context, settings, event, body)
   else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
   else if (body.kind === 'fence') setOutbox(context, { fence: body.fence })
+  else if (body.kind === 'compact') compactAtEnd(context, settings)
   else if (body.kind === 'relayed') {
     settings.deciding().receiveNotice(context, settings, body.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
   if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+}
+
+/** Makes the check that a member's timer waits for, if its result would outlast this node. */
+function compactAtEnd(context: StepContext, settings: OutboxSettings): void {
+  const { hasPeers, isRelayed } = settings.options
+  if (hasPeers || isRelayed || !settings.eventual.isVolatile) settings.peers().compactClasses(context, settings, true)
 }
 
 /** An import that fails changes nothing. */
@@ -208,6 +218,7 @@ function join(
   if (isResetting(context)) detachAndEndResets(context, settings)
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
   if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
+  const { replica } = context[of].sync
   requestReplicated(context, settings, event)
   const last = context.effects.at(-1)
   if (last?.kind === 'reply' && last.outcome.kind !== 'ok') {
@@ -215,6 +226,7 @@ function join(
     context.effects.push(last)
     return
   }
+  if (context[of].sync.replica !== replica) compareCutoffs(context, settings[of], exported?.voids ?? emptyContext())
   showJoined(context, settings)
   importEntries(context, settings, of, entries)
   arrange(context, settings)
