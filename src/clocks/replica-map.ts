@@ -7,7 +7,7 @@
  * for w writers, and skip the nodes that two versions share.
  */
 import { heapPart } from '../core/base/heap-size'
-import { memoByIdentity } from '../core/base/memo'
+import { memoOfRecent } from '../core/base/memo'
 import { spliced } from '../core/collections/arrays'
 import { findReplica, type ReplicaId } from './replica-id'
 import {
@@ -78,7 +78,8 @@ const arrayGetter = (name: 'ids' | 'values'): PropertyDescriptor => ({
 const idsOfLarge = /* @__PURE__ */ arrayGetter('ids')
 const valuesOfLarge = /* @__PURE__ */ arrayGetter('values')
 
-const arraysOf = /* @__PURE__ */ memoByIdentity((node: Node<unknown>) => entriesOf([node]))
+/** Versions share their trees but not their arrays. Without a bound, each old version that is kept would cost O(w). */
+const arraysOf = /* @__PURE__ */ memoOfRecent(8, (node: Node<unknown>) => entriesOf([node]))
 
 /** Returns true for a map that keeps its entries in a tree. A copy of such a map is not one. */
 export function isLargeMap(input: unknown): input is ReplicaMap<unknown> {

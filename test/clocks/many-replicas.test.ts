@@ -1,4 +1,6 @@
 /** Large replica maps behave like a `Map`, preserve references like small ones, and handle small changes cheaply. */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../src/clocks/causal-context'
@@ -175,4 +177,22 @@ describe('a map of 300 replicas', () => {
     expect(changeReplicas(map, sortedReplicaMap([replicaId('absent')], [1]), () => ids[0])).toBe(map)
     expect(changeReplicas(map, map, () => undefined)).toBe(emptyReplicaMap())
   })
+})
+
+test('old versions of a large map do not keep the arrays that were read from them', slow, async () => {
+  const first = replicaMapOf(names.map(id => [id, 0]))
+  const versions = names.slice(0, 200).map(id => setOf(first, id, 1))
+  const arrays = versions.map(({ values }) => new WeakRef(values))
+  await new Promise(done => setImmediate(done))
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')()
+  expect(arrays.filter(each => each.deref()).length).toBeLessThan(20)
+  expect(versions.every(({ ids, values }, at) => ids[values.indexOf(1)] === names[at])).toBe(true)
+})
+
+test('a loop that indexes several large maps reads the same arrays each time', () => {
+  const first = replicaMapOf(names.slice(0, 300).map(id => [id, 0]))
+  const versions = names.slice(0, 8).map(id => setOf(first, id, 1))
+  const arrays = new Set(names.slice(0, 20).flatMap(() => versions.map(({ ids }) => ids)))
+  expect(arrays.size).toBe(versions.length)
 })

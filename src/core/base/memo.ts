@@ -28,6 +28,24 @@ export function memoByIdentity<Key extends object, Result>(compute: (key: Key) =
   }
 }
 
+/** Like `memoByIdentity`, for large results. It keeps those of the last `count` to `2 * count` keys. */
+export function memoOfRecent<Key extends object, Result extends object>(
+  count: number,
+  compute: (key: Key) => Result,
+): (key: Key) => Result {
+  let young = new WeakMap<Key, Result>()
+  let old = young
+  let added = 0
+  return key => {
+    const hit = young.get(key)
+    if (hit !== undefined) return hit
+    const result = old.get(key) ?? compute(key)
+    if (added++ % count === 0) [old, young] = [young, new WeakMap()]
+    young.set(key, result)
+    return result
+  }
+}
+
 /** Returns a function that calls `make` on first use, so unused constants cost nothing. `make` must be pure. */
 export function once<Made extends object>(make: () => Made): () => Made {
   let made: Made | undefined
