@@ -7,7 +7,7 @@
 
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import type { Members } from '../../protocol/base/members'
-import { note, nowMs, reply, setTimer } from '../../protocol/kernel/effects'
+import { cancelTimer, note, nowMs, reply, setTimer } from '../../protocol/kernel/effects'
 import type { NodeReply, RequestEvent } from '../../protocol/kernel/node-event'
 import type { AskName } from '../../protocol/wire/node-message'
 import type { QuorumAsk } from '../../quorum/protocols/quorum-ask'
@@ -277,7 +277,9 @@ function update(context: QuorumContext, run: QuorumRun): void {
   setQuorum(context, { running: withRun(context.quorum.running, run) })
 }
 
+/** Also cancels the deadline of the round, which is a day away for the read of a live value. */
 export function removeRun(context: QuorumContext, run: QuorumRun): void {
+  cancelTimer(context, ['quorum', 'run', run.attempt, 'deadline'])
   setQuorum(context, { running: withoutRun(context.quorum.running, run) })
 }
 
@@ -369,7 +371,8 @@ export function cancelQuorum(
   const run = running.find(each => each.id === id)
   const given = asked ?? run
   if (given === undefined) return undefined
-  setQuorum(context, { running: running.filter(each => each !== run), waiting: waiting.filter(each => each !== asked) })
+  setQuorum(context, { waiting: waiting.filter(each => each !== asked) })
+  if (run !== undefined) removeRun(context, run)
   // A running write may have reached a member.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
   const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum was reached in time.'))
