@@ -3,14 +3,8 @@
 import { type Duration, duration, isDuration } from '../core/base/duration'
 import { invariant, show } from '../core/base/error'
 import { didYouMean } from '../core/base/nearest-name'
-import {
-  type BucketBackend,
-  type BuiltInBackend,
-  checkDistinct,
-  missingFunctions,
-  recordDeadline,
-} from '../quorum/kv/backend'
-import { type StepLimits, sharedSignal } from '../quorum/kv/steps'
+import { type BucketBackend, type BuiltInBackend, checkDistinct, missingFunctions } from '../quorum/kv/backend'
+import { limitsOfCall, type StepLimits } from '../quorum/kv/steps'
 import { checkThat, checkWhole } from '../quorum/systems/checks'
 import { quorumMembersMax } from '../quorum/systems/quorums'
 import type { BucketCallOptions } from './types'
@@ -57,8 +51,6 @@ export function limitsOn(backends: Readonly<Record<string, BucketBackend>>, usua
   return ({ deadline, signal }) => {
     const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
     checkThat(isSignal, 'buckets: signal must be an AbortSignal', signal)
-    const deadlineMs = deadline === undefined ? usualMs : timerOf('deadline', deadline)
-    recordDeadline(backends, deadlineMs)
-    return { deadlineMs, signal: signal && sharedSignal(signal) }
+    return limitsOfCall(backends, deadline === undefined ? usualMs : timerOf('deadline', deadline), signal)
   }
 }

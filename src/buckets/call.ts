@@ -38,7 +38,8 @@ export interface Call {
 /** How often a call that takes long looks for lost requests. */
 const watchMs = 500
 
-export function startCall(servers: Servers, { deadlineMs, signal }: StepLimits): Call {
+export function startCall(servers: Servers, { deadlineMs, signal, renew }: StepLimits): Call {
+  renew?.()
   const { monotonicMs } = servers
   const sinceMs = monotonicMs()
   const deadlineAtMs = sinceMs + deadlineMs

@@ -158,7 +158,7 @@ export function checkedScan(backend: KvBackend): ScanKeys {
   }
 }
 
-/** The longest deadline of any call on a backend, by its `get`, which a copy of the backend shares. */
+/** The longest deadline that a backend has not taken yet, by its `get`, which a copy of the backend shares. */
 const deadlinesMs = new WeakMap<KvBackend['get'], number>()
 
 /** Records the deadline of a call. A backend may give up a request that is older than all deadlines. */
@@ -166,8 +166,21 @@ export function recordDeadline(backends: Readonly<Record<string, KvBackend>>, ms
   for (const { get } of Object.values(backends)) if (ms > (deadlinesMs.get(get) ?? 0)) deadlinesMs.set(get, ms)
 }
 
-/** Returns undefined if no call is known, as when the application has wrapped the backend's functions. */
-export const longestDeadlineOf = ({ get }: KvBackend): number | undefined => deadlinesMs.get(get)
+/**
+ * Returns a function that finds the longest deadline among a backend's calls that may still run. Without such a call,
+ * it is that of the last one. It is undefined if no call is known, as when the application has wrapped the functions.
+ */
+export function longestDeadlineOf({ get }: KvBackend): (nowMs: number) => number | undefined {
+  /** Descending by `ms`. A deadline counts from the first request after its call. */
+  let open: readonly { readonly ms: number; readonly untilMs: number }[] = []
+  return nowMs => {
+    const ms = deadlinesMs.get(get)
+    deadlinesMs.delete(get)
+    if (ms !== undefined) open = [...open.filter(each => each.ms > ms), { ms, untilMs: nowMs + ms }]
+    open = open.filter(({ untilMs }, at) => untilMs > nowMs || at === open.length - 1)
+    return open[0]?.ms
+  }
+}
 
 /** Returns a promise and the function that resolves it. */
 export function deferred<Value = void>(): readonly [Promise<Value>, (value: Value) => void] {

@@ -11,7 +11,7 @@ import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/
 import { checkThat, checkWhole } from '../systems/checks'
 import { quorumMembersMax } from '../systems/quorums'
 import { majorityOf } from '../systems/standard'
-import { checkDistinct, deferred, type KvBackend, type KvPage, recordDeadline } from './backend'
+import { checkDistinct, deferred, type KvBackend, type KvPage } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
 import { type Cluster, newCluster } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
@@ -21,7 +21,7 @@ import { type KvPurged, purge } from './purge'
 import { decodeValue, encodeValue } from './record'
 import { repair } from './repair'
 import { checkScannable, scanOf } from './scan'
-import { abortedReason, messageOf, reasonOf, type StepLimits, sharedSignal } from './steps'
+import { abortedReason, limitsOfCall, messageOf, reasonOf, type StepLimits } from './steps'
 
 /** Options of `quorumKv`. All clients of the same servers must use the same `read` and `write`. */
 export interface QuorumKvOptions {
@@ -204,9 +204,7 @@ export function kvClient<Value>(
   const list = listOf('quorumKv', cluster)
 
   function limitsOf({ deadline = defaultDeadlineMs, signal }: KvCallOptions = {}): StepLimits {
-    const deadlineMs = deadlineOf(deadline)
-    recordDeadline(given, deadlineMs)
-    return { deadlineMs, signal: signal && sharedSignal(signal) }
+    return limitsOfCall(given, deadlineOf(deadline), signal)
   }
 
   function newCall(method: Method, key: string, change: BatchCall['change'], heals?: string): Call {
@@ -264,7 +262,8 @@ export function kvClient<Value>(
     }
   }
 
-  function start(call: Call, { deadlineMs, signal }: StepLimits): Promise<RunOutcome<unknown>> {
+  function start(call: Call, { deadlineMs, signal, renew }: StepLimits): Promise<RunOutcome<unknown>> {
+    renew?.()
     const { key } = call
     const [outcome, resolve] = deferred<RunOutcome<unknown>>()
     const [over, onOver] = deferred()

@@ -5,7 +5,7 @@ import { escapeControls } from '../../core/base/log-text'
 import { failed } from '../../core/base/outcome'
 import { sharedListener } from '../../core/base/shared-listener'
 import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/run-operation'
-import { deferred, timeoutError } from './backend'
+import { deferred, type KvBackend, recordDeadline, timeoutError } from './backend'
 import { type Cluster, pause } from './cluster'
 import { BlockedByOthers, type Members } from './members'
 
@@ -21,6 +21,8 @@ export interface Steps {
 export interface StepLimits {
   readonly deadlineMs: number
   readonly signal: AbortSignalLike | undefined
+  /** Tells the backends that the deadline starts again, for the next step. */
+  readonly renew?: () => void
 }
 
 /** The number of keys that one call reads or heals at a time. */
@@ -32,8 +34,19 @@ const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify)
   return () => signal.removeEventListener('abort', notify)
 })
 
+/** Returns the limits of a call, and tells the backends its deadline. */
+export function limitsOfCall(
+  backends: Readonly<Record<string, KvBackend>>,
+  deadlineMs: number,
+  signal: AbortSignalLike | undefined,
+): StepLimits {
+  const renew = (): void => recordDeadline(backends, deadlineMs)
+  renew()
+  return { deadlineMs, signal: signal && sharedSignal(signal), renew }
+}
+
 /** Returns a signal that takes any number of listeners. Node warns about more than ten, and each key adds one. */
-export function sharedSignal(signal: AbortSignalLike): AbortSignalLike {
+function sharedSignal(signal: AbortSignalLike): AbortSignalLike {
   const stops = new Map<() => void, () => void>()
   return {
     get aborted() {
@@ -47,7 +60,7 @@ export function sharedSignal(signal: AbortSignalLike): AbortSignalLike {
   }
 }
 
-export function stepsOf(cluster: Cluster, members: Members, { deadlineMs, signal }: StepLimits): Steps {
+export function stepsOf(cluster: Cluster, members: Members, { deadlineMs, signal, renew }: StepLimits): Steps {
   const open = new Set<() => void>()
   let isEnded = false
   members.onCall(deadlineMs)
@@ -55,6 +68,7 @@ export function stepsOf(cluster: Cluster, members: Members, { deadlineMs, signal
     async ask(request) {
       if (isEnded || signal?.aborted) throw timeoutError()
       const [stopped, stop] = deferred()
+      renew?.()
       const answer = request()
       let isAnswered = false
       const answered = answer.then(() => (isAnswered = true))

@@ -88,7 +88,7 @@ test(
 )
 
 test(
-  'a backend gives up a request after the longest deadline that its calls have had',
+  'a backend gives up a request after the longest deadline of the calls that may still run',
   inVirtualTime(async ({ wait }) => {
     const backend = postgresBackend(Object.assign(new FakePool('silent'), { totalCount: 0, query: expect.unreachable }))
     const timeoutOf = () => wait(backend.get('x').catch(error => /\d+/.exec(error.message)?.[0]))
@@ -100,6 +100,8 @@ test(
     void buckets({ seats: strong(register(0)) }, { main: { ...backend } }).seats.read('x', { deadline: '2m' })
     void kv.get('x', { deadline: 10 })
     expect(await pending).toBe('120000')
+    await wait(kv.get('x', { deadline: 10 }))
+    expect(await timeoutOf()).toBe('1000')
   }),
 )
 

@@ -5,7 +5,7 @@
  * is a hash, because an index entry is limited to about 2,700 bytes.
  */
 
-import { isOpenEnded, type Row, refuseStandby, roleColumns, warningsOn } from '../../../adapters/postgres/driver'
+import { isOpenEnded, nowMs, type Row, refuseStandby, roleColumns, warningsOn } from '../../../adapters/postgres/driver'
 import { unconfirmedWrites } from '../../../adapters/postgres/unconfirmed'
 import { isWellFormed } from '../../../clocks/replica-id'
 import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
@@ -79,7 +79,7 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
   const isName = typeof table === 'string' && isWellFormed(table) && table !== '' && encodeUtf8(table).length <= 63
   checkThat(isName && !table.includes('\0'), 'postgresBackend: a table name has 1 to 63 bytes and no NUL', table)
   const name = `"${table.replaceAll('"', '""')}"`
-  const send = senderOf(client, () => Math.max(timeoutMsMin, longestDeadlineOf(backend) ?? unknownDeadlineMs))
+  const send = senderOf(client, () => Math.max(timeoutMsMin, longestDeadline(nowMs()) ?? unknownDeadlineMs))
   const unconfirmed = unconfirmedWrites()
 
   /** Creates the table only when it is missing, so a role without CREATE can use an existing one. */
@@ -198,5 +198,6 @@ export function postgresBackend<Backend extends BuiltInBackend = BuiltInBackend>
       return swap(sql, key, generation, ...[expected, next].filter(text => text !== undefined))
     },
   }
+  const longestDeadline = longestDeadlineOf(backend)
   return backend as BuiltInBackend as Backend
 }
