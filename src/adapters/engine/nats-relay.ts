@@ -35,7 +35,7 @@ import {
   streamAddress,
 } from './nats-stream'
 import { strongOver } from './nats-strong'
-import { allOk, mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
+import { addTo, allOk, mapOk, oversizedMessage, removeFrom, timeLeft, uncertain } from './requests'
 
 // Stores the snapshots of streams in NATS. A snapshot may exceed the message size, so it is split into parts, which a
 // head record lists.
@@ -201,10 +201,29 @@ const lostText = (stream: string) =>
   `NATS has lost parts of the snapshots of ${stream}. A running store will write a new one. ` +
   'If none is running, pass a new `name` to `natsRelay` in every store.'
 
+/** How many streams without a follower are remembered. Writing to another one first looks it up. */
+const idleMax = 100
+
 export function relayOver(link: NatsLink, label: string): RelayEngine {
   const addresses = new Map<string, StreamAddress>()
-  const addressOf = (name: string): StreamAddress => getOrAdd(addresses, name, () => streamAddress(link, name))
+  const followers = new Map<string, Set<() => void>>()
+  /** The names in `addresses` that have no follower, the least recently used first. */
+  const idle = new Set<string>()
   const snapshots = snapshotsOver(link, label)
+
+  function markUsed(name: string): void {
+    idle.delete(name)
+    if (!followers.has(name)) idle.add(name)
+    if (idle.size <= idleMax) return
+    const oldest = idle.values().next().value as string
+    idle.delete(oldest)
+    addresses.delete(oldest)
+  }
+
+  function addressOf(name: string): StreamAddress {
+    markUsed(name)
+    return getOrAdd(addresses, name, () => streamAddress(link, name))
+  }
 
   return {
     capability: 'relay',
@@ -225,8 +244,16 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
       else link.notify(news)
       return mapOk(outcome, ({ seq }) => positionText(createdMsOf(stream.value), seq))
     },
-    follow: async (stream, after, listener) =>
-      followStream(link, addressOf(stream), after, listener, deadline => snapshots.removals(stream, deadline)),
+    async follow(stream, after, listener) {
+      const removals = (deadline: EngineDeadline) => snapshots.removals(stream, deadline)
+      const stop = followStream(link, addressOf(stream), after, listener, removals)
+      addTo(followers, stream, stop)
+      markUsed(stream)
+      return () => {
+        stop()
+        if (removeFrom(followers, stream, stop)) markUsed(stream)
+      }
+    },
     saveSnapshot: (stream, snapshot, deadline) => snapshots.save(stream, snapshot, deadline),
     loadSnapshot(stream, deadline) {
       // The caller starts over, and another process may have removed the stream since its last use.

@@ -6,6 +6,7 @@ import type { NatsClient, NatsLink } from '../../../src/adapters/engine/nats-lin
 import { relayOver } from '../../../src/adapters/engine/nats-relay'
 import { hasWon, strongOver } from '../../../src/adapters/engine/nats-strong'
 import { failed, ok } from '../../../src/core/base/outcome'
+import { slow } from '../../support/depth'
 import { inVirtualTime } from '../../support/virtual-time'
 import { entry, outcome, recorder, testLaws } from './support'
 
@@ -112,6 +113,29 @@ test('a follower resumes after its position, or from the start if the stream was
   const { follow } = await filledRelay()
   expect(await follow(`${born}-4`)).toEqual([5, 6])
   expect(await follow(`${born - 1}-4`)).toEqual([1, 2, 3, 4, 5, 6])
+})
+
+test('a relay forgets the streams that it has left, but not one that it follows', slow, async () => {
+  const link = fakeJetStream(300).connect()
+  const [read, bytesMax] = [vi.spyOn(link, 'read'), vi.spyOn(link, 'bytesMax')]
+  const relay = relayOver(link, 'nats')
+  const listener = { message() {}, gap() {}, connected() {} }
+  onTestFinished(await relay.follow('open', undefined, listener))
+  await relay.publish('open', Uint8Array.of(1), deadline)
+  async function workAfter(rooms: readonly string[]): Promise<number> {
+    for (const room of rooms) (await relay.follow(room, undefined, listener))()
+    await new Promise(resolve => setImmediate(resolve))
+    bytesMax.mockClear()
+    expect(relay.messageBytesMax).toBe(300)
+    return bytesMax.mock.calls.length
+  }
+  const rooms = Array.from({ length: 240 }, (_, at) => `room ${at}`)
+  const young = await workAfter(rooms.slice(0, 120))
+  expect(await workAfter(rooms.slice(120))).toBe(young)
+  read.mockClear()
+  const published = relay.publish('open', Uint8Array.of(2), deadline)
+  expect(read).not.toHaveBeenCalled()
+  expect(await published).toEqual(ok(`${born}-2`))
 })
 
 test('the newest snapshot wins, and everything before the previous one is dropped', async () => {
