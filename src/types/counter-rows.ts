@@ -27,7 +27,7 @@ import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { InvariantError, invariant, show } from '../core/base/error'
 import { isUint } from '../core/base/objects'
 import { buildingBlock } from './block'
-import type { AnyCrdt, Crdt, Facets, Gap, Scope } from './contract'
+import type { AnyCrdt, Crdt, Facets, Gap, Horizon, Scope } from './contract'
 
 /**
  * One replica's row in a counter: its `sum` as of its dot `at`, and the cleared `baseSum` as of its dot `baseAt` (0 if
@@ -65,7 +65,7 @@ export function counterType<Edit>(
     // A cleared row must stay. Its writer may continue from the old sum, and only the baseline records how much was
     // cleared. The row does not store which change cleared it, so we cannot know when all replicas have seen that
     // change.
-    compact: state => state,
+    compact: (state, { isFinal }: Horizon) => (isFinal && !everyReplica(state, isOpen) ? openRows(state) : state),
     since: (newer, older, gap) =>
       gap.resend
         ? mapReplicas(newer, (row, id) => rowSince(row, id, gap, getOf(older, id)))
@@ -115,6 +115,8 @@ const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
   },
   totals => totals.reduce((a, b) => ({ sum: a.sum + b.sum, moved: a.moved + b.moved })),
 )
+
+const openRows = (state: CounterState): CounterState => mapReplicas(state, row => (isOpen(row) ? row : undefined))
 
 /** Returns the delta that resets a counter to zero. */
 export function clearRows(state: CounterState): CounterState {

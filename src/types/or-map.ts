@@ -10,6 +10,7 @@ import {
   childScope,
   type Edit,
   emitClear,
+  type Horizon,
   type Scope,
   type Value,
 } from './contract'
@@ -140,7 +141,10 @@ function slotType(child: AnyCausalCrdt, rule: ConflictRule): SlotType {
     ...buildingBlock('row', parts.bottom),
     rule,
     alive: row => (isMarked(row) ? isPresent(row) : parts.alive(row)),
-    compact: (row, horizon) => parts.compact(isExpired(row, horizon) ? cleared(parts, row, horizon) : row, horizon),
+    compact(row, horizon: Horizon) {
+      const kept = parts.compact(isExpired(row, horizon) ? cleared(parts, row, horizon) : row, horizon)
+      return horizon.isFinal && !isCreated(kept) && parts.clear(kept) === parts.bottom ? parts.bottom : kept
+    },
   }
   return slot as SlotType
 }

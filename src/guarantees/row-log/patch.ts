@@ -7,7 +7,7 @@
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
-import { mapReplicas } from '../../clocks/replica-map'
+import { copyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
 import { heapSize } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
@@ -18,8 +18,8 @@ import type { Slicer } from '../../protocol/kernel/slicer'
 import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { type BlobReader, readBlobs, tryDecode, withBlobs } from '../../protocol/wire/blobs'
 import { encode } from '../../replica/encode'
-import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
-import type { AnyCrdt, Schemas } from '../../types/contract'
+import { type Delta, deltaOf, makeDelta, withoutHistory } from '../../replica/replica'
+import type { AnyCrdt, Horizon, Schemas } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
 import { appended, newestPatches, ownTail, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
 
@@ -71,9 +71,39 @@ export function isSameRow(type: AnyCrdt, key: Scalar, a: unknown, b: unknown, sa
 
 /** Returns the patch from one version to the next; undefined if no row differs. */
 export function patchBetween(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
+  const keys = changedKeys(before, after)
+  return keys.length === 0 ? undefined : patchOfKeys(type, after, keys, encode)
+}
+
+/** Like `patchBetween`, for the result of a recipe. The changed rows lose their tombstones. */
+export function patchOfChange(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
+  const keys = changedKeys(before, after)
+  return keys.length === 0 ? undefined : patchOfKeys(type, withoutTombstones(type, someRows(after, keys)), keys, encode)
+}
+
+function changedKeys(before: Rows, after: Rows): readonly Scalar[] {
   const keys: Scalar[] = []
   eachDifference(before.state as AnyChamp, after.state, key => keys.push(key))
-  return keys.length === 0 ? undefined : patchOfKeys(type, after, keys, encode)
+  return keys
+}
+
+/** Compacts strong data. Its changes come one after another, so none needs the tombstones of an earlier one. */
+export function withoutTombstones(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const horizon: Horizon = Object.assign(copyReplicaMap(version.seen), { isFinal: true })
+  return deltaOf({ ...version, state: type.compact(version.state, horizon) })
+}
+
+/**
+ * Encodes a snapshot, without the deleted rows that releases up to 0.3 have left. All other rows stay exactly as they
+ * are, because stores compare their hashes.
+ */
+export function encodeSnapshot(type: AnyCrdt, rows: Rows): Uint8Array {
+  const owner = {}
+  let state: AnyChamp = rows.state
+  eachDifference(state, withoutTombstones(type, rows).state, (key, _, kept) => {
+    if (kept === undefined) state = champUpdate(state, key, () => undefined, owner)
+  })
+  return encode(type, state === rows.state ? rows : deltaOf({ ...rows, state }))
 }
 
 /** Returns the patch that sets some keys to their rows in `after`, and deletes those that it lacks. */
@@ -220,7 +250,7 @@ function releaseOld(last: Patch): void {
 /** Returns the same version on a new snapshot. The snapshot has the layout of `type`. */
 export function compacted(rowType: RowType, log: RowLog): RowLog {
   const rows = rowsOfLog(rowType, log)
-  const next = withSnapshot(log, encode(rowType.type, rows))
+  const next = withSnapshot(log, encodeSnapshot(rowType.type, rows))
   cacheRows(rowType, next, rows)
   return next
 }

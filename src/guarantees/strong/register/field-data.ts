@@ -39,13 +39,15 @@ import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } 
 import {
   compacted,
   digestOfRows,
+  encodeSnapshot,
   mostlyCompacted,
-  patchBetween,
+  patchOfChange,
   type Rows,
   type RowType,
   rowsOfLog,
   someRows,
   strongWriter,
+  withoutTombstones,
 } from '../../row-log/patch'
 import { appended, idAfter, isOvergrown, logOf, RowLog } from '../../row-log/row-log'
 import { hasRows } from '../../row-log/used-keys'
@@ -302,8 +304,9 @@ export function withReplica(
 ): RegisterValue {
   const { type } = field
   if (after === open.replica) return data
-  if (!hasRows(type)) return withFieldEntry(field, data, encode(type, withoutHistory(type, after)))
-  const patch = patchBetween(type, open.found, after)
+  if (!hasRows(type))
+    return withFieldEntry(field, data, encode(type, withoutHistory(type, withoutTombstones(type, after))))
+  const patch = patchOfChange(type, open.found, after)
   return patch === undefined ? data : withPatch(field, data, patch, versions)
 }
 
@@ -324,7 +327,7 @@ export function withPatch(
 }
 
 const encodedRows = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
-  memoByIdentity((rows: Rows) => encode(type, rows)),
+  memoByIdentity((rows: Rows) => encodeSnapshot(type, rows)),
 )
 
 /** Returns a field as one encoded replica in its own layout, as engines and earlier releases need it. */
