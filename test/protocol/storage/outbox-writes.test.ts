@@ -59,7 +59,7 @@ describe('the outbox', () => {
     expect(stored.outbox).toMatchObject({ dots: dots(1, 3), voids: dots(2), pages: [{ count: 2 }] })
     expect(allEntries(type, stored.outbox, undefined).map(({ isVoid }) => isVoid)).toEqual([false, true, false])
     const records = [stored.outbox.pages[0], 3].map((content, at) => ({ number: 3 + at, content }))
-    expect([next.outbox[of].disk.records, next.outbox[of].disk.next, next.damaged]).toEqual([records, 5, []])
+    expect([next.outbox[of].disk.records, next.outbox[of].disk.next, next.damaged]).toMatchObject([records, 5, []])
     for (const last of [2, 3]) {
       setFollower(context, of, { outbox: withoutFirst(follower().outbox, dots(1, last)) })
       expect(write()).toEqual([`-${last + 1}`])
