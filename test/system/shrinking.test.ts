@@ -1,4 +1,4 @@
-// Every place that holds data gives its space back after one large deletion.
+// Strong and quorum maps, loaded rows, streams and folders all shrink after one large deletion.
 
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -6,7 +6,7 @@ import type { LevelLike } from './abstract-level'
 const deletedMin = 256 * 1024
 
 /** These two span all keys. No record has them, because UTF-8 never has the byte 255. */
-const allKeys = [Uint8Array.of(0, 255), Uint8Array.of(255)] as const
+const allKeys = [/* @__PURE__ */ Uint8Array.of(0, 255), /* @__PURE__ */ Uint8Array.of(255)] as const
 
 /** The part of `ClassicLevel` that compacts. */
 interface Compactor {
