@@ -10,7 +10,14 @@ import type { Digest, Omission } from '../wire/node-message'
 import { followAgain } from './client/receive'
 import type { Message } from './common/rollback'
 import type { OutboxSettings } from './common/settings'
-import { agreementWith, earlierMax, setAgreement, sharedPastOf, writersAndVoidsOf } from './common/shared-past'
+import {
+  agreementWith,
+  earlierMax,
+  isSameDigest,
+  setAgreement,
+  sharedPastOf,
+  writersAndVoidsOf,
+} from './common/shared-past'
 import { startOver, updateDirect } from './peers/direct-peers'
 import { closeSink } from './server/answer-follow'
 
@@ -27,6 +34,10 @@ export function refusePast(
     // Earlier hashes cost a walk over all writers, so a connection gets them once.
     const isFirst = agreementWith(context, from, of).refused === undefined
     const offered = writersAndVoidsOf(context, of)
+    // The peer forgets a refused hash, so this store must not use it either.
+    for (const side of ['own', 'theirs'] as const)
+      if (isSameDigest(agreementWith(context, from, of)[side], refused))
+        setAgreement(context, from, of, { [side]: undefined, isRefused: true })
     setAgreement(context, from, of, isFirst ? { refused, offered } : { refused })
     post(context, from, {
       kind: 'differs',

@@ -30,6 +30,8 @@ export interface PastAgreement {
   readonly offered?: WritersAndVoids | undefined
   /** The number of the peer's hashes that this store has computed. */
   readonly checks?: number
+  /** The number of the peer's messages whose hash has left many writers recent. */
+  readonly longRestores?: number
 }
 
 export type PastAgreements = { readonly [Of in DataClass]?: PastAgreement }

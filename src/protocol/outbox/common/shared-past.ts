@@ -177,6 +177,18 @@ function findPast(context: StepContext, from: string, omission: Omission): Share
   return isSame ? past : undefined
 }
 
+/** A list that lacks many recent writers takes long to restore and to compare, however short it is. */
+const longRestoresMax = 16
+const fewRecent = 1024
+
+/** Counts a long restore. Returns false once a peer has caused too many, and must list its writers. */
+function admitRestore(context: StepContext, from: string, of: DataClass, past: SharedPast): boolean {
+  if (countReplicas(past.recent) <= fewRecent) return true
+  const { longRestores = 0 } = agreementWith(context, from, of)
+  setAgreement(context, from, of, { longRestores: longRestores + 1 })
+  return longRestores < longRestoresMax
+}
+
 /** Returns the whole message. Returns undefined if it is handled: it is dropped, or it refuses a hash. */
 export function restorePast(
   context: StepContext,
@@ -196,7 +208,7 @@ export function restorePast(
   const refused: Omission[] = []
   for (const omission of omits ?? []) {
     const past = findPast(context, from, omission)
-    if (past === undefined) refused.push(omission)
+    if (past === undefined || !admitRestore(context, from, omission.of, past)) refused.push(omission)
     else message = restored(message, omission, past)
   }
   note(context, refused.length > 0 ? 'hash refused' : 'hash matched')

@@ -1,7 +1,7 @@
 // Mistakes in leaving out past writers, each with a scenario that notices it.
 
 import type { SourceMutant } from '../../../support/source-mutants'
-import type { Scenario } from './scenarios'
+import type { Scenario } from '../support/reconnects'
 
 const shared = 'protocol/outbox/common/shared-past.ts'
 const refusal = 'protocol/outbox/refuse-past.ts'

@@ -1,10 +1,10 @@
 // A reconnect does not list the writers that both peers have had for long, and a hash that differs loses nothing.
 
 import { beforeAll, describe, expect, test } from 'vitest'
-import { slow } from '../../../support/depth'
-import { loadMutants, rangeOf, type WithMutant } from '../../../support/source-mutants'
-import { mutants } from './mutants'
-import { type Scenario, scenarios } from './scenarios'
+import { slow } from '../../support/depth'
+import { loadMutants, rangeOf, type WithMutant } from '../../support/source-mutants'
+import { mutants } from './mutants/past-writers'
+import { type Scenario, scenarios } from './support/reconnects'
 
 const quick: readonly Scenario[] = [
   'a restarted server finds what a client lacks without listing them',
@@ -20,7 +20,7 @@ test('every mutant still applies to the source', () => {
 describe('in a bundle with the mutants', slow, () => {
   let withMutant: WithMutant<{ readonly scenarios: typeof scenarios }>
   beforeAll(async () => {
-    withMutant = await loadMutants('test/protocol/outbox/past-writers/scenarios.ts', mutants)
+    withMutant = await loadMutants('test/protocol/outbox/support/reconnects.ts', mutants)
   })
 
   test('a scenario passes while no mutant is on', () => withMutant(undefined, all => all.scenarios[quick[0]!]()))

@@ -1,0 +1,94 @@
+// The work of a reconnect does not follow the number of past writers, whatever hashes a peer sends.
+// @module-tag slow
+
+import { expect, test } from 'vitest'
+import { emptyContext } from '../../../src/clocks/causal-context'
+import { noFields } from '../../../src/protocol/base/field-set'
+import { emptyLedger } from '../../../src/protocol/base/ledger'
+import { sharedPastOf } from '../../../src/protocol/outbox/common/shared-past'
+import { stampLeaving } from '../../../src/protocol/sync/core/past-writers'
+import { stepsOf, stepsOfAsync } from '../../support/steps'
+import { withWrappedNodes } from '../../support/wrapped-nodes'
+import { dayMs, inOldRoom, type OldRoom, type Room, schema } from './support/old-room'
+
+type Pair = readonly [writer: Room, reader: Room, line: { cut(): void; heal(): void }]
+
+const withClient =
+  (name: string) =>
+  async (w: OldRoom): Promise<Pair> => {
+    const server = await w.serve()
+    const { store, line } = await w.client(name)
+    return [server, store, line]
+  }
+
+async function members(w: OldRoom): Promise<Pair> {
+  const line = w.at.line()
+  const options = { members: ['a', 'b'], authorize: () => true }
+  const a = await w.open(schema, { ...options, replica: 'a', peers: [w.at], disk: w.oldDisk() })
+  return [a, await w.open(schema, { ...options, replica: 'b', peers: [line], disk: w.oldDisk() }), line]
+}
+
+/** Counts the steps of both peers. The first reconnect is left out, because it hashes each writer once. */
+const stepsOfReconnect = (writers: number, everyMs: number, open: (w: OldRoom) => Promise<Pair>): Promise<number> =>
+  inOldRoom({ writers, everyMs }, async w => {
+    const [writer, reader, line] = await open(w)
+    let steps = 0
+    for (const value of [1, 2]) {
+      await w.pass(2000)
+      line.cut()
+      writer.cells.change(cells => cells.set('missed', value))
+      await w.pass(1000)
+      steps = await stepsOfAsync(async () => {
+        line.heal()
+        await w.pass(3000)
+      })
+      expect(reader.cells.value.get('missed')).toBe(value)
+    }
+    return steps
+  })
+
+test.for([
+  ['a client', withClient('ann')],
+  ['a client with a read list', withClient('reader')],
+  ['a client without history', withClient('viewer')],
+  ['a member', members],
+] as const)('%s reconnects in about as many steps with ten times the writers', async ([, open]) => {
+  const few = await stepsOfReconnect(400, dayMs / 3, open)
+  expect((await stepsOfReconnect(4000, dayMs / 3, open)) / few).toBeLessThan(1.3)
+})
+
+type Node = Parameters<Parameters<typeof withWrappedNodes>[0]>[0]
+
+/** Returns a server's node, with the state and the event of its last step for a message of Ann. */
+async function serverOfAnn() {
+  let last: readonly [Node, ...Parameters<Node['step']>] | undefined
+  await withWrappedNodes(
+    node => ({
+      ...node,
+      step(state, event) {
+        if (event.kind === 'message' && event.from === 'ann') last = [node, state, event]
+        return node.step(state, event)
+      },
+    }),
+    () => inOldRoom({ writers: 3000, everyMs: dayMs / 3 }, withClient('ann')),
+  )
+  return last!
+}
+
+test('short messages with costly hashes cause only a few walks over the writers', async () => {
+  const [node, first, event] = await serverOfAnn()
+  const { seen, chains } = first.eventual.sync.replica
+  const early = stampLeaving(chains, 2900)
+  const { hash } = sharedPastOf({ seen, chains, voids: emptyContext() }, early)
+  const claim = { seen: emptyContext(), ledger: emptyLedger, lacks: noFields }
+  const body = { kind: 'compare', claims: { eventual: claim, causal: claim }, isAsking: false }
+  const stepsOfMessages = (count: number, stampOf: (at: number) => number): number =>
+    stepsOf(() => {
+      for (let state = first, at = 0; at < count; at++) {
+        const message = { to: 'outbox', body, omits: [{ of: 'eventual', lists: 1, stamp: stampOf(at), hash }] }
+        state = node.step(state, { ...event, message } as typeof event).state
+      }
+    })
+  for (const stampOf of [() => early, (at: number) => early + 1 + at, (at: number) => at])
+    expect(stepsOfMessages(300, stampOf) / stepsOfMessages(30, stampOf)).toBeLessThan(2)
+})
