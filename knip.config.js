@@ -40,6 +40,7 @@ export default {
     'test/quorum/check-protocols.ts',
     'test/system/nodes/check-nodes.ts',
     'test/system/outbox-model/soak.ts',
+    'test/system/year/main.ts',
     'test/lab/simulate/golden-program.ts',
     'test/lab/simulate/soak.ts',
     'test/system/starter/*.test.ts',

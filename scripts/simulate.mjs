@@ -8,6 +8,7 @@ const programs = new Map([
   ['outbox', 'test/system/outbox-model/soak.ts'],
   ['types', 'test/lab/simulate/soak.ts'],
   ['processes', 'test/system/processes/support/soak.ts'],
+  ['year', 'test/system/year/main.ts'],
 ])
 
 const [name, ...args] = process.argv.slice(2)

@@ -11,8 +11,8 @@ session.connect()
 session.post('Profiler.enable')
 session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
 
-/** Returns the steps since the last call. */
-export function stepsSinceLastCount(): number {
+/** Returns the steps since the last call. `isCounted` selects scripts by their URL. */
+export function stepsSinceLastCount(isCounted = (url: string) => url.includes('/src/')): number {
   let scripts: readonly Profiler.ScriptCoverage[] = []
   session.post('Profiler.takePreciseCoverage', (error, { result }) => {
     if (error !== null) throw error
@@ -20,7 +20,7 @@ export function stepsSinceLastCount(): number {
   })
   let steps = 0
   for (const { url, functions } of scripts)
-    if (url.includes('/src/')) for (const { ranges } of functions) for (const { count } of ranges) steps += count
+    if (isCounted(url)) for (const { ranges } of functions) for (const { count } of ranges) steps += count
   return steps
 }
 

@@ -1,0 +1,149 @@
+// Takes the measurements of the simulated year. Each also checks the values that it has moved.
+
+import { deepStrictEqual } from 'node:assert/strict'
+import { stepsSinceLastCount } from '../../support/steps'
+import { withLastingTabs, type Year } from './calendar'
+import type { Figure, Month } from './figures'
+import { type Held, heldBy } from './heap'
+import { bytesIn, type Disk, finished, type Kind, newDevice, openTab, room } from './site'
+import { checkSeats, checkValues, editRow, guests, newestRows } from './team'
+
+const kinds: readonly Kind[] = ['whole', 'on demand', 'guest']
+const adjectives = { whole: 'whole', 'on demand': 'on-demand', guest: 'guest' } as const
+
+function note({ peaks }: Month, figure: Figure, value: number): void {
+  peaks[figure] = Math.max(peaks[figure] ?? 0, value)
+}
+
+/** Counts the steps of the server and all open stores. */
+async function stepsOf(work: () => Promise<void>): Promise<number> {
+  const isBundle = (url: string): boolean => url === import.meta.url
+  stepsSinceLastCount(isBundle)
+  await work()
+  return stepsSinceLastCount(isBundle)
+}
+
+const devicesOf = ({ devices, lasting }: Year) => [...devices, ...Object.values(lasting).map(({ device }) => device)]
+const serverDisks = ({ team }: Year): Disk[] => [...team.site.disks.values()]
+
+export function startMonth(year: Year): void {
+  for (const disk of [...serverDisks(year), ...devicesOf(year).map(({ disk }) => disk)]) disk.peakBytes = bytesIn(disk)
+  for (const kind of kinds) year.returnBytes[kind] = 0
+}
+
+/** A storage notes its size after each write, so these peaks are exact. */
+export function endMonth(year: Year, month: Month): void {
+  const disk = year.team.site.disks.get(room)!
+  const others = serverDisks(year).filter(other => other !== disk)
+  note(
+    month,
+    'stored bytes, server',
+    others.reduce((sum, other) => sum + bytesIn(other), disk.peakBytes),
+  )
+  for (const { kind, disk } of devicesOf(year)) note(month, `stored bytes, ${adjectives[kind]} device`, disk.peakBytes)
+  for (const kind of kinds) note(month, `reopen bytes, ${kind}`, year.returnBytes[kind])
+}
+
+export async function probe(year: Year, month: Month): Promise<void> {
+  const { site } = year.team
+  await withLastingTabs(year, async () => {
+    note(month, 'stored bytes, backup', (await finished(site, site.app.server.backup(room))).length)
+    for (const kind of kinds) await probeFirstLoad(year, month, kind)
+    for (const kind of kinds) await probeReconnect(year, month, kind)
+    await probeWrites(year, month)
+  })
+}
+
+async function probeFirstLoad({ team }: Year, month: Month, kind: Kind): Promise<void> {
+  const { site, expected } = team
+  const device = newDevice(site, kind, kind === 'guest' ? guests[1]! : 'reader')
+  const tab = { device, store: await openTab(site, device) }
+  const newest = newestRows(tab.store)
+  newest.subscribe(() => {})
+  await site.app.advance('1s')
+  note(month, kind === 'on demand' ? 'first load, newest 50' : `first load, ${kind}`, device.lines[0].bytes)
+  checkValues(team, tab)
+  if (kind !== 'guest') deepStrictEqual(newest.value.keys, [...expected.tasks.keys()].slice(-50).reverse())
+  if (kind === 'whole') {
+    await checkSeats(team, tab)
+    // The id of a writer ends with a long number.
+    month.writers = new Set(
+      Buffer.from(tab.store.export())
+        .toString('latin1')
+        .match(/[\w-]+#\d{8,}/g),
+    ).size
+  }
+  await finished(site, tab.store.close())
+}
+
+/**
+ * A lasting tab misses one edit, twice. The bytes of both reconnects count. The steps are those of the second, since a
+ * store may walk its writers once after some of them have become past.
+ */
+async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind): Promise<void> {
+  const { app } = team.site
+  const tab = lasting[kind]
+  const [line] = tab.device.lines
+  const key = [...tab.store.tasks.value.keys()].find(each => !each.includes(' '))
+  async function reconnect(): Promise<void> {
+    const before = line.bytes
+    await app.online(line.transport)
+    await app.advance('500ms')
+    note(month, `reconnect bytes, ${kind}`, line.bytes - before)
+  }
+  for (const isCounted of [false, true]) {
+    await app.offline(line.transport)
+    editRow(
+      team,
+      lasting[kind === 'whole' ? 'on demand' : 'whole'],
+      'tasks',
+      kind === 'whole' ? undefined : key,
+    ).arrive()
+    await app.advance('500ms')
+    if (isCounted) note(month, `reconnect steps, ${kind}`, await stepsOf(reconnect))
+    else await reconnect()
+    checkValues(team, tab)
+  }
+}
+
+const writes = 8
+
+/** The whole tab edits a row, which the server saves and sends to the other tabs. */
+async function probeWrites(year: Year, month: Month): Promise<void> {
+  const { team, lasting } = year
+  const devices = Object.values(lasting).map(({ device }) => device)
+  const disks = [...serverDisks(year), ...devices.map(({ disk }) => disk)]
+  const sent = (): number => devices.reduce((sum, { lines }) => sum + lines[0].bytes, 0)
+  const written = (): number => disks.reduce((sum, { writtenBytes }) => sum + writtenBytes, 0)
+  const sentBefore = sent()
+  const onDisks: number[] = []
+  const steps = await stepsOf(async () => {
+    for (let i = 0; i < writes; i++) {
+      const before = written()
+      editRow(team, lasting.whole, i % 2 === 0 ? 'tasks' : 'comments').arrive()
+      await team.site.app.advance('500ms')
+      onDisks.push(written() - before)
+    }
+  })
+  note(month, 'write, bytes on the wire', (sent() - sentBefore) / writes)
+  note(month, 'write, steps', steps / writes)
+  // The median, because a few writes merge earlier records.
+  note(month, 'write, bytes on disks', onDisks.sort((a, b) => a - b)[writes / 2]!)
+}
+
+/** Returns what holds the memory, by figure. */
+export async function probeHeap(year: Year, month: Month): Promise<Map<Figure, Held>> {
+  const { team, lasting } = year
+  const held = new Map<Figure, Held>()
+  await withLastingTabs(year, async () => {
+    const all = await heldBy({
+      server: team.site.app.server,
+      'whole tab': lasting.whole.store,
+      'on-demand tab': lasting['on demand'].store,
+      'guest tab': lasting.guest.store,
+    })
+    for (const name of Object.keys(all) as (keyof typeof all)[]) held.set(`heap, ${name}`, all[name])
+  })
+  for (const [figure, { bytes }] of held) note(month, figure, bytes)
+  return held
+}
