@@ -2,6 +2,7 @@
 // history.
 
 import type { OperationId } from 'meldkit'
+import { withThresholds } from '../../support/thresholds'
 import type { Disk } from '../../support/world/disk'
 import type { Load } from '../../support/world/network'
 import { inWorld, type World } from '../../support/world/world'
@@ -446,11 +447,18 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
     serversOf(schedule.topology).length *
     (schedule.hasWindows ? 4 : schedule.hasRows ? 2 : 1) *
     (schedule.sizes ? 30 : schedule.isApp ? 4 : 1) *
-    (schedule.hasSleep ? 4 : 1)
+    (schedule.hasSleep ? 4 : 1) *
+    (schedule.thresholds ? 3 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
-    const run = () => new Run(world, schedule, history, probe).run(until)
+    const { thresholds } = schedule
+    const plain = () => new Run(world, schedule, history, probe).run(until)
+    function onTidied(note: string, by: string): void {
+      history.log(`  ${by}: ${note}`)
+      history.count(note)
+    }
+    const run = thresholds ? () => withThresholds(thresholds, plain, onTidied) : plain
     await checkingStores(finding => history.find('invariant', finding), probe ? () => probe.during(run) : run).catch(
       error => history.find('error', errorText(error)),
     )
