@@ -61,3 +61,22 @@ test(
     expect(old.cards.value.has('other')).toBe(false)
   }),
 )
+
+test('a handle ends a day after its last use, unless it has a subscriber', async () => {
+  let nowMs = 0
+  const clock = { wallMs: () => 0, monotonicMs: () => nowMs, after: () => nothing }
+  await rowsCode.load()
+  const store = await open(schema, { clock })
+  onTestFinished(() => store.close())
+  const rowsOf = (key: string) => store.cards.rows({ keys: [key] })
+  const keys = ['idle', 'asked again', 'subscribed', 'left late']
+  const handles = keys.map(rowsOf)
+  rowsOf('subscribed').subscribe(nothing)
+  const unsubscribe = rowsOf('left late').subscribe(nothing)
+  nowMs = 20 * 3_600_000
+  rowsOf('asked again')
+  unsubscribe()
+  nowMs = 25 * 3_600_000
+  rowsOf('new')
+  expect(keys.filter((key, i) => rowsOf(key) !== handles[i])).toEqual(['idle'])
+})
