@@ -170,6 +170,11 @@ export function withoutLog<T extends AnyCrdt>(replica: Replica<T>): Replica<T> {
   return replicaOf(replica.id, replica, emptyDeltaLog())
 }
 
+/** Returns the same version without the older generation of its log. The newer one replaces it. */
+export function withAgedLog<T extends AnyCrdt>(replica: Replica<T>): Replica<T> {
+  return replicaOf(replica.id, replica, { young: null, length: 0, old: replica.log.young })
+}
+
 /** The change that writes the initial content of one field. Every replica computes the same one. */
 export interface Seed {
   readonly delta: Delta<AnyCrdt>

@@ -45,11 +45,13 @@ interface Milestone {
   readonly before: CausalContext
   /** The total memory of all earlier deltas. */
   readonly bytes: number
+  /** The week in which the deltas up to the next milestone were added. Undefined while there are none. */
+  readonly week?: number
 }
 
 export interface DeltaBuffer<T extends AnyCrdt> {
   readonly entries: Log<BufferEntry<T>>
-  /** There is one milestone at the first delta, and one after each eighth of the capacity. */
+  /** There is one milestone at the first delta, one after each eighth of the capacity, and one in each new week. */
   readonly milestones: readonly Milestone[]
   /** The total memory of this session's deltas, including dropped ones. */
   readonly bytes: number
@@ -111,26 +113,30 @@ export function entriesFrom<T extends AnyCrdt>(
 
 /**
  * Appends a delta to a replica's delta buffer. `before` is the causal context without it. A full delta buffer drops its
- * oldest eighth. O(delta) amortized.
+ * oldest eighth. The deltas from before the last week are dropped too. O(delta) amortized.
  */
 export function bufferPush<T extends AnyCrdt>(
   type: T,
   buffer: DeltaBuffer<T>,
   entry: BufferEntry<T>,
   before: CausalContext,
+  week = 0,
 ): DeltaBuffer<T> {
   const { max, known, bytes: bytesBefore } = buffer
   let { entries, milestones } = buffer
   const total = bytesBefore + memoryOf(type, entry)
   const number = bufferEnd(buffer)
   const eighth = Math.max(1, max >> 3)
-  const isDue = (number - 1) % eighth === 0 || bytesBefore - (milestones.at(-1) as Milestone).bytes >= heldBytesMax / 8
-  if (isDue && number > 1) milestones = [...milestones, { number, before, bytes: bytesBefore }]
-  while (milestones.length > 1 && (entries.length >= max || exceedsMemory(milestones, total))) {
+  const last = milestones.at(-1) as Milestone
+  if (last.number === number) milestones = [...milestones.slice(0, -1), { ...last, week }]
+  else if ((number - 1) % eighth === 0 || bytesBefore - last.bytes >= heldBytesMax / 8 || week !== last.week)
+    milestones = [...milestones, { number, before, bytes: bytesBefore, week }]
+  const isOld = ([first]: readonly Milestone[]): boolean => (first?.week ?? week) < week - 1
+  while (milestones.length > 1 && (entries.length >= max || exceedsMemory(milestones, total) || isOld(milestones))) {
     milestones = milestones.slice(1)
     entries = logDropFirst(entries, (milestones[0] as Milestone).number - 1 - entries.dropped)
   }
-  if (exceedsMemory(buffer.milestones, total)) entries = logRelease(entries)
+  if (exceedsMemory(buffer.milestones, total) || isOld(buffer.milestones)) entries = logRelease(entries)
   const { delta, bytes } = entry
   const isShort = bytes === undefined || bytes.length <= longBytes
   entries = logPush(entries, isShort ? entry : { ...entry, bytes: undefined })

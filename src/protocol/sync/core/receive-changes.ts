@@ -15,7 +15,7 @@ import { ForkedReplicaError } from '../../../replica/chain'
 import { diff } from '../../../replica/diff'
 import { decode } from '../../../replica/encode'
 import { merge } from '../../../replica/merge'
-import { type Delta, deltaOf, type Replica, withoutLog } from '../../../replica/replica'
+import { type Delta, deltaOf, type Replica, withAgedLog, withoutLog } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
 import { type BufferEntry, heldBytesMax, memoryOf } from './delta-buffer'
@@ -113,12 +113,17 @@ function addSeen(
   step.sending?.addAuthors(step, peer.name, seen)
 }
 
+const weekMs = 604_800_000
+
 /**
  * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
- * replica's log.
+ * replica's log. Each week starts a new generation of that log, or a quiet store would take a year to fill it.
  */
-export function record(step: Step, replica: Replica<AnyCrdt>, entry: BufferEntry<AnyCrdt>, sender?: PeerDraft): void {
+export function record(step: Step, next: Replica<AnyCrdt>, entry: BufferEntry<AnyCrdt>, sender?: PeerDraft): void {
   const { state, sending } = step
+  const week = Math.floor(step.nowMs / weekMs)
+  const replica = week === state.week ? next : withAgedLog(next)
+  state.week = week
   if (sending !== undefined) {
     sending.record(step, replica, entry, sender)
     return

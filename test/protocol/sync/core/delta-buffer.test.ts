@@ -58,3 +58,32 @@ test.each([true, false])('recent deltas are dropped once they take over 32 MiB (
     expect((state as SyncState<typeof Files>).buffer.entries.dropped > 0).toBe(isLoaded && count > fitting)
   }
 })
+
+test.each([true, false])('a quiet machine keeps the deltas of one or two weeks (sending: %s)', isLoaded => {
+  const machine = syncMachine({ type: Files, delivery: 'arrival' }, { ...allExtensions, isLoaded: () => isLoaded })
+  const start = { ...now, kind: 'start', replica: replica(Files, 'alice'), members: ['alice'], epoch: 1 } as const
+  let state = machine.step(machine.initial, start).state as SyncState<typeof Files>
+  for (let day = 0; day < 40; day++) {
+    const [next, delta] = change(Files, state.replica, files => files.set('photo', `${day}`))
+    const event = { ...now, monotonicMs: day * 86_400_000, kind: 'made', replica: next, delta } as const
+    state = machine.step(state, event).state as SyncState<typeof Files>
+    // This also counts dropped entries that are still referenced.
+    const buffered = state.buffer.entries.tail.filter(entry => entry !== undefined)
+    for (const { length } of [[...loggedDeltas(state.replica.log)], ...(isLoaded ? [buffered] : [])]) {
+      expect(length).toBeGreaterThanOrEqual(Math.min(day + 1, 7))
+      expect(length).toBeLessThanOrEqual(14)
+    }
+  }
+})
+
+test('a peer gets changes that have left the delta buffer after two weeks', () => {
+  const net = network(Files, ['alice', 'bob'], 'causal')
+  net.run()
+  for (let week = 0; week < 4; week++) {
+    net.change('alice', files => files.set(`${week}`, 'photo'))
+    net.advance(604_800_000)
+    net.run(() => true)
+  }
+  net.pass(60_000)
+  expect([...view(Files, net.replica('bob')).keys()].sort()).toEqual(['0', '1', '2', '3'])
+})
