@@ -2,7 +2,7 @@
 
 import { equal } from 'node:assert/strict'
 import { rowMaps } from './application'
-import { type Device, finished, type Kind, newDevice, newSite, openTab, pause } from './site'
+import { type Device, finished, type Kind, newDevice, newDisk, newSite, openTab, pause, room } from './site'
 import {
   browse,
   checkValues,
@@ -14,7 +14,7 @@ import {
   moveSeat,
   newTeam,
   replaceKeptRows,
-  replaceLabel,
+  replaceLabels,
   replaceRow,
   type Tab,
   type Team,
@@ -23,7 +23,7 @@ import {
 
 export interface Setting {
   /**
-   * True if the server never restarts, and the lasting tabs keep the room open. Otherwise those tabs wake once a day,
+   * True if the server never restarts, and the lasting tabs keep the room open. Otherwise those tabs wake every other day,
    * every visit takes seconds, and the server restarts weekly.
    */
   readonly isAlwaysOpen: boolean
@@ -33,6 +33,8 @@ export interface Setting {
   /** The number of short visits in the first three weeks, each of which leaves a writer in each class. */
   readonly launchVisits: number
   readonly seed: number
+  /** A fault that the checks of the values must find: the storage of a device loses its offline edits. */
+  readonly losesEdits: boolean
 }
 
 /** A tab that never closes. */
@@ -124,7 +126,7 @@ export async function liveDay(year: Year, day: number, atNight: () => Promise<vo
     await launchVisit(year)
     await app.advance('1s')
   }
-  await withLastingTabs(year, () => workInLastingTab(year, day))
+  if (day % 2 === 0) await withLastingTabs(year, () => workInLastingTab(year, day / 2))
   await pause(site, 3_600_000)
   if (day % 7 === 3) await replaceProject(year, Math.floor(day / 7))
   if (day % 7 === 5 && !setting.isAlwaysOpen) await app.restart()
@@ -138,7 +140,7 @@ async function visit(year: Year): Promise<void> {
   const { site } = team
   const number = year.visits++
   const known = devices[number % 7]
-  if (known && number % 11 === 10 && !unsent.has(known)) return visitOffline(year, known)
+  if (known && number % 11 === 5 && !unsent.has(known)) return visitOffline(year, known)
   const device = known ?? newDevice(site, number % 3 === 0 ? 'whole' : 'on demand', `user-${1_000_000 + number}`)
   const bytesBefore = device.lines[0].bytes
   const tab = { device, store: await openTab(site, device) }
@@ -151,9 +153,9 @@ async function visit(year: Year): Promise<void> {
   checkValues(team, tab)
   tab.store.online.change(me => me.set({ name: device.user }))
   for (const map of rowMaps) replaceRow(team, tab, map)
-  if (number % 2 === 0) replaceLabel(team, tab)
+  replaceLabels(team, tab)
   if (setting.hasKeptRows) replaceKeptRows(team, tab)
-  if (number % 37 === 1) editTitle(team, tab)
+  if (number % 19 === 1) editTitle(team, tab)
   if (number % 13 === 2) await writeForbidden(team, tab)
   if (number % 5 < 2) await moveSeat(team, tab, number % 5 === 0)
   if (number % 17 === 4) await openSecondTab(team, device)
@@ -166,12 +168,11 @@ async function leave({ site }: Team, { store }: Tab): Promise<void> {
 }
 
 /** The edit stays in the storage until the device's next visit. */
-async function visitOffline({ team, unsent }: Year, device: Device): Promise<void> {
+async function visitOffline({ team, unsent, setting }: Year, device: Device): Promise<void> {
   const { site } = team
   await site.app.offline(device.lines[0].transport)
-  const tab = { device, store: await openTab(site, device) }
-  if (tab.store.tasks.value.has(draftKey(device.user)))
-    unsent.set(device, editRow(team, tab, 'tasks', draftKey(device.user)).arrive)
+  const tab = { device, store: await openTab(site, setting.losesEdits ? { ...device, disk: newDisk(room) } : device) }
+  unsent.set(device, editRow(team, tab, 'tasks', draftKey(device.user)).arrive)
   await leave(team, tab)
   await site.app.online(device.lines[0].transport)
 }
@@ -193,19 +194,19 @@ async function openSecondTab(team: Team, device: Device): Promise<void> {
 }
 
 /** The lasting tabs take turns to change their filters and write. Now and then, a second tab opens beside one. */
-async function workInLastingTab({ team, lasting }: Year, day: number): Promise<void> {
-  const tab = Object.values(lasting)[day % 3]!
+async function workInLastingTab({ team, lasting }: Year, turn: number): Promise<void> {
+  const tab = Object.values(lasting)[turn % 3]!
   const endBrowsing = await browse(team, tab)
   tab.endBrowsing()
   tab.endBrowsing = endBrowsing
   checkValues(team, tab)
   tab.store.online.change(me => me.set({ name: tab.device.user }))
-  const { receipt, arrive } = editRow(team, tab, rowMaps[day % 2]!)
+  const { receipt, arrive } = editRow(team, tab, rowMaps[turn % 2]!)
   arrive()
   equal((await finished(team.site, receipt.reached('all'))).kind, 'ok')
-  if (day % 7 === 0) await writeForbidden(team, tab)
-  if (day % 4 === 0) await moveSeat(team, tab, day % 8 < 4)
-  if (day % 10 === 0) await openSecondTab(team, tab.device)
+  if (turn % 7 === 0) await writeForbidden(team, tab)
+  if (turn % 4 === 0) await moveSeat(team, tab, turn % 8 < 4)
+  if (turn % 10 === 0) await openSecondTab(team, tab.device)
   // A year of renewals would take minutes.
   tab.store.online.change(me => me.leave())
 }

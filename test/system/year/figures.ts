@@ -45,7 +45,6 @@ export interface Month {
 export interface Report {
   readonly early: Month
   readonly late: Month
-  readonly visits: number
 }
 
 const figures = Object.keys(allowances) as Figure[]

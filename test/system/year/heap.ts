@@ -51,7 +51,7 @@ const pathLengthMax = 14
 
 /**
  * Returns what each root holds, and under `modules` what the top-level variables of the library hold. An object counts
- * for each root that reaches it, unless `modules` has it. An entry of a `WeakMap` belongs to its key.
+ * for each root that reaches it, unless `modules` has it. An entry of a `WeakMap` needs both the map and its key.
  */
 export async function heldBy<Name extends string>(
   given: Readonly<Record<Name, object>>,
@@ -99,32 +99,43 @@ export async function heldBy<Name extends string>(
     return at === undefined || (locations[at + scriptAt] === script && isLibrary[locations[at + lineAt]!] === true)
   }
 
-  function isFollowed(from: number, { type, name, to }: ReturnType<typeof edgesOf>[number]): boolean {
+  function isFollowed({ type, name, to }: ReturnType<typeof edgesOf>[number]): boolean {
     if (type === 'weak' || name === '__proto__' || (name === 'map' && type === 'internal')) return false
-    if (name.includes('pair in WeakMap') && typeOf(from) === 'array') return false
     const kind = typeOf(to)
     if (kind === 'closure') return isOfLibrary(to)
     if (kind === 'code' || kind === 'object shape' || kind === 'synthetic') return false
     return !/^(system \/ (NativeContext|SourceTextModule)|global|process)/.test(nameOf(to)) || kind === 'string'
   }
 
-  function walk(root: number, seen: Set<number>): Held {
+  /** `seen` has the nodes that were reached, and the entries of weak maps that were reached from one side. */
+  function walk(root: number, seen: Set<number | string>): Held {
     const paths = new Map<string, number>()
-    const queue = [{ node: root, path: [''] }]
+    const queue = [{ node: root, bytes: 0, path: [''] }]
     seen.add(root)
-    for (const { node, path } of queue) {
-      for (const prefix of path) paths.set(prefix, (paths.get(prefix) ?? 0) + nodes[node + sizeAt]!)
+    for (const { node, bytes, path } of queue) {
+      for (const prefix of path) paths.set(prefix, (paths.get(prefix) ?? 0) + bytes)
       for (const edge of edgesOf(node)) {
-        if (seen.has(edge.to) || !isFollowed(node, edge)) continue
+        if (seen.has(edge.to) || !isFollowed(edge)) continue
+        const entry = /part of key .* pair in WeakMap.*/s.exec(edge.name)?.[0]
+        if (entry !== undefined && !seen.has(entry)) {
+          seen.add(entry)
+          continue
+        }
         seen.add(edge.to)
         const isNamed = (edge.type === 'property' || edge.type === 'context') && path.length < pathLengthMax
-        queue.push({ node: edge.to, path: isNamed ? [...path, `${path.at(-1)}.${edge.name}`] : path })
+        // The capacity of a weak map depends on when garbage was collected, so only its entries count.
+        const size = nameOf(node) === 'WeakMap' && edge.name === 'table' ? 0 : nodes[edge.to + sizeAt]!
+        queue.push({
+          node: edge.to,
+          bytes: size + (entry === undefined ? 0 : 16),
+          path: isNamed ? [...path, `${path.at(-1)}.${edge.name}`] : path,
+        })
       }
     }
     return { bytes: paths.get('')!, paths }
   }
 
-  const shared = new Set<number>()
+  const shared = new Set<number | string>()
   const modules = walk(follow(follow(marker, 'modules'), 'context'), shared)
   const names = Object.keys(roots).filter(name => name !== 'modules')
   const held = names.map(name => [name, walk(follow(marker, name), new Set(shared))])

@@ -1,7 +1,7 @@
 // `npm run simulate -- year`: prints what a room costs in month 2 and in month 12. Fails if a figure exceeds its bound.
 
-import '../../support/steps'
 import { parseArgs } from 'node:util'
+import { simulated, type Thresholds } from '../../../src/store/make-node'
 import { liveDay, type Setting, startYear } from './calendar'
 import { exceeded, type Month, type Report, tableOf } from './figures'
 import { endMonth, probe, probeHeap, startMonth } from './probes'
@@ -12,25 +12,38 @@ const settings = {
   kept: { title: 'Rows with counters and texts, which have no bound', isAlwaysOpen: true, hasKeptRows: true },
 }
 
+/** Each fault sets thresholds so that some tidying never happens. With `edits`, devices lose their offline edits. */
+const faults: Record<string, Thresholds> = {
+  snapshots: { snapshotBytes: Infinity },
+  compaction: { compactDots: Infinity, compactAgainMs: Infinity },
+  writers: { pastWritersMin: Infinity },
+  edits: {},
+}
+
 const { values } = parseArgs({
   options: {
     only: { type: 'string', default: Object.keys(settings).join() },
     months: { type: 'string', default: '12' },
-    visits: { type: 'string', default: '2' },
+    visits: { type: 'string', default: '1' },
     seed: { type: 'string', default: '1' },
+    without: { type: 'string', default: '' },
     causes: { type: 'boolean' },
     json: { type: 'boolean' },
   },
 })
 const [months, visitsPerDay, seed] = [Number(values.months), Number(values.visits), Number(values.seed)]
 const names = values.only.split(',') as (keyof typeof settings)[]
+const without = values.without.split(',').filter(Boolean)
 if (
   ![months - 3, visitsPerDay - 1, seed].every(count => Number.isInteger(count) && count >= 0) ||
-  !names.every(name => Object.hasOwn(settings, name))
+  !names.every(name => Object.hasOwn(settings, name)) ||
+  !without.every(name => Object.hasOwn(faults, name))
 ) {
-  console.error(`--months takes at least 3, --visits at least 1, and --only some of: ${Object.keys(settings)}`)
+  console.error('--months takes at least 3, and --visits at least 1 a day.')
+  console.error(`--only takes some of ${Object.keys(settings)}, and --without some of ${Object.keys(faults)}.`)
   process.exit(2)
 }
+simulated.thresholds = Object.assign({}, ...without.map(name => faults[name]))
 
 // The clock of `testRooms` also follows real time, which would make each run different.
 process.uptime = () => 0
@@ -47,7 +60,7 @@ async function simulate(setting: Setting): Promise<Report> {
     const month = [early, late].find(({ number }) => number === Math.floor(day / 30) + 1)
     if (month && day % 30 === 0) startMonth(year)
     await liveDay(year, day, async () => {
-      if (month && day % 5 === 4) await probe(year, month)
+      if (month && day % 10 === 9) await probe(year, month)
       if (!month || day % 15 !== 14) return
       const held = await probeHeap(year, month)
       if (!values.causes) return
@@ -62,7 +75,7 @@ async function simulate(setting: Setting): Promise<Report> {
   if (values.causes) printCauses(paths.get(early)!, paths.get(late)!)
   for (const { store } of Object.values(year.lasting)) void store.close()
   await year.team.site.app.close()
-  return { early, late, visits: year.visits }
+  return { early, late }
 }
 
 /** Prints the paths below which the heap has grown. */
@@ -78,7 +91,13 @@ function printCauses(early: Paths, late: Paths): void {
 
 for (const name of names) {
   const { title, ...setting } = settings[name]
-  const report = await simulate({ ...setting, visitsPerDay, launchVisits: 252, seed })
+  const report = await simulate({
+    ...setting,
+    visitsPerDay,
+    launchVisits: 252,
+    seed,
+    losesEdits: without.includes('edits'),
+  })
   console.log(values.json ? JSON.stringify(report) : `${title}\n\n${tableOf(report, !setting.hasKeptRows)}\n`)
   if (!setting.hasKeptRows && exceeded(report).length > 0) process.exitCode = 1
 }

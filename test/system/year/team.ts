@@ -28,7 +28,8 @@ export interface Tab {
 
 export const guests = ['guest-a', 'guest-b']
 const columns = ['todo', 'busy', 'done']
-const sizes = { tasks: 100, comments: 40, labels: 20, seats: 10, kept: 10 }
+const lengths = { tasks: 60, comments: 600 }
+const sizes = { tasks: 100, comments: 30, labels: 20, seats: 10, kept: 10 }
 
 /** Returns text that does not compress. */
 function noise({ site }: Team, length: number): string {
@@ -44,7 +45,12 @@ const oldestKey = (map: ReadonlyMap<string, unknown>): string => [...map.keys()]
 export const draftKey = (user: string): string => `draft ${user}`
 
 function addRow(team: Team, { store }: Tab, map: RowMap, owner: string, key = newKey(team)): void {
-  const row = { owner, column: columns[team.created % 3]!, text: noise(team, 60), at: 1_000_000 + team.created++ }
+  const row = {
+    owner,
+    column: columns[team.created % 3]!,
+    text: noise(team, lengths[map]),
+    at: 1_000_000 + team.created++,
+  }
   team.expected[map].set(key, row)
   store[map].change(rows => {
     const edit = rows.at(key)
@@ -53,12 +59,6 @@ function addRow(team: Team, { store }: Tab, map: RowMap, owner: string, key = ne
     edit.text.set(row.text)
     edit.at.set(row.at)
   })
-}
-
-function addLabel(team: Team, { store }: Tab): void {
-  const [key, value] = [newKey(team), noise(team, 12)]
-  team.expected.labels.set(key, value)
-  store.labels.change(labels => labels.set(key, value))
 }
 
 function addKeptRows(team: Team, { store }: Tab): void {
@@ -78,7 +78,7 @@ export function newTeam(site: Site): Team {
 export async function fill(team: Team, tab: Tab, users: readonly string[], hasKeptRows: boolean): Promise<void> {
   for (const user of users) addRow(team, tab, 'tasks', user, draftKey(user))
   for (const map of rowMaps) for (let i = 0; i < sizes[map]; i++) addRow(team, tab, map, guests[i % 10] ?? 'staff')
-  for (let i = 0; i < sizes.labels; i++) addLabel(team, tab)
+  replaceLabels(team, tab)
   for (let i = 0; hasKeptRows && i < sizes.kept; i++) addKeptRows(team, tab)
   const { seats } = team.expected
   for (let i = 0; i < sizes.seats; i++) seats.set(newKey(team), noise(team, 8))
@@ -106,7 +106,7 @@ export async function browse(team: Team, { store, device }: Tab): Promise<() => 
     ),
     store.tasks.rows({ where: { column: columns[draws[0] % 3]! }, sortBy: 'at', limit: 5 + (draws[1] % 10) }),
     store.comments.rows({ where: { at: { $gte: 1_000_000 + created - 20 } } }),
-    store.labels.rows({ keys: [oldestKey(expected.labels)] }),
+    store.labels.rows({}),
     ...(expected.polls.size === 0 ? [] : [store.polls, store.notes]).map(field =>
       field.rows({ keys: [...expected.polls.keys()].slice(0, 2) }),
     ),
@@ -133,17 +133,23 @@ export function replaceRow(team: Team, tab: Tab, map: RowMap): void {
 
 /** Rewrites the text of a row. The returned function notes that the server has the change. */
 export function editRow(team: Team, { store, device }: Tab, map: RowMap, key = ownKeys(team, map, device.user)[1]!) {
-  const text = noise(team, 60)
+  const text = noise(team, lengths[map])
   const receipt = store[map].change(rows => rows.at(key).text.set(text))
   const rows = team.expected[map]
   return { receipt, arrive: () => void rows.set(key, { ...rows.get(key)!, text }) }
 }
 
-export function replaceLabel(team: Team, tab: Tab): void {
-  const key = oldestKey(team.expected.labels)
-  team.expected.labels.delete(key)
-  tab.store.labels.change(labels => labels.delete(key))
-  addLabel(team, tab)
+/** Replaces all labels, which leaves their tombstones until a compaction. */
+export function replaceLabels(team: Team, { store }: Tab): void {
+  const { labels } = team.expected
+  const old = [...labels.keys()].filter(key => !key.includes(' '))
+  const added = Array.from({ length: sizes.labels }, () => [newKey(team), noise(team, 12)] as const)
+  const replace = (map: { delete(key: string): unknown; set(key: string, value: string): unknown }): void => {
+    for (const key of old) map.delete(key)
+    for (const [key, value] of added) map.set(key, value)
+  }
+  replace(labels)
+  store.labels.change(replace)
 }
 
 export function replaceKeptRows(team: Team, tab: Tab): void {
