@@ -24,9 +24,10 @@ const parts = {
   lines: ['lines'],
   stalls: ['stalls'],
   growth: ['growth'],
+  aged: ['aged'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines', 'stalls']
+const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines', 'stalls', 'aged']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */

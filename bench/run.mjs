@@ -18,6 +18,7 @@ const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && na
 ensureInstall()
 if (args.includes('--check')) checkTypes()
 else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
+else if (names[0] === 'aged') await runProcesses('growth/aged')
 else if (names[0] === 'summary') await runSummary()
 else if (['lines', 'bulk'].includes(names[0]))
   await runBundles([`${names[0]}/main.ts`], folder => [join(folder, 'main.mjs'), ...args])

@@ -1,7 +1,6 @@
 /** Measures one step after the other, and ends where one takes too long. */
-import type { Child } from '../shared/children'
+import type { AnyActions, Child } from '../shared/children'
 import type { Figures } from '../shared/figures'
-import type { GrowthActions } from './actions'
 
 /** The figures that a job has so far. */
 export type Found = Record<string, number | undefined>
@@ -36,7 +35,7 @@ export async function inSteps(job: (step: Step, found: Found) => Promise<void>):
 }
 
 /** Adds a timeout to the commands of a process. */
-export const limited = (process: Child<GrowthActions>, limitMs: number): Child<GrowthActions> => ({
+export const limited = <All extends AnyActions>(process: Child<All>, limitMs: number): Child<All> => ({
   call: (action, ...args) => within(limitMs, action, process.call(action, ...args)),
   end: process.end,
 })

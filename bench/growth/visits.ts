@@ -25,7 +25,7 @@ export function visits(times: number, isTyping: boolean): Uint8Array {
       if (i % 2 === 1) return []
       return [next === undefined ? group : merge(type, group, next)]
     })
-  return exported(groups[0] as Data)
+  return exportOf(encode(type, groups[0] as Data))
 }
 
 function group(size: number, isTyping: boolean): Data {
@@ -41,8 +41,7 @@ function group(size: number, isTyping: boolean): Data {
 }
 
 /** The format of `store.export`: a header, the length of the eventual data, that data, and empty causal data. */
-function exported(data: Data): Uint8Array {
-  const eventual = encode(type, data)
+export function exportOf(eventual: Uint8Array): Uint8Array {
   const length = new Uint8Array(4)
   new DataView(length.buffer).setUint32(0, eventual.length)
   return Buffer.concat([Uint8Array.of(0x4d, 0x58, 1), length, eventual, encode(causal, replica(causal, 'nobody'))])

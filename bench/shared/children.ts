@@ -1,7 +1,7 @@
 /** Starts the processes of a measurement, sends them commands, and ends them. */
 import { fork } from 'node:child_process'
 
-type AnyActions = { readonly [action: string]: (...args: never[]) => unknown }
+export type AnyActions = { readonly [action: string]: (...args: never[]) => unknown }
 
 /** A process and its commands. */
 export interface Child<All extends AnyActions> {
