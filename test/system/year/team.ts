@@ -202,8 +202,9 @@ export async function moveSeat(team: Team, { store }: Tab, isAction: boolean): P
 export function checkValues({ expected }: Team, { store, device: { kind, user } }: Tab): void {
   function check<Value>(name: string, shown: Iterable<readonly [string, Value]>, all: Iterable<[string, Value]>): void {
     const rows = new Map(shown)
-    const wanted = [...all].filter(([key]) => kind !== 'on demand' || rows.has(key))
-    deepStrictEqual({ user, [name]: rows }, { user, [name]: new Map(wanted) })
+    const right = new Map([...all].filter(([key]) => kind !== 'on demand' || rows.has(key)))
+    for (const key of new Set([...rows.keys(), ...right.keys()]))
+      deepStrictEqual({ user, name, key, row: rows.get(key) }, { user, name, key, row: right.get(key) })
   }
   equal(store.title.value, expected.title)
   for (const map of rowMaps)
