@@ -52,7 +52,8 @@ function compare(step: Step, peer: Receiver): void {
     // The peer is comparing already, and one comparison serves both directions.
     if (query?.life === out.life && query.untilMs > nowMs) return
     const asker = rangeAsker<AnyCrdt>(options.type, likelyVersion(step, peer), peer.readsNames)
-    peer.transfer = { kind: 'ranges', begun: nowMs, asker }
+    // The message has a whole number, but an application's clock may return fractions.
+    peer.transfer = { kind: 'ranges', begun: Math.floor(nowMs), asker }
     note(step, 'ranges compared')
   }
   sendQuery(step, peer)
