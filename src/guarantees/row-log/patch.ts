@@ -11,7 +11,15 @@ import { copyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
 import { contentSize, heapSize } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
-import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
+import {
+  type AnyChamp,
+  champEach,
+  champEntries,
+  champGet,
+  champOf,
+  champSingle,
+  champUpdate,
+} from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import type { Slicer } from '../../protocol/kernel/slicer'
@@ -23,6 +31,7 @@ import { type Delta, deltaOf, makeDelta, withoutHistory } from '../../replica/re
 import type { AnyCrdt, Horizon, Schemas } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
 import { appended, newestPatches, ownTail, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
+import { hasRows } from './used-keys'
 
 /** One version of a map or set. */
 export type Rows = Delta<AnyCrdt>
@@ -107,6 +116,16 @@ export function encodeSnapshot(type: AnyCrdt, rows: Rows): Uint8Array {
   return encode(type, state === rows.state ? rows : deltaOf({ ...rows, state }))
 }
 
+const sampleRows = 64
+
+/** Returns true if a third of the rows are deleted. The first rows are a fair sample, because they are in hash order. */
+function hasManyTombstones(type: AnyCrdt, { snapshot }: RowLog, rows: Rows): boolean {
+  if (snapshot.length <= deadBytesMin || !hasRows(type)) return false
+  const keys: Scalar[] = []
+  for (const [key] of champEntries(rows.state as AnyChamp)) if (keys.push(key) === sampleRows) break
+  return keys.length > 1.5 * (withoutTombstones(type, someRows(rows, keys)).state as AnyChamp).size
+}
+
 /** Returns the patch that sets some keys to their rows in `after`, and deletes those that it lacks. */
 export function patchOfKeys(type: AnyCrdt, after: Rows, keys: readonly Scalar[], toBytes: typeof encode): Uint8Array {
   const written = withoutHistory(type, someRows(after, keys))
@@ -161,6 +180,8 @@ interface Decoded extends Pick<RowType, 'type' | 'layout'> {
   /** The rows of the snapshot, and the memory of those that patches have written since. Older versions keep them. */
   readonly first: Rows
   readonly patchMemory: number
+  /** True if the snapshot was decoded, and has many tombstones. */
+  readonly hasTombstones: boolean
 }
 
 const decoded = /* @__PURE__ */ new WeakMap<Patch, Decoded>()
@@ -185,6 +206,7 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
   if (known !== undefined && patches.length === 0) return known.rows
   let rows = known?.rows ?? rowType.decode(log.snapshot)
   const first = known?.first ?? rows
+  const hasTombstones = known?.hasTombstones ?? hasManyTombstones(rowType.type, log, first)
   let patchMemory = known?.patchMemory ?? 0
   const owner = {}
   for (const patch of patches.reverse()) {
@@ -193,7 +215,7 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
     rows = patched(rows, changes, owner)
   }
   const age = ((known?.age ?? 0) + 1) % decodedMin
-  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory })
+  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory, hasTombstones })
   if (age === 0) releaseOld(log.last)
   return rows
 }
@@ -225,11 +247,12 @@ export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, sl
     patchMemory += heapSize(written.state)
     rows = patched(rows, { deleted, written }, owner)
   }
-  decoded.set(log.last, { type, layout, rows, age: 1, first, patchMemory })
+  const hasTombstones = hasManyTombstones(type, log, first)
+  decoded.set(log.last, { type, layout, rows, age: 1, first, patchMemory, hasTombstones })
 }
 
 function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows): void {
-  decoded.set(log.last, { type, layout, rows, age: 0, first: rows, patchMemory: 0 })
+  decoded.set(log.last, { type, layout, rows, age: 0, first: rows, patchMemory: 0, hasTombstones: false })
 }
 
 /** Returns the memory of the rows that have been decoded from a log. */
@@ -248,11 +271,12 @@ function releaseOld(last: Patch): void {
     if (decoded.has(patch) && ++count > decodedMin) decoded.delete(patch)
 }
 
-/** Returns true if patches have removed much of the snapshot's content. Their own size does not show that. */
+/** Returns true if much of the snapshot is deleted: by patches, whose own size does not show that, or by tombstones. */
 export function hasLostRows(rowType: RowType, log: RowLog): boolean {
   if (log.count === 0 || log.snapshot.length <= deadBytesMin) return false
   const { state } = rowsOfLog(rowType, log)
-  return hasShrunk(contentSize(decoded.get(log.last)?.first.state), contentSize(state))
+  const { first, hasTombstones } = decoded.get(log.last) as Decoded
+  return hasTombstones || hasShrunk(contentSize(first.state), contentSize(state))
 }
 
 /** Returns the same version on a new snapshot. The snapshot has the layout of `type`. */

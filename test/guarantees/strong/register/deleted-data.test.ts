@@ -99,6 +99,15 @@ test.each(cases.slice(0, 3))('the next snapshot drops the tombstones of release 
   expect(valueIn(field, data)).toEqual(view(type, uncompacted(type, step, n - 1)))
 })
 
+test('a map that is mostly tombstones of release 0.3 shrinks at its first write', slow, () => {
+  const [, type, step] = cases[0]!
+  const field = { name: 'field', type }
+  const before = withFieldEntry(field, {}, encode(type, uncompacted(type, step, 8000)))
+  const after = play(type, step, 8001, 8001, before)
+  expect(bytesOfAll(after)).toBeLessThan(bytesOfAll(before) / 100)
+  expect([...(valueIn(field, after) as Map<string, number>).values()].sort()).toEqual([7999, 8000, 8001])
+})
+
 test('the deleted counters of a movable list leave only their positions', slow, () => {
   const type = movableList(pnCounter())
   const step = (rows: ReturnType<typeof type.edit>, n: number) => [rows.push().increment(), n > 3 && rows.delete(0)]
