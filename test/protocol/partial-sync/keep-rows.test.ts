@@ -64,6 +64,22 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }),
   )
 
+  test('ends an expired filter although every visit is brief', slow, () =>
+    inWorld({}, async world => {
+      const { tab, show, count, records } = await appIn(world)
+      const seen: number[] = []
+      for (const [visit, prefix] of ['A', 'B', 'B', 'B', 'B'].entries()) {
+        const store = await tab({ aheadMs: (visit - 4) * 50 * dayMs })
+        const leave = await show(store, prefix)
+        seen.push(count(store))
+        leave()
+        await world.pass(100)
+        await world.close(store)
+      }
+      expect([seen[0], seen[4], records().length]).toEqual([2, 0, 1])
+    }),
+  )
+
   test('counts the time across reloads, and drops no rows offline', slow, () =>
     inWorld({}, async world => {
       const { tab, show, count, reload, line, diskText } = await appIn(world)
