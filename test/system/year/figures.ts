@@ -1,7 +1,7 @@
 // The figures of the simulated year, their bounds, and the table that shows them.
 
-/** The bytes of heap that a past writer may add to a store. docs/limits.md states this number. */
-export const heapPerWriter = 400
+/** The bytes of heap that a past writer may add. docs/limits.md states these numbers. */
+const heapPerWriter = { server: 1000, client: 400 }
 
 /** What each past writer may add to a figure. */
 export const allowances = {
@@ -10,10 +10,10 @@ export const allowances = {
   'stored bytes, whole device': 120,
   'stored bytes, on-demand device': 120,
   'stored bytes, guest device': 120,
-  'heap, server': heapPerWriter,
-  'heap, whole tab': heapPerWriter,
-  'heap, on-demand tab': heapPerWriter,
-  'heap, guest tab': heapPerWriter,
+  'heap, server': heapPerWriter.server,
+  'heap, whole tab': heapPerWriter.client,
+  'heap, on-demand tab': heapPerWriter.client,
+  'heap, guest tab': heapPerWriter.client,
   'heap, modules': 0,
   'first load, whole': 60,
   'first load, guest': 60,

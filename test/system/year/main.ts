@@ -70,7 +70,6 @@ async function simulate(setting: Setting): Promise<Report> {
       paths.set(month, JSON.stringify(sizes.filter(([, bytes]) => bytes > 500)))
     })
     if (month && day % 30 === 29) endMonth(year, month)
-    if (process.env.T && day % 15 === 14) console.error(day, process.cpuUsage().user / 1e6)
   }
   if (values.causes) printCauses(paths.get(early)!, paths.get(late)!)
   for (const { store } of Object.values(year.lasting)) void store.close()
