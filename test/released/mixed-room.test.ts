@@ -30,7 +30,8 @@ test.each(cases)(
     const hasNewServer = name !== 'new clients with a server of 0.3'
     const wanted = [
       ...['snapshot', 'hash matched', ...(hasNewServer ? ['compacted'] : [])],
-      ...(hasNewServer && rows === 'rows on demand' ? ['past writers left out'] : []),
+      // Equal servers leave them out only of a class without whole fields.
+      ...(hasNewServer && !('hasTwoServers' in mix) && rows === 'rows on demand' ? ['past writers left out'] : []),
     ]
     expect(wanted.filter(note => !occurred.has(note))).toEqual([])
   },

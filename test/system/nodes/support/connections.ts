@@ -81,6 +81,8 @@ export interface ConnectionsOptions {
   readonly isEarlier?: (name: string) => boolean
   /** The fields that a client may not read. */
   readonly hidden?: (client: string) => readonly string[]
+  /** The handshake level of all peers but the earlier ones. Default: none. */
+  readonly level?: number | undefined
   readonly diskMs?: number
   /** After each step of a node. */
   readonly stepped?: (name: string, state: NodeState) => void
@@ -93,6 +95,7 @@ export function connections({
   codec = (_from, _to, isShort, last) => connectionCodec(isShort, last, 'kept'),
   isEarlier = () => false,
   hidden: hiddenFrom = () => [],
+  level,
   diskMs = 3,
   stepped,
 }: ConnectionsOptions) {
@@ -231,7 +234,8 @@ export function connections({
     const hasOutbox = !isEarlier(end.name) && !isEarlier(other.name)
     // A node that dials uses the outbox protocol, which earlier releases lack.
     const isDialed = end.role === 'server' && !isEarlier(end.name)
-    dispatch(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed })
+    const known = level !== undefined && hasOutbox && !isEarlier(end.name) && { level }
+    dispatch(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed, ...known })
   }
 
   const closed = (wire: Wire, end: End) => {

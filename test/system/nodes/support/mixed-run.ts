@@ -7,7 +7,7 @@ import { asClient, type NodeMachine, type NodeOptions } from '../../../protocol/
 import { connections } from './connections'
 import { handing } from './handing'
 import { guest, mixedEdits, pages, tagsIn } from './mixed-edits'
-import { dice, type Mistake, type Run, thresholdsOf } from './reliable-run'
+import { dice, levelOf, type Mistake, type Run, thresholdsOf } from './reliable-run'
 
 /** The optional features of a run, besides one server and its clients. */
 const features = [
@@ -75,6 +75,7 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
   const judging = draw(3) === 0 && { changeFilter: () => undefined }
   const net = connections({
     draw,
+    level: levelOf(seed),
     hidden: name => (name === guest && isRestricted ? Object.values(tagsIn) : []),
     diskMs: pick([1, 3, 25]),
     options: name => ({

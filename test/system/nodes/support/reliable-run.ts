@@ -20,6 +20,7 @@ import {
 import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../../src/clocks/causal-context'
 import { memoByIdentity } from '../../../../src/core/base/memo'
 import { shownOf } from '../../../../src/protocol/kernel/outbox-context'
+import { ownLevel } from '../../../../src/runtime/connections/earlier-releases'
 import { receiptState } from '../../../../src/runtime/receipts'
 import { asClient, type NodeOptions, type NodeState } from '../../../protocol/support/full-node'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'
@@ -75,6 +76,9 @@ export const thresholdsOf = (seed: number): Partial<NodeOptions> =>
     ? {}
     : { snapshotBytes: 1, compactMs: 200, compactDots: 1, compactAgainMs: 1000, pastWritersMin: 1, pastAfterMs: 100 }
 
+/** Only peers of this release take a hash. */
+export const levelOf = (seed: number): number | undefined => (seed < firstSeedWithAge ? undefined : ownLevel)
+
 const pausesMs = [0, 0, 0, 0, 1, 2, 4, 7, 15, 40, 120, 400, 1600]
 
 export function reliableRun(seed: number, mistake: Mistake = {}): Run {
@@ -108,6 +112,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
   const net = connections({
     ...mistake,
     draw,
+    level: levelOf(seed),
     isEarlier: name => old.includes(name),
     options: name => ({
       eventual: Page,
