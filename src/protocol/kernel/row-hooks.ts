@@ -15,7 +15,12 @@ import type { StepContext } from './part'
 /** Starts anti-entropy with a follower again, as its `follow` did. */
 export type RestartSync = (context: StepContext, of: DataClass) => void
 
+/** Some writers of a version, and the stamp up to which they are complete. */
+export type SharedWriters = Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'>
+
 export interface RowsHooks {
+  /** Returns the writers that a hash can stand for. Undefined if this store and the peer both have all. */
+  sharedWriters(context: StepContext, peer: string, of: DataClass): SharedWriters | undefined
   /** Updates the lists of writers. With `canStart`, it also starts the one for followers with these hidden fields. */
   listWriters(context: StepContext, of: DataClass, hidden: FieldSet, canStart: boolean): void
   /** Starts to send rows to a peer whose `follow` was accepted. */

@@ -33,7 +33,7 @@ export function refusePast(
     const refused = { stamp, hash }
     // Earlier hashes cost a walk over all writers, so a connection gets them once.
     const isFirst = agreementWith(context, from, of).refused === undefined
-    const offered = writersAndVoidsOf(context, of)
+    const offered = writersAndVoidsOf(context, from, of)
     // The peer forgets a refused hash, so this store must not use it either.
     for (const side of ['own', 'theirs'] as const)
       if (isSameDigest(agreementWith(context, from, of)[side], refused))

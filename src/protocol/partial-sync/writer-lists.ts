@@ -5,17 +5,24 @@
 
 import { contextLeq, countDots, emptyContext, subtractContexts } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { countReplicas, emptyReplicaMap, getOf, joinReplicaMaps, replicaMapOf } from '../../clocks/replica-map'
+import {
+  countReplicas,
+  emptyReplicaMap,
+  getOf,
+  joinReplicaMaps,
+  mapDifferentReplicas,
+  replicaMapOf,
+} from '../../clocks/replica-map'
 import { sameItems } from '../../core/collections/arrays'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { cutoffOf } from '../base/cutoff'
 import type { DataClass } from '../base/data-class'
 import { type FieldSet, hasField, sameFields, withoutFields } from '../base/field-set'
-import { hasDots, missingAnywhere, unionOf } from '../base/ledger'
+import { filterWriters, hasDots, missingAnywhere, unionOf } from '../base/ledger'
 import { newInstanceId, note } from '../kernel/effects'
 import { ledgerIn } from '../kernel/outbox-context'
-import { hasWholeFields, listFor, omittedFor } from '../replicated/kept-writers'
+import { hasWholeFields, listFor, omittedFor, writersOf } from '../replicated/kept-writers'
 import { partialWith, type WriterList } from '../state/partial-state'
 import { namesHeld } from '../sync/core/leaf-fields'
 import { addWriters, type RowsSettings } from './fields'
@@ -76,11 +83,13 @@ export function ensureList(context: RowsContext, settings: RowsSettings, of: Dat
   // A few unknown writers are all listed, so that no follower has to reset.
   const isCutOff = count >= settings.pastWritersMin
   const number = lists.reduce((last, list) => Math.max(last, list.number), 0) + 1
+  const writers = withMore(emptyReplicaMap(), isCutOff ? namedIn(type, replica, omitted) : replica.seen.ids)
   const list: WriterList = {
     number,
     of,
     omitted,
-    writers: withMore(emptyReplicaMap(), isCutOff ? namedIn(type, replica, omitted) : replica.seen.ids),
+    writers,
+    dots: writersOf(replica, writers),
     cutoff: isCutOff ? cutoffOf(newInstanceId(context.moment) + 2 * number) : emptyContext(),
     firstDots: countDots(replica.seen),
     usedAt: count,
@@ -122,7 +131,14 @@ function withNewWriters(context: RowsContext, settings: RowsSettings, list: Writ
   const writers = withMore(list.writers, possibleWriters(context, settings[of].type, list))
   const { pastWritersMin } = settings
   if (countReplicas(writers) - countReplicas(list.writers) >= factors.flood * pastWritersMin) return undefined
-  const next = { ...list, writers, ...upToNow(context, of) }
+  const added = mapDifferentReplicas(writers, list.writers, (page, old) => (old === undefined ? page : undefined))
+  const continued = filterWriters(subtractContexts(replica.seen, version.seen), id => getOf(writers, id) !== undefined)
+  // A repair can also change the marks of known dots.
+  const dots =
+    session === list.session
+      ? writersOf(replica, added, writersOf(replica, continued, list.dots))
+      : writersOf(replica, writers)
+  const next = { ...list, writers, dots, ...upToNow(context, of) }
   if (hasFollowers(context, list)) return used(next, settings)
   return countReplicas(replica.seen) < list.usedAt + factors.unused * pastWritersMin ? next : undefined
 }

@@ -23,6 +23,7 @@ import { readVector, writeVector } from '../../codec/replica-map'
 import { classes, type DataClass } from '../base/data-class'
 import { persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
+import { writersOf } from '../replicated/kept-writers'
 import type { NodeState } from '../state/node-state'
 import { partialWith, type WriterList } from '../state/partial-state'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
@@ -136,7 +137,10 @@ export function loadLists(context: RowsContext, { records, damaged }: NodeStart)
       .reduce((all, more) => joinReplicaMaps(all, more, at => at), emptyReplicaMap<number>())
     // A crash can lose changes that the start of a list has relied on.
     const isCurrent = read(writersPrefix + head.of, number) === dotsOf(head.of) && head.firstDots <= dotsOf(head.of)
-    return isCurrent && countReplicas(writers) === count ? { ...head, writers, ...upToNow(context, head.of) } : []
+    const now = upToNow(context, head.of)
+    return isCurrent && countReplicas(writers) === count
+      ? { ...head, ...now, writers, dots: writersOf(now.version, writers) }
+      : []
   })
   context.partial = partialWith(context.partial, { lists })
   if (lists.length > 0 && lists.length === found.length) setRows(context, { savedLists: savedFor(lists, dotsOf) })

@@ -3,9 +3,9 @@
  * *whole fields*: the fields that they hold completely. Patches bring the writers of their rows.
  */
 
-import { type CausalContext, emptyContext } from '../../clocks/causal-context'
-import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
-import { latestStamp } from '../../replica/chain'
+import { type CausalContext, emptyContext, sameContexts } from '../../clocks/causal-context'
+import { countReplicas, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
+import { emptyChains, latestStamp } from '../../replica/chain'
 import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { emptyCutoff } from '../base/cutoff'
@@ -19,11 +19,11 @@ import {
   withPartialMaps,
 } from '../base/pseudo-fields'
 import type { StepContext } from '../kernel/part'
-import type { WriterList } from '../state/partial-state'
+import type { PartialCopy, WriterList } from '../state/partial-state'
 import type { ReplicatedSettings } from './settings'
 
 /** The writers that a copy keeps. It leaves out all others. */
-export type KeptWriters = Pick<WriterList, 'writers' | 'cutoff'>
+export type KeptWriters = Pick<WriterList, 'dots' | 'cutoff'>
 
 /** Returns true if peers with these hidden fields need not learn of the changes that have no content for them. */
 export const isQuietFor = (hidden: FieldSet, of: DataClass): boolean =>
@@ -56,16 +56,31 @@ export function keptWritersFor(
   if (isYoung || !isQuietFor(hidden, of) || hasPartialMaps(context.partial.lacks)) return undefined
   const list = listFor(context, of, hidden)
   if (list !== undefined || hasWholeFields(context, settings[of].type, of, hidden)) return list
-  return { writers: emptyReplicaMap(), cutoff: emptyCutoff() }
+  return { dots: noWriters(), cutoff: emptyCutoff() }
 }
 
 /** Returns the void that some kept writers add to the ledger of its followers, if any. */
 export const voidOf = (kept: { readonly cutoff: CausalContext | undefined } | undefined): CausalContext =>
   kept?.cutoff ?? emptyContext()
 
-/** Returns a version with the dots of only some writers. They must include those that its state names. */
-export function withWriters(version: Delta<AnyCrdt>, writers: ReplicaMap<unknown>): Delta<AnyCrdt> {
-  const seen = mapReplicas(writers, (_, id) => getOf(version.seen, id))
+export const hasSameStart = ({ cutoff }: PartialCopy, kept: KeptWriters | undefined): boolean =>
+  cutoff && kept ? sameContexts(cutoff, kept.cutoff) : cutoff === kept
+
+type Writers = WriterList['dots']
+
+const noWriters = (): Writers => ({ seen: emptyContext(), chains: emptyChains(), stamp: 0 })
+
+/** Returns the dots and marks that some writers have in a version, together with earlier ones. O(ids × log w). */
+export function writersOf(version: Delta<AnyCrdt>, ids: ReplicaMap<unknown>, earlier = noWriters()): Writers {
+  const seen = mapReplicas(ids, (_, id) => getOf(version.seen, id))
   const chains = mapReplicas(seen, (_, id) => getOf(version.chains, id))
-  return makeDelta<AnyCrdt>(false, seen, version.ahead, chains, latestStamp(chains), version.state)
+  return {
+    seen: joinReplicaMaps(earlier.seen, seen, (_, runs) => runs),
+    chains: joinReplicaMaps(earlier.chains, chains, (_, marks) => marks),
+    stamp: Math.max(earlier.stamp, latestStamp(chains)),
+  }
 }
+
+/** Returns a version with only some writers. They must include those that its state names. */
+export const withWriters = ({ ahead, state }: Delta<AnyCrdt>, { seen, chains, stamp }: Writers): Delta<AnyCrdt> =>
+  makeDelta<AnyCrdt>(false, seen, ahead, chains, stamp, state)

@@ -48,6 +48,8 @@ export interface WriterList {
    * or a dot that a resumed patch waits for.
    */
   readonly writers: ReplicaMap<number>
+  /** Their dots and marks in `version`. */
+  readonly dots: Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'>
   /** Empty if the list has all writers from before its start. */
   readonly cutoff: CausalContext
   /** The number of dots at its start. */

@@ -20,7 +20,7 @@ const kept = 'protocol/replicated/kept-writers.ts'
 const copies = 'protocol/replicated/partial-copies.ts'
 const lists = 'protocol/partial-sync/writer-lists.ts'
 const records = 'protocol/partial-sync/writer-records.ts'
-const forgetting = 'protocol/partial-sync/forget-writers.ts'
+const reviews = 'protocol/partial-sync/review-writers.ts'
 
 const loads = (loading: stories.Loading, how: string, mutants: Case['mutants'] = []): Case => ({
   title: `a first load does not grow with the visits: ${loading.layout}${how}`,
@@ -31,6 +31,14 @@ const loads = (loading: stories.Loading, how: string, mutants: Case['mutants'] =
   },
   mutants,
 })
+
+const staysCheap =
+  (alsoTags: boolean): Case['check'] =>
+  async run => {
+    const { early, late, errors } = await run.dailyVisits(alsoTags)
+    expect(errors).toEqual([])
+    expect(late).toBeLessThan(1.15 * early)
+  }
 
 const losesTag = (isWatched: boolean, interlude: keyof typeof stories.interludes): Case['check'] => {
   return async run =>
@@ -48,7 +56,7 @@ const tabsAgree = (isWatched: boolean, serverSchema?: object): Case['check'] => 
 }
 
 const cases: readonly Case[] = [
-  loads({ layout: 'only a map' }, '', [[copies, 'commonDots(version.seen, disk.saved)', 'disk.saved']]),
+  loads({ layout: 'only a map' }, '', [[copies, 'withoutUnsaved(context, of, version.seen)', 'disk.saved']]),
   loads({ layout: 'only a causal map' }, ''),
   loads({ layout: 'only a map', hasRule: true }, ', under a read rule'),
   loads({ layout: 'a map beside other fields' }, ''),
@@ -56,17 +64,18 @@ const cases: readonly Case[] = [
     [lists, 'subtractContexts(news, unrelated).ids', 'news.ids'],
   ]),
   loads({ layout: 'a map beside other fields', history: false }, ', without history', [
-    [copies, 'withWriters(all, list.writers)', 'all'],
+    [copies, 'withWriters(all, list.dots)', 'all'],
   ]),
   loads({ layout: 'a causal map beside other fields', hasRule: true }, ', under a read rule'),
   {
-    title: 'the handshake of a device does not grow with the rows that it once held',
-    async check(run) {
-      const { early, late, errors } = await run.weeklyHandshakes()
-      expect(errors).toEqual([])
-      expect(late).toBeLessThan(1.15 * early)
-    },
-    mutants: [[forgetting, 'before?.dots ?? emptyContext()', 'emptyContext()']],
+    title: 'the visit of a device does not grow with the rows that it once held',
+    check: staysCheap(false),
+    mutants: [[reviews, 'before?.needless ?? emptyContext()', 'emptyContext()']],
+  },
+  {
+    title: 'the visit of a device does not grow with the writers of a field that it holds whole',
+    check: staysCheap(true),
+    mutants: [['protocol/partial-sync/shared-writers.ts', 'kept?.dots', 'undefined']],
   },
   {
     title: 'a returning device loses a tag that a listed writer has removed',
@@ -143,7 +152,7 @@ const cases: readonly Case[] = [
   {
     title: 'a saved deletion can be undone after some weeks',
     check: async run => expect(await run.lateUndo('some weeks')).toEqual({ isBack: true, errors: [] }),
-    mutants: [[forgetting, 'latestWritersOf(version, context.self)', '[]']],
+    mutants: [[reviews, 'latestWritersOf(version, context.self)', '[]']],
   },
   {
     title: 'a tab that stays connected while its room becomes old syncs with a new tab offline',

@@ -6,7 +6,7 @@ import { undoOf } from 'meldkit/edit'
 import { type Connection, rulesOf, type Store } from 'meldkit/store'
 import { withThresholds } from '../../support/thresholds'
 import type { Disk } from '../../support/world/disk'
-import type { Peer } from '../../support/world/network'
+import type { Line, Peer } from '../../support/world/network'
 import { inWorld, type OpenOptions, type World } from '../../support/world/world'
 
 const dayMs = 86_400_000
@@ -138,16 +138,19 @@ export const firstLoads = ({ layout, isWatched, hasRule, history = true }: Loadi
     }),
   )
 
-/** Counts the bytes that a client sends on a line. */
-function counted(line: Peer): Peer & { sent: number } {
-  const peer: Peer & { sent: number } = {
-    sent: 0,
+/** Counts the bytes on a line, in both directions. */
+function counted(line: Line): Peer & { bytes: number } {
+  line.onFrame = frame => {
+    peer.bytes += frame.length
+  }
+  const peer: Peer & { bytes: number } = {
+    bytes: 0,
     transport(process) {
       const transport = line.transport(process)
       const counting = (end: Connection): Connection => ({
         ...end,
         send(frame) {
-          peer.sent += frame.length
+          peer.bytes += frame.length
           return end.send(frame)
         },
       })
@@ -160,22 +163,23 @@ function counted(line: Peer): Peer & { sent: number } {
   return peer
 }
 
-/** Returns the bytes that one device sends in its handshake each week, while the tasks change every day. */
-export const weeklyHandshakes = () =>
+/** Returns the most bytes of a device's daily visit, early and late. Each day, a new writer changes the tasks. */
+export const dailyVisits = (alsoTags: boolean) =>
   inWorld({}, world =>
     asOld(async () => {
       const room = roomIn(world)
       const disk = world.disk()
       await room.start()
-      const sent: number[] = []
-      for (let day = 0; day < 63; day++) {
-        await room.visitors(2)
+      const bytes: number[] = []
+      for (let day = 0; day < 84; day++) {
+        await room.visit(({ tags }) => alsoTags && tags.change(all => all.add('seen')))
+        if (day % 5 === 0) await room.start()
         const line = counted(room.at.line())
         await world.close(await room.open('device', { ...onDemand, disk, peers: [line] }))
-        sent.push(line.sent)
+        bytes.push(line.bytes)
         await world.pass(dayMs)
       }
-      return { early: Math.max(...sent.slice(7, 28)), late: Math.max(...sent.slice(42)), errors: world.errors }
+      return { early: Math.max(...bytes.slice(21, 42)), late: Math.max(...bytes.slice(63)), errors: world.errors }
     }),
   )
 

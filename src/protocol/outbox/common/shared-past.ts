@@ -3,19 +3,17 @@
  * code sees whole messages. docs/internals/past-writers.md explains the protocol.
  */
 
-import { type Runs, versionOf } from '../../../clocks/causal-context'
+import { emptyContext, type Runs, versionOf } from '../../../clocks/causal-context'
 import { countReplicas, getOf, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
 import { sameItems } from '../../../core/collections/arrays'
 import { classes, type DataClass } from '../../base/data-class'
-import { hasField } from '../../base/field-set'
 import { hashOf, type Marker, markersByWriter } from '../../base/markers'
-import { allDotsPseudoField, partialMaps } from '../../base/pseudo-fields'
 import { knowsPastWriters } from '../../base/traffic'
 import { note } from '../../kernel/effects'
 import { contactOf, findContact, publishedLedger, setContact, syncedOf } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
+import { rowsHooks, type SharedWriters } from '../../kernel/row-hooks'
 import type { Contact } from '../../state/outbox-state'
-import { lacksOf } from '../../state/partial-state'
 import { type PastAgreement, type SharedPast, sharedPastIn, type WritersAndVoids } from '../../state/past-state'
 import {
   addHashes,
@@ -32,9 +30,11 @@ import type { BodyOf, ByClass, Claim } from '../../wire/outbox-messages'
 import type { Message } from './rollback'
 import type { OutboxSettings } from './settings'
 
-export function writersAndVoidsOf(context: StepContext, of: DataClass): WritersAndVoids {
-  const { seen, chains } = syncedOf(context, of)
-  return { seen, chains, voids: publishedLedger(context, of).voids }
+/** Returns what a hash on the connection to a peer can cover. With partial maps, only one side can split the voids. */
+export function writersAndVoidsOf(context: StepContext, peer: string, of: DataClass): WritersAndVoids & SharedWriters {
+  const some = rowsHooks(context)?.sharedWriters(context, peer, of)
+  const { seen, chains, stamp } = some ?? syncedOf(context, of)
+  return { seen, chains, stamp, voids: some ? emptyContext() : publishedLedger(context, of).voids }
 }
 
 const hashOfVoids = /* @__PURE__ */ hasherOf<Runs>(3, runs => runs)
@@ -108,16 +108,14 @@ function mayOffer({ isDirect }: Contact, message: Message): boolean {
 const stampsPerMs = 1024
 
 /** Returns the past writers of this store, if they are worth a hash. */
-function ownPast(context: StepContext, settings: OutboxSettings, of: DataClass): SharedPast | undefined {
+function ownPast(context: StepContext, settings: OutboxSettings, peer: string, of: DataClass): SharedPast | undefined {
   const { pastWritersMin, pastAfterMs } = settings
-  const { seen, chains, stamp } = syncedOf(context, of)
+  const version = writersAndVoidsOf(context, peer, of)
+  const { seen, chains, stamp } = version
   if (countReplicas(seen) < pastWritersMin) return undefined
-  // With partial maps, it has only some of the writers that its peer has.
-  const lacks = lacksOf(context, settings[of])
-  if (partialMaps(lacks, of).length > 0 && !hasField(lacks, allDotsPseudoField(of))) return undefined
   // The age counts from its own latest change, because it lacks the writers that came while it was away.
   const before = stampLeaving(chains, pastWritersMin, Math.max(0, stamp - pastAfterMs * stampsPerMs))
-  const past = sharedPastOf(writersAndVoidsOf(context, of), before)
+  const past = sharedPastOf(version, before)
   return countPast(past) < pastWritersMin ? undefined : past
 }
 
@@ -145,7 +143,7 @@ function withoutPast(context: StepContext, settings: OutboxSettings, to: string,
     const agreement = contact.past?.[of]
     const known = sharedPastIn(agreement)
     const past =
-      known ?? (mayOffer(contact, message) && !agreement?.isRefused ? ownPast(context, settings, of) : undefined)
+      known ?? (mayOffer(contact, message) && !agreement?.isRefused ? ownPast(context, settings, to, of) : undefined)
     if (past === undefined) continue
     let shortened = 0
     const next = withLists(message, of, <Value>(listed: ReplicaMap<Value>, list: number) => {
@@ -171,7 +169,7 @@ function findPast(context: StepContext, from: string, omission: Omission): Share
   const { own, theirs, refused, offered, checks = 0 } = agreementWith(context, from, of)
   const known = [own, theirs].find(each => isSameDigest(each, omission))
   if (known !== undefined || checks >= checksMax || isSameDigest(refused, omission)) return known
-  const past = sharedPastOf(offered ?? writersAndVoidsOf(context, of), stamp)
+  const past = sharedPastOf(offered ?? writersAndVoidsOf(context, from, of), stamp)
   const isSame = isSameDigest(past, omission)
   setAgreement(context, from, of, { checks: checks + 1, ...(isSame && { theirs: past, offered: undefined }) })
   return isSame ? past : undefined
@@ -236,7 +234,7 @@ function receiveRefusal(context: StepContext, from: string, { of, refused, earli
   if (!isSameDigest(own, refused)) return
   let common: SharedPast | undefined
   for (const digest of isRefused ? [] : earlier.slice(0, earlierMax)) {
-    const past = sharedPastOf(writersAndVoidsOf(context, of), digest.stamp)
+    const past = sharedPastOf(writersAndVoidsOf(context, from, of), digest.stamp)
     if (!isSameDigest(past, digest)) continue
     common = past
     break

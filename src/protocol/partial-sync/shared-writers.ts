@@ -1,0 +1,54 @@
+/**
+ * Finds the writers that a hash in a handshake can stand for, if one side has partial maps. Those are the writers of
+ * the partial copy. The rest differ with the rows that a follower holds, and are always listed.
+ */
+
+import { emptyContext } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { memoByIdentity } from '../../core/base/memo'
+import { emptyChains } from '../../replica/chain'
+import type { DataClass } from '../base/data-class'
+import { sameFields } from '../base/field-set'
+import type { SharedWriters } from '../kernel/row-hooks'
+import { hiddenFrom } from '../outbox/common/hidden-fields'
+import { hasSameStart, isQuietFor, keptWritersFor } from '../replicated/kept-writers'
+import { lacksOf } from '../state/partial-state'
+import type { RowsSettings } from './fields'
+import type { Review, RowsContext } from './state'
+
+/** Returns undefined if both sides have all writers. */
+export function sharedWriters(
+  context: RowsContext,
+  settings: RowsSettings,
+  peer: string,
+  of: DataClass,
+): SharedWriters | undefined {
+  if (isQuietFor(lacksOf(context, settings[of]), of)) return reviewed(context, of)
+  const hidden = hiddenFrom(context, settings[of], peer)
+  if (!isQuietFor(hidden, of)) return undefined
+  const kept = keptWritersFor(context, settings, of, hidden)
+  // A running copy has skipped the later changes of some of its writers.
+  const copy = [...context.partial.copies.values()].find(
+    each => each.of === of && each.peers.size > 0 && sameFields(each.hidden, hidden) && hasSameStart(each, kept),
+  )
+  return copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica
+}
+
+/** The result for a review ends with it. A writer that continues meanwhile only causes one refusal per connection. */
+const known = /* @__PURE__ */ memoByIdentity((_: Review): { writers?: SharedWriters } => ({}))
+
+function reviewed(context: RowsContext, of: DataClass): SharedWriters {
+  const { review } = context.rows[of]
+  if (review === undefined) return { seen: emptyContext(), chains: emptyChains(), stamp: 0 }
+  const { seen, chains } = context[of].sync.replica
+  const memo = known(review)
+  // The maps keep most nodes of confirmed state, which makes comparing them cheap.
+  const isShared = (id: ReplicaId): boolean => getOf(review.shared, id) !== undefined
+  memo.writers ??= {
+    seen: mapReplicas(seen, (runs, id) => (isShared(id) ? runs : undefined)),
+    chains: mapReplicas(chains, (marks, id) => (isShared(id) ? marks : undefined)),
+    stamp: review.stamp,
+  }
+  return memo.writers
+}
