@@ -21,7 +21,7 @@ export interface Steps {
 export interface StepLimits {
   readonly deadlineMs: number
   readonly signal: AbortSignalLike | undefined
-  /** Tells the backends that the deadline starts again, for the next step. */
+  /** Records the deadline again for the backends, before the next step. */
   readonly renew?: () => void
 }
 
@@ -34,7 +34,7 @@ const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify)
   return () => signal.removeEventListener('abort', notify)
 })
 
-/** Returns the limits of a call, and tells the backends its deadline. */
+/** Returns the limits of a call, and records its deadline for the backends. */
 export function limitsOfCall(
   backends: Readonly<Record<string, KvBackend>>,
   deadlineMs: number,
