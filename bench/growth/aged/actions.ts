@@ -7,9 +7,6 @@ import { type AgedLibrary, type Client, newestCount, rowCount, type Served, type
 
 export type AgedActions = ReturnType<typeof agedActions>
 
-/** Longer than any batching delay, so that each write travels alone. */
-const writeEveryMs = 20
-
 export function agedActions(library: AgedLibrary) {
   const net = wire()
   let served: Served
@@ -54,11 +51,11 @@ export function agedActions(library: AgedLibrary) {
       await latest().synced()
     },
     /** Makes up to `most` writes within a second. Returns their number and the last title. */
-    async write(most: number) {
+    async write(most: number, everyMs: number) {
       const [first, endMs] = [writes, nowMs() + 1000]
       do {
         latest().write(`Title ${++writes}`)
-        await pause(writeEveryMs)
+        await pause(everyMs)
       } while (writes - first < most && nowMs() < endMs)
       return { count: writes - first, title: `Title ${writes}` }
     },

@@ -39,6 +39,9 @@ async function usageOf({ server, client }: Pair) {
   return { up: received, down: sent, cpu: ofServer.cpuMs + ofClient.cpuMs }
 }
 
+/** A reconnect that takes more processor time is measured only once. */
+const longMs = 3000
+
 const quiet = { ms: 200, cpuMs: 10 }
 
 /** Returns the traffic and the processor time of both processes, until they have become quiet after `work`. */
@@ -60,11 +63,11 @@ async function heapOf(process: Process, work: () => Promise<unknown>): Promise<n
   return (await process.call('heapBytes')) - before
 }
 
-/** Writes through the latest client, and returns the cost of one write. */
-async function writeCost(pair: Pair, room: string, most: number) {
+/** Returns the cost of one write by the latest client. The default pause outlasts any batching delay. */
+async function writeCost(pair: Pair, room: string, most: number, everyMs = 20) {
   let writes = 0
   const { up, down, cpu } = await costOf(pair, async () => {
-    const { count, title } = await pair.client.call('write', most)
+    const { count, title } = await pair.client.call('write', most, everyMs)
     await pair.server.call('untilWritten', room, title)
     writes = count
   })
@@ -79,7 +82,7 @@ export const wholeRoom = (run: AgedRun, stored: Stored, young: Stored): Promise<
     await server.call('open', 'young', young)
     await client.call('connect', url, 'young', false, false)
     await client.call('reconnect')
-    await writeCost(pair, 'young', 10)
+    await writeCost(pair, 'young', 500, 1)
 
     const serverHeap = await heapOf(server, () => server.call('open', 'team', stored))
     let load = { up: 0, down: 0, cpu: 0 }
@@ -87,7 +90,8 @@ export const wholeRoom = (run: AgedRun, stored: Stored, young: Stored): Promise<
       load = await costOf(pair, () => client.call('connect', url, 'team', false, false))
     })
     const reconnects: Figures[] = []
-    while (reconnects.length < 3) reconnects.push(await costOf(pair, () => client.call('reconnect')))
+    while (reconnects.length < 3 && !reconnects.some(({ cpu = 0 }) => cpu > longMs))
+      reconnects.push(await costOf(pair, () => client.call('reconnect')))
     const reconnect = medians(reconnects)
     const firstWrite = await writeCost(pair, 'team', 1)
     const write = await writeCost(pair, 'team', 40)

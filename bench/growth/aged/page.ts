@@ -49,7 +49,7 @@ const method = [
     'Meldkit compresses large messages, and y-websocket does not.',
   `- **Newest ${newestCount}**: a client that loads [rows on demand](../rows.md). ` +
     '“With a name”, the schema also has an ordinary field. Yjs always loads the whole document.',
-  '- **Reconnect**: the median of three, by a client with all rows that has missed nothing. ' +
+  '- **Reconnect**: the median of three, or one above 3 s. The client has all rows, and has missed nothing. ' +
     'Yjs exchanges state vectors and delete sets.',
   '- **Write**: the mean of up to 40 changes of a title, 20 ms apart. Only Meldkit confirms and saves each, to memory.',
   '- **CPU**: the processor time of the server and the client together, until both are quiet.',
