@@ -74,7 +74,7 @@ async function writeCost(pair: Pair, room: string, most: number, everyMs = 20) {
   return { bytes: (up + down) / writes, cpu: cpu / writes }
 }
 
-/** All rows, on one client. A young room comes first, so that no figure includes loading the code. */
+/** All rows, on one client. A small room comes first, so that no figure includes loading the code. */
 export const wholeRoom = (run: AgedRun, stored: Stored, young: Stored): Promise<Figures> =>
   withProcesses(run, 2, async (server, client) => {
     const pair = { server, client }

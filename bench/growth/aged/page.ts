@@ -44,9 +44,8 @@ const method = [
   `- **Rows replaced**: ${replacingVisits} visits each delete all rows and add new ones. ` +
     'Meldkit’s visitors are real clients, and the room closes after each.',
   '- **Stored**: the records of Meldkit’s room. For Yjs it is one snapshot with garbage collection, its best case.',
-  '- **Heap**: the growth when a process loads the room, after a young one. Meldkit’s server includes its storage.',
-  '- **First load**: the traffic of an empty client in both directions, with the WebSocket upgrade. ' +
-    'Meldkit compresses large messages, and y-websocket does not.',
+  '- **Heap**: the growth when a process loads the room, after a small one. Meldkit’s server includes its storage.',
+  '- **First load**: the traffic of an empty client in both directions, with the WebSocket upgrade.',
   `- **Newest ${newestCount}**: a client that loads [rows on demand](../rows.md). ` +
     '“With a name”, the schema also has an ordinary field. Yjs always loads the whole document.',
   '- **Reconnect**: the median of three, or one above 3 s. The client has all rows, and has missed nothing. ' +

@@ -3,6 +3,7 @@
 import { type Edit, lwwMap, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
 import { bytesOf } from '../../../src/protocol/sync/core/item-size'
+import { slow } from '../../support/depth'
 import type { NodeOptions } from '../support/full-node'
 import { network } from '../support/pair'
 
@@ -92,7 +93,7 @@ test('a deletion is dropped within 37 days while a few other changes go on', () 
   expect(bytes()).toBeLessThan(100)
 })
 
-test('daily visits compact once a week, and at once after many changes', () => {
+test('daily visits compact once a week, and at once after many changes', slow, () => {
   const { retype, close, visit, compactions } = members()
   retype(100)
   close()
@@ -132,7 +133,7 @@ test('a compaction by a clock that was a year ahead does not delay the next one'
   expect(compactions()).toBe(2)
 })
 
-test('a clock that has just jumped ahead drops no young deletions', () => {
+test('a clock that has just jumped ahead drops no recent deletions', () => {
   const { net, churn, close, bytes } = members()
   churn(60)
   net.skewMs.set('ann', 365 * dayMs)
@@ -140,7 +141,7 @@ test('a clock that has just jumped ahead drops no young deletions', () => {
   expect(bytes()).toBeGreaterThan(1200)
 })
 
-test('a damaged record brings one compaction forward, and is replaced', () => {
+test('a damaged record brings one compaction forward, and is replaced', slow, () => {
   const { net, retype, close, visit, compactions } = members()
   retype(100)
   close()
