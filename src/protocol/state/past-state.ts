@@ -1,4 +1,4 @@
-/** What one connection remembers about past writers (docs/internals/past-writers.md). It ends with the connection. */
+/** The past writers that the peers of one connection share (docs/internals/past-writers.md). This ends with it. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { DataClass } from '../base/data-class'

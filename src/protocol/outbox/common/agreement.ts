@@ -26,10 +26,10 @@ import {
   rewriteName,
   voidsOnlyIn,
 } from '../../base/ledger'
-import { hashOf, type Marker, markersByWriter } from '../../base/markers'
 import { withoutPseudoFields } from '../../base/pseudo-fields'
 import { haveSameEdition } from '../../storage/old-editions'
 import type { Claim } from '../../wire/outbox-messages'
+import { hashOf, type Marker, markersByWriter } from './markers'
 
 /**
  * Returns the markers which record that a server instance has rewritten some changes. Those without a server belong to

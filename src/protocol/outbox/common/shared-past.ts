@@ -8,7 +8,6 @@ import { countReplicas, getOf, type ReplicaMap, replicaMapOf } from '../../../cl
 import { sameItems } from '../../../core/collections/arrays'
 import { classes, type DataClass } from '../../base/data-class'
 import { hasField } from '../../base/field-set'
-import { hashOf, type Marker, markersByWriter } from '../../base/markers'
 import { allDotsPseudoField, partialMaps } from '../../base/pseudo-fields'
 import { knowsPastWriters } from '../../base/traffic'
 import { note } from '../../kernel/effects'
@@ -29,6 +28,7 @@ import {
 import type { WithPast } from '../../sync/core/sync-message'
 import type { Digest, Omission } from '../../wire/node-message'
 import type { BodyOf, ByClass, Claim } from '../../wire/outbox-messages'
+import { hashOf, type Marker, markersByWriter } from './markers'
 import type { Message } from './rollback'
 import type { OutboxSettings } from './settings'
 

@@ -265,7 +265,7 @@ export const scenarios = {
       same((await missEdit(w, await w.serve(), await w.client('ann'))).hashes, 0),
     ),
 
-  'a young room sends no hash': () =>
+  'a new room sends no hash': () =>
     inOldRoom({ ...twoYears, writers: 200 }, async w =>
       same((await missEdit(w, await w.serve(), await w.client('ann'))).hashes, 0),
     ),

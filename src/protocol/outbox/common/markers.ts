@@ -1,11 +1,11 @@
-/** Finds the markers of a writer among the voids. `outbox/common/agreement.ts` makes and compares them. */
+/** Finds the markers of a writer among the voids. `agreement.ts` makes and compares them. */
 
-import type { CausalContext, Runs } from '../../clocks/causal-context'
-import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
-import { eachReplica } from '../../clocks/replica-map'
-import { hashWriter } from '../../codec/hash-writer'
-import { memoByIdentity } from '../../core/base/memo'
-import { rewriteName } from './ledger'
+import type { CausalContext, Runs } from '../../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../../clocks/replica-id'
+import { eachReplica } from '../../../clocks/replica-map'
+import { hashWriter } from '../../../codec/hash-writer'
+import { memoByIdentity } from '../../../core/base/memo'
+import { rewriteName } from '../../base/ledger'
 
 /**
  * A *marker* is a void that records that a server has rebased or restamped some dots. Two servers may rewrite the same
