@@ -7,11 +7,19 @@
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
-import { mapReplicas } from '../../clocks/replica-map'
+import { copyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
 import { contentSize, heapSize } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
-import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
+import {
+  type AnyChamp,
+  champEach,
+  champEntries,
+  champGet,
+  champOf,
+  champSingle,
+  champUpdate,
+} from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import type { Slicer } from '../../protocol/kernel/slicer'
@@ -19,10 +27,11 @@ import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { deadBytesMin, hasShrunk } from '../../protocol/storage/dead-content'
 import { type BlobReader, readBlobs, tryDecode, withBlobs } from '../../protocol/wire/blobs'
 import { encode } from '../../replica/encode'
-import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
-import type { AnyCrdt, Schemas } from '../../types/contract'
+import { type Delta, deltaOf, makeDelta, withoutHistory } from '../../replica/replica'
+import type { AnyCrdt, Horizon, Schemas } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
 import { appended, newestPatches, ownTail, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
+import { hasRows } from './used-keys'
 
 /** One version of a map or set. */
 export type Rows = Delta<AnyCrdt>
@@ -72,9 +81,49 @@ export function isSameRow(type: AnyCrdt, key: Scalar, a: unknown, b: unknown, sa
 
 /** Returns the patch from one version to the next; undefined if no row differs. */
 export function patchBetween(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
+  const keys = changedKeys(before, after)
+  return keys.length === 0 ? undefined : patchOfKeys(type, after, keys, encode)
+}
+
+/** Like `patchBetween`, for the result of a recipe. The changed rows lose their tombstones. */
+export function patchOfChange(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
+  const keys = changedKeys(before, after)
+  return keys.length === 0 ? undefined : patchOfKeys(type, withoutTombstones(type, someRows(after, keys)), keys, encode)
+}
+
+function changedKeys(before: Rows, after: Rows): readonly Scalar[] {
   const keys: Scalar[] = []
   eachDifference(before.state as AnyChamp, after.state, key => keys.push(key))
-  return keys.length === 0 ? undefined : patchOfKeys(type, after, keys, encode)
+  return keys
+}
+
+/** Compacts strong data. Its changes come one after another, so none needs the tombstones of an earlier one. */
+export function withoutTombstones(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const horizon: Horizon = Object.assign(copyReplicaMap(version.seen), { isFinal: true })
+  return deltaOf({ ...version, state: type.compact(version.state, horizon) })
+}
+
+/**
+ * Encodes a snapshot, without the deleted rows that releases up to 0.3 have left. All other rows stay exactly as they
+ * are, because stores compare their hashes.
+ */
+export function encodeSnapshot(type: AnyCrdt, rows: Rows): Uint8Array {
+  const owner = {}
+  let state: AnyChamp = rows.state
+  eachDifference(state, withoutTombstones(type, rows).state, (key, _, kept) => {
+    if (kept === undefined) state = champUpdate(state, key, () => undefined, owner)
+  })
+  return encode(type, state === rows.state ? rows : deltaOf({ ...rows, state }))
+}
+
+const sampleRows = 64
+
+/** Returns true if a third of the rows are deleted. The first rows are a fair sample, because they are in hash order. */
+function hasManyTombstones(type: AnyCrdt, { snapshot }: RowLog, rows: Rows): boolean {
+  if (snapshot.length <= deadBytesMin || !hasRows(type)) return false
+  const keys: Scalar[] = []
+  for (const [key] of champEntries(rows.state as AnyChamp)) if (keys.push(key) === sampleRows) break
+  return keys.length > 1.5 * (withoutTombstones(type, someRows(rows, keys)).state as AnyChamp).size
 }
 
 /** Returns the patch that sets some keys to their rows in `after`, and deletes those that it lacks. */
@@ -131,6 +180,8 @@ interface Decoded extends Pick<RowType, 'type' | 'layout'> {
   /** The rows of the snapshot, and the memory of those that patches have written since. Older versions keep them. */
   readonly first: Rows
   readonly patchMemory: number
+  /** True if the snapshot was decoded, and has many tombstones. */
+  readonly hasTombstones: boolean
 }
 
 const decoded = /* @__PURE__ */ new WeakMap<Patch, Decoded>()
@@ -155,6 +206,7 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
   if (known !== undefined && patches.length === 0) return known.rows
   let rows = known?.rows ?? rowType.decode(log.snapshot)
   const first = known?.first ?? rows
+  const hasTombstones = known?.hasTombstones ?? hasManyTombstones(rowType.type, log, first)
   let patchMemory = known?.patchMemory ?? 0
   const owner = {}
   for (const patch of patches.reverse()) {
@@ -163,7 +215,7 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
     rows = patched(rows, changes, owner)
   }
   const age = ((known?.age ?? 0) + 1) % decodedMin
-  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory })
+  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory, hasTombstones })
   if (age === 0) releaseOld(log.last)
   return rows
 }
@@ -195,11 +247,12 @@ export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, sl
     patchMemory += heapSize(written.state)
     rows = patched(rows, { deleted, written }, owner)
   }
-  decoded.set(log.last, { type, layout, rows, age: 1, first, patchMemory })
+  const hasTombstones = hasManyTombstones(type, log, first)
+  decoded.set(log.last, { type, layout, rows, age: 1, first, patchMemory, hasTombstones })
 }
 
 function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows): void {
-  decoded.set(log.last, { type, layout, rows, age: 0, first: rows, patchMemory: 0 })
+  decoded.set(log.last, { type, layout, rows, age: 0, first: rows, patchMemory: 0, hasTombstones: false })
 }
 
 /** Returns the memory of the rows that have been decoded from a log. */
@@ -218,17 +271,18 @@ function releaseOld(last: Patch): void {
     if (decoded.has(patch) && ++count > decodedMin) decoded.delete(patch)
 }
 
-/** Returns true if patches have removed much of the snapshot's content. Their own size does not show that. */
+/** Returns true if much of the snapshot is deleted: by patches, whose own size does not show that, or by tombstones. */
 export function hasLostRows(rowType: RowType, log: RowLog): boolean {
   if (log.count === 0 || log.snapshot.length <= deadBytesMin) return false
   const { state } = rowsOfLog(rowType, log)
-  return hasShrunk(contentSize(decoded.get(log.last)?.first.state), contentSize(state))
+  const { first, hasTombstones } = decoded.get(log.last) as Decoded
+  return hasTombstones || hasShrunk(contentSize(first.state), contentSize(state))
 }
 
 /** Returns the same version on a new snapshot. The snapshot has the layout of `type`. */
 export function compacted(rowType: RowType, log: RowLog): RowLog {
   const rows = rowsOfLog(rowType, log)
-  const next = withSnapshot(log, encode(rowType.type, rows))
+  const next = withSnapshot(log, encodeSnapshot(rowType.type, rows))
   cacheRows(rowType, next, rows)
   return next
 }
