@@ -7,7 +7,6 @@ import { emptyContext, type Runs, versionOf } from '../../../clocks/causal-conte
 import { countReplicas, getOf, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
 import { sameItems } from '../../../core/collections/arrays'
 import { classes, type DataClass } from '../../base/data-class'
-import { hashOf, type Marker, markersByWriter } from '../../base/markers'
 import { knowsPastWriters } from '../../base/traffic'
 import { note } from '../../kernel/effects'
 import { contactOf, findContact, publishedLedger, setContact, syncedOf } from '../../kernel/outbox-context'
@@ -27,6 +26,7 @@ import {
 import type { WithPast } from '../../sync/core/sync-message'
 import type { Digest, Omission } from '../../wire/node-message'
 import type { BodyOf, ByClass, Claim } from '../../wire/outbox-messages'
+import { hashOf, type Marker, markersByWriter } from './markers'
 import type { Message } from './rollback'
 import type { OutboxSettings } from './settings'
 
