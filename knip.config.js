@@ -10,6 +10,7 @@ export default {
     'test/system/editors/support/{tab,mixed-driver,nested-page}.ts',
     'test/system/processes/*.test.ts',
     'test/system/processes/writer.ts',
+    'test/protocol/partial-sync/old-room.ts',
     'test/system/processes/support/{built-in-websocket,feed-server,photos,presence-page,race-server,sleeping-page}.ts',
     'test/system/processes/support/{measure-shapes,room-server,small-server,soak}.ts',
     'test/system/processes/support/{typing-after-gc,webhook-server,worker}.ts',

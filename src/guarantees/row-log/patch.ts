@@ -118,7 +118,7 @@ export function encodeSnapshot(type: AnyCrdt, rows: Rows): Uint8Array {
 
 const sampleRows = 64
 
-/** Returns true if a third of the rows are deleted. The first rows are a fair sample, because they are in hash order. */
+/** Returns true if a third of the rows are deleted. Rows are in hash order, so the first are a fair sample. */
 function hasManyTombstones(type: AnyCrdt, { snapshot }: RowLog, rows: Rows): boolean {
   if (snapshot.length <= deadBytesMin || !hasRows(type)) return false
   const keys: Scalar[] = []

@@ -22,7 +22,7 @@ import type { StepContext } from '../kernel/part'
 import type { PartialCopy, WriterList } from '../state/partial-state'
 import type { ReplicatedSettings } from './settings'
 
-/** The writers that a copy keeps. It leaves out all others. */
+/** The writers that a copy keeps. It leaves out the rest. */
 export type KeptWriters = Pick<WriterList, 'dots' | 'cutoff'>
 
 /** Returns true if peers with these hidden fields need not learn of the changes that have no content for them. */

@@ -183,7 +183,7 @@ export const dailyVisits = (alsoTags: boolean) =>
     }),
   )
 
-/** What happens to the server's lists while a device is away. */
+/** Things that happen to the server's lists while a device is away. */
 export const interludes = {
   nothing: async () => {},
   'an earlier release writes beside them': (world: World, disk: Disk, before: Disk) =>
@@ -298,7 +298,7 @@ export const restoredBackup = (isWatched: boolean, serverSchema: object = full) 
     })
   })
 
-/** An offline device removes a tag that is gone already. A reader then loads a task of its writer, and makes a backup. */
+/** An offline device removes a tag a second time. A reader then loads a task of its writer, and makes a backup. */
 export const lateRemoval = () =>
   inWorld({}, async world => {
     const room = roomIn(world)

@@ -171,8 +171,8 @@ export function importVoids(
 }
 
 /**
- * Makes a store reset after an import with another cutoff. The merge may bring back what a writer has removed whom only
- * one side knows.
+ * Makes a store reset after an import with another cutoff. The merge may restore removed content, if only one side has
+ * the dots of its writer.
  */
 export function compareCutoffs(context: StepContext, settings: ClassSettings, voids: CausalContext): void {
   const own = cutoffsIn(ledgerIn(context, settings.of).voids)
