@@ -23,8 +23,8 @@ import {
 
 export interface Setting {
   /**
-   * True if the server never restarts, and the lasting tabs keep the room open. Otherwise those tabs wake every other day,
-   * every visit takes seconds, and the server restarts weekly.
+   * True if the server never restarts, and the lasting tabs keep the room open. Otherwise those tabs wake every other
+   * day, every visit takes seconds, and the server restarts weekly.
    */
   readonly isAlwaysOpen: boolean
   /** True if rows with counters and texts come and go too. */
@@ -112,7 +112,7 @@ export async function withLastingTabs({ setting, team, lasting }: Year, work: ()
   if (!setting.isAlwaysOpen) for (const transport of transports) await app.offline(transport)
 }
 
-/** Lives through one day, the first being 0. `atNight` runs after its visits. */
+/** Runs one day, the first being 0. `atNight` runs after its visits. */
 export async function liveDay(year: Year, day: number, atNight: () => Promise<void>): Promise<void> {
   const { setting, team } = year
   const { site } = team

@@ -3,7 +3,7 @@
 /** The bytes of heap that a past writer may add. docs/limits.md states these numbers. */
 const heapPerWriter = { server: 1000, client: 400 }
 
-/** What each past writer may add to a figure. */
+/** The amount that each past writer may add to a figure. */
 export const allowances = {
   'stored bytes, server': 120,
   'stored bytes, backup': 120,

@@ -1,5 +1,5 @@
 // Measures the memory that objects of the library hold, by walking a heap snapshot. Unlike the used heap of a process,
-// that tells a server from its clients, leaves out compiled code, and is the same in each run.
+// that separates a server from its clients, omits compiled code, and is the same in each run.
 //
 // It reads the comments that esbuild puts before each file, so it works only in a bundle.
 
@@ -95,7 +95,7 @@ export async function heldBy<Name extends string>(
   const script = locations[places.get(follow(marker, 'modules'))! + scriptAt]
   function isOfLibrary(closure: number): boolean {
     const at = places.get(closure)
-    // A built-in or bound function has no place.
+    // A built-in or bound function has no position.
     return at === undefined || (locations[at + scriptAt] === script && isLibrary[locations[at + lineAt]!] === true)
   }
 

@@ -141,7 +141,7 @@ export async function openTab(site: Site, device: Device, tab: 0 | 1 = 0): Promi
     storage: device.disk,
     user: device.user,
     credentials: device.user,
-    // Stores with the same clock share an object, through which each would seem to hold the others.
+    // Stores with the same clock share an object, through which each would seem to hold all stores.
     clock: { ...app.clock },
     random,
     connections,

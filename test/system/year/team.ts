@@ -1,4 +1,4 @@
-// What the users do in a tab, and the values that must result. Each edit leaves the amount of live data as it was.
+// The edits of the users, and the values that must result. Each edit leaves the amount of live data as it was.
 
 import { deepStrictEqual, equal } from 'node:assert/strict'
 import { callsOf } from 'meldkit/store'
