@@ -15,7 +15,7 @@ const settings = {
 /** Each fault sets thresholds so that some tidying never happens. With `edits`, devices lose their offline edits. */
 const faults: Record<string, Thresholds> = {
   snapshots: { snapshotBytes: Infinity },
-  compaction: { compactDots: Infinity, compactAgainMs: Infinity },
+  compaction: { compactDots: 1e9, compactAgainMs: 1e12 },
   writers: { pastWritersMin: Infinity },
   edits: {},
 }
