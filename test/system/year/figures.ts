@@ -14,7 +14,8 @@ export const allowances = {
   'heap, whole tab': heapPerWriter.client,
   'heap, on-demand tab': heapPerWriter.client,
   'heap, guest tab': heapPerWriter.client,
-  'heap, modules': 0,
+  // The modules cache the last version that they have worked on, with its writers.
+  'heap, modules': heapPerWriter.client,
   'first load, whole': 60,
   'first load, guest': 60,
   'first load, newest 50': 0,
