@@ -3,7 +3,7 @@
 /** The bytes of heap that a past writer may add. docs/limits.md states these numbers. */
 const heapPerWriter = { server: 1000, client: 400 }
 
-/** What each past writer may add to a figure. */
+/** The amount that each past writer may add to a figure. */
 export const allowances = {
   'stored bytes, server': 120,
   'stored bytes, backup': 120,
@@ -14,7 +14,8 @@ export const allowances = {
   'heap, whole tab': heapPerWriter.client,
   'heap, on-demand tab': heapPerWriter.client,
   'heap, guest tab': heapPerWriter.client,
-  'heap, modules': 0,
+  // The modules cache the last version that they have worked on, with its writers.
+  'heap, modules': heapPerWriter.client,
   'first load, whole': 60,
   'first load, guest': 60,
   'first load, newest 50': 0,
