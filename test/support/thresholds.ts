@@ -1,4 +1,4 @@
-// Lets a small, young room of real stores be tidied like a large, old one.
+// Lets a small, new room of real stores be tidied like a large, old one.
 
 import { simulated, type Thresholds } from '../../src/store/make-node'
 import { withWrappedNodes } from './wrapped-nodes'

@@ -137,7 +137,7 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ]
   }
 
-  /** An old tab or a backup has a tag, and a new store has only heard of the writer who has removed it. */
+  /** An old tab or a backup has a tag, and a new store has only the dots of the writer who has removed it. */
   function removedTag({ name: user, tabs }: User): Step[] {
     const [old, young] = pick([[1, 2] as const, [2, 1] as const]).map(tab => `${user} ${Math.min(tab, tabs)}`)
     const [writer, remover] = [pick(['server', 'ann 1']), pick(['server', 'ann 1'])]
