@@ -14,7 +14,7 @@ import { isBusy } from '../common/link-receiving'
 import { lostIn } from '../common/returned-dots'
 import type { Inbound, Problem } from '../common/settings'
 import { needsLost } from '../rejections/rebase-entry'
-import { authorTimeoutMs } from './server-wait'
+import { authorDeadline } from './server-wait'
 
 /**
  * Returns true if an entry must wait for a row that the server has lost, and that its sender may not return. The
@@ -38,7 +38,7 @@ export function mustAwaitAuthor({ context, settings, from, of }: Inbound, { reas
 /** Makes the sender wait for the author of a lost row (`mustAwaitAuthor`). It resubmits its entries afterwards. */
 export function awaitAuthor({ context, from, of }: Inbound): void {
   const now = nowMs(context)
-  const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
+  const { untilMs = authorDeadline(context, of), senders = [] } = serversOf(context, of).forAuthors ?? {}
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
   // Only the timer asks for a restart. If the next portion of an upload did, the two would loop until then.
   moveLink(context, from, of, asked)
@@ -52,7 +52,7 @@ export function stopAwaitingAuthors(context: StepContext): void {
     const leftMs = untilMs - nowMs(context)
     if (leftMs > 0) startTimer(context, 'authors', leftMs)
     if (leftMs > 0 || senders.length === 0) continue
-    setServers(context, of, { forAuthors: { untilMs, senders: [] } })
+    setServers(context, of, { forAuthors: { untilMs, senders: [] }, timedOutMs: nowMs(context) })
     for (const from of senders) {
       const contact = findContact(context, from)
       const isWaiting = contact?.isSink && contact[of].receiving.state !== 'open' && !isBusy(contact[of])

@@ -47,7 +47,7 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   const received = decodeRepair(inbound, repair)
   const verdict = verdictOn(inbound, received, isDue)
 
-  if (isDue) setServers(context, of, { overdue: received.news })
+  if (isDue) setServers(context, of, { overdue: received.news, timedOutMs: nowMs(context) })
   switch (verdict.kind) {
     case 'wait':
       wait(inbound, received, verdict.waitMs)

@@ -7,6 +7,7 @@
  */
 
 import { emptyContext } from '../../../clocks/causal-context'
+import type { DataClass } from '../../base/data-class'
 import { hasDots } from '../../base/ledger'
 import { nowMs } from '../../kernel/effects'
 import {
@@ -30,7 +31,7 @@ import { hasEqualServers, isTrusted, otherVoters } from '../common/other-servers
 import type { Inbound, OutboxSettings } from '../common/settings'
 
 /** The timeout, counted since lost content last arrived. After a restored backup, the row may never return. */
-export const authorTimeoutMs = 30_000
+const authorTimeoutMs = 30_000
 /** The interval at which waiting repairs are looked at. */
 export const pollMs = 100
 /** The wait for other servers while they sync with this one, and otherwise. */
@@ -38,6 +39,16 @@ export const shortWaitMs = 2000
 export const longWaitMs = 30_000
 /** A line that is always busy must not keep lost changes from returning. */
 const transferWaitMsMax = 600_000
+
+/**
+ * Returns the end of a new wait for the authors of lost rows. The clients that a timeout releases return their own lost
+ * content next. That is no sign of further authors, so the wait after it is short.
+ */
+export function authorDeadline(context: StepContext, of: DataClass): number {
+  const now = nowMs(context)
+  const { timedOutMs = -Infinity } = serversOf(context, of)
+  return now + (now < timedOutMs + shortWaitMs ? shortWaitMs : authorTimeoutMs)
+}
 
 /** Keeps a repair for `resumeRepairs`. */
 export function deferRepair({ context, from, of }: Inbound, deferred: DeferredRepair): void {
@@ -94,7 +105,7 @@ export function waitForRows(
   if (fields.length === 0 || hasDots(repair.unverified) || contactOf(context, from).isSink) return
   if (isFollower(context) || settings.options.isRelayed || hasEqualServers(context, settings)) return
   const now = nowMs(context)
-  const { forAuthors = { untilMs: now + authorTimeoutMs, senders: [] } } = serversOf(context, of)
+  const { forAuthors = { untilMs: authorDeadline(context, of), senders: [] } } = serversOf(context, of)
   const { untilMs } = last ?? forAuthors
   if (untilMs <= now) return
   setServers(context, of, { forAuthors })
