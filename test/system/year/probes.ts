@@ -127,8 +127,9 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
   })
   note(month, 'write, bytes on the wire', (sent() - sentBefore) / writes)
   note(month, 'write, steps', steps / writes)
-  // The median, because a few writes merge earlier records.
-  note(month, 'write, bytes on disks', onDisks.sort((a, b) => a - b)[writes / 2]!)
+  // Some writes also merge earlier records, which depends on their position. So the cheapest of each map counts.
+  const cheapest = (parity: number): number => Math.min(...onDisks.filter((_, i) => i % 2 === parity))
+  note(month, 'write, bytes on disks', (cheapest(0) + cheapest(1)) / 2)
 }
 
 /** Returns what holds the memory, by figure. */
