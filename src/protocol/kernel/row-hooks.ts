@@ -8,6 +8,7 @@ import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
 import type { FieldSet } from '../base/field-set'
+import type { MessageOf } from '../sync/core/sync-message'
 import type { Follow, Reason } from '../wire/outbox-messages'
 import type { StaleRows } from '../wire/row-messages'
 import type { StepContext } from './part'
@@ -19,6 +20,8 @@ export type RestartSync = (context: StepContext, of: DataClass) => void
 export type SharedWriters = Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'>
 
 export interface RowsHooks {
+  /** Adds the dots that this store's upstream has, but does not list in its sync handshake. */
+  completeHello(context: StepContext, from: string, of: DataClass, hello: MessageOf<'hello'>): MessageOf<'hello'>
   /** Returns the writers that a hash can stand for. Undefined if this store and the peer both have all. */
   sharedWriters(context: StepContext, peer: string, of: DataClass): SharedWriters | undefined
   /** Updates the lists of writers. With `canStart`, it also starts the one for followers with these hidden fields. */

@@ -25,7 +25,7 @@ import type { PatchEnd, PatchPortion } from '../wire/row-messages'
 import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
 import { countPortion, isCurrent, isOutdatedPortion } from './progress'
-import { filtersOf, noFilters, type Patch, type RowsContext, setCache, setRows } from './state'
+import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
 
 export function receivePortion(
   context: RowsContext,
@@ -135,9 +135,6 @@ function applyReady(draft: Draft): void {
   const { context, settings, of } = draft
   for (let patch = nextPatch(context, of); patch?.end; patch = nextPatch(context, of)) {
     const { end, edits } = patch
-    // Adopted dots count as the sender's too, so its own are noted first.
-    if (patch.round !== context.rows[of].round && end.mode !== 'offer')
-      setCache(context, of, { announced: context[of].sync.peers.get(patch.from)?.seen })
     adoptDots(context, settings, patch)
     setRows(context, { patches: context.rows.patches.filter(each => each !== patch && isCurrent(context, each)) })
     // Merging the dots may have revealed a conflict, and ended the sync.

@@ -3,12 +3,19 @@
  * longer holds. It also notes those that its upstream has too, for which it can send a hash.
  */
 
-import { type CausalContext, contextLeq, emptyContext, subtractContexts } from '../../clocks/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, getOf } from '../../clocks/replica-map'
 import { emptyDeltaLog, replicaOf } from '../../replica/replica'
 import { classes, type DataClass } from '../base/data-class'
 import { filterWriters, hasDots } from '../base/ledger'
+import { hasPartialMaps } from '../base/pseudo-fields'
 import { note, partFor, persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import { baseOf, followerOf, hasSinks, isFollower } from '../kernel/outbox-context'
@@ -16,6 +23,7 @@ import { replaceConfirmed } from '../outbox/client/follow'
 import { rebuildShown } from '../outbox/client/shown'
 import { isQuietFor, withWriters, writersOf } from '../replicated/kept-writers'
 import { lacksOf } from '../state/partial-state'
+import type { MessageOf } from '../sync/core/sync-message'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
 import { number, recordOf } from '../wire/formats'
 import type { OutboxMessage } from '../wire/outbox-messages'
@@ -23,7 +31,7 @@ import { dots } from '../wire/sync-codec'
 import { latestWriter, latestWritersOf } from './extra-writers'
 import { addWriters, type RowsSettings } from './fields'
 import { isCurrent } from './progress'
-import { type Review, type RowsContext, setCache, setRows } from './state'
+import { type Cache, type Review, type RowsContext, setCache, setRows } from './state'
 
 /** Forgetting costs a snapshot and a handshake, so it waits until the needless writers are this share of the rest. */
 const share = 1 / 8
@@ -43,6 +51,22 @@ export function loadReviews(context: RowsContext, { records }: NodeStart): void 
 }
 
 /**
+ * A partial copy lists only its own dots, although its store has all those of this follower, or would have asked for a
+ * repair. The sync machine would otherwise try to send it the writers of its rows.
+ */
+export function completeHello(
+  context: RowsContext,
+  from: string,
+  of: DataClass,
+  hello: MessageOf<'hello'>,
+): MessageOf<'hello'> {
+  if (from !== context.outbox.upstream || !hasPartialMaps(context.partial.lacks)) return hello
+  const { seen: own } = context[of].sync.replica
+  setCache(context, of, { announced: { theirs: hello.seen, own } })
+  return { ...hello, seen: joinContexts(own, hello.seen) }
+}
+
+/**
  * Forgets the writers that were needless at the last review too. Reviews are at least `pastAfterMs` apart, so that a
  * recent removal can still be returned to a server that has lost it. Returns true if confirmed state has changed.
  */
@@ -55,11 +79,11 @@ export function reviewWriters(context: RowsContext, settings: RowsSettings, of: 
   const wallMs = Math.max(0, Math.floor(context.moment.wallMs))
   if (before !== undefined && Math.abs(wallMs - before.wallMs) < settings.pastAfterMs) return false
   const fewest = share * settings.pastWritersMin
-  const shared = countReplicas(announced) < settings.pastWritersMin ? emptyContext() : announced
-  const hasSurplus = countReplicas(replica.seen) - countReplicas(announced) >= fewest
+  const shared = countReplicas(announced.theirs) < settings.pastWritersMin ? emptyContext() : announced.theirs
+  const hasSurplus = countReplicas(replica.seen) - countReplicas(announced.theirs) >= fewest
   if (!(hasSurplus || hasDots(shared) || before) || !isQuietFor(lacksOf(context, settings[of]), of)) return false
 
-  const needless = needlessWriters(context, settings, of, upstream)
+  const needless = needlessWriters(context, settings, of, announced)
   const fresh = subtractContexts(needless, before?.needless ?? emptyContext())
   const old = filterWriters(needless, id => getOf(fresh, id) === undefined)
   const kept = subtractContexts(replica.seen, old)
@@ -114,12 +138,17 @@ function keepOnly(
   partFor(context, 'outbox')?.message?.(context, upstream, again)
 }
 
-function needlessWriters(context: RowsContext, settings: RowsSettings, of: DataClass, upstream: string): CausalContext {
+function needlessWriters(
+  context: RowsContext,
+  settings: RowsSettings,
+  of: DataClass,
+  { theirs, own }: NonNullable<Cache['announced']>,
+): CausalContext {
   // A follower of this store would take the forgotten dots for lost ones, and return them.
   if (context.outbox.decides || hasSinks(context)) return emptyContext()
-  const { replica, peers } = context[of].sync
-  // The upstream has sent, or listed in its handshake, all writers that the whole fields need.
-  const listed = peers.get(upstream)?.seen ?? replica.seen
+  const { replica } = context[of].sync
+  // The upstream has listed all writers that the whole fields need, or has sent them since.
+  const listed = joinContexts(theirs, subtractContexts(replica.seen, own))
   const needed = neededWriters(context, settings, of)
   return filterWriters(replica.seen, id => getOf(listed, id) === undefined && !needed.has(id))
 }

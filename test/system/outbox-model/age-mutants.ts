@@ -59,7 +59,8 @@ export const ageMutants: readonly Mutant[] = [
       const { type } = settings[of]
       const shown = new Set<ReplicaId>()
       addWriters(shown, type, withoutFields(type, context[of].sync.replica, keptWriters.omittedFor(hidden, of)).state)
-      return { writers: replicaMapOf([...shown].map(id => [id, 1])), cutoff: emptyContext() }
+      const writers = replicaMapOf([...shown].map(id => [id, 1] as const))
+      return { dots: keptWriters.writersOf(context[of].sync.replica, writers), cutoff: emptyContext() }
     }),
   },
 ]

@@ -72,7 +72,7 @@ export const hasSecondServer = (context: StepContext): boolean =>
   peerNames(context).some(name => isSecondServer(context, name))
 
 /** Stops anti-entropy from sending to a server, by reporting backpressure. */
-export function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
+function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
   const out = (context[of].sync as SyncState<AnyCrdt>).peers.get(name)?.out
   if (out?.isSlow === false) notifySync(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
 }

@@ -34,7 +34,7 @@ import type { Follower } from '../../state/outbox-state'
 import { lacksOf } from '../../state/partial-state'
 import { isOpenTo, submitTo } from '../client/submit'
 import type { OutboxSettings } from '../common/settings'
-import { hasSecondServer, passOn, stopSending } from '../peers/several-sources'
+import { hasSecondServer, passOn } from '../peers/several-sources'
 
 export function submitToAll(context: StepContext, settings: OutboxSettings): void {
   const { contacts, upstream } = context.outbox
@@ -44,13 +44,6 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
     if (isSlow && isAuthority(context) && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
     if (source?.isOpen && passesOn) passOn(context, settings, name)
-    // The server's anti-entropy does not know about the dots that came with single rows, so they would be sent back.
-    if (
-      name === upstream &&
-      hasPartialMaps(context.partial.lacks) &&
-      isServer(context.outbox, contactOf(context, name))
-    )
-      for (const of of classes) stopSending(context, settings, name, of)
     if (isSink && isFollower(context)) for (const of of classes) sendAccepted(context, settings, name, of)
     submitTo(context, settings, name, of => isFollower(context) && getsEntries(context, settings[of], name))
   }
