@@ -101,7 +101,7 @@ export function reviewWriters(context: RowsContext, settings: RowsSettings, of: 
   return isWorthIt
 }
 
-/** Returns true if this store has all that its upstream has announced, and nothing else. */
+/** Returns true if this store has all that its upstream has announced, and has had nothing else during this step. */
 function isAtRest(context: RowsContext, of: DataClass, upstream: string): boolean {
   const { patches, [of]: cache } = context.rows
   const isOpen = isFollower(context) && isCurrent(context, { from: upstream, round: cache.round })
@@ -112,7 +112,8 @@ function isAtRest(context: RowsContext, of: DataClass, upstream: string): boolea
       const { outbox, unverified, reset } = followerOf(context, each)
       const { replica, peers } = context[each].sync
       const isCaughtUp = contextLeq(peers.get(upstream)?.seen ?? emptyContext(), replica.seen)
-      return isCaughtUp && reset === undefined && !hasDots(outbox.dots) && !hasDots(unverified)
+      const earlier = context.outboxBefore?.[each].follower?.outbox ?? outbox
+      return isCaughtUp && reset === undefined && ![outbox.dots, earlier.dots, unverified].some(hasDots)
     })
   )
 }

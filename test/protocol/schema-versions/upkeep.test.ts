@@ -178,9 +178,9 @@ test.each(['a', 'z'])(
     now.rows.change(rows => rows.at('milk').amount.set(3))
     for (const field of [now.log, now.note]) {
       field.change(edit =>
-        edit.insert(0, `${Array.from({ length: 400 }, (_, i) => i * i)}`.slice(0, 1000).concat('kept')),
+        edit.insert(0, `${Array.from({ length: 400 }, (_, i) => i * i)}`.slice(0, 1200).concat('kept')),
       )
-      field.change(edit => edit.delete(0, 1000))
+      field.change(edit => edit.delete(0, 1200))
     }
     const before = now.export()
     await pass(62_000)

@@ -37,14 +37,6 @@ interface Step {
   readonly of: DataClass
 }
 
-/** Returns true if a follower has dropped dots from confirmed state without a reset. */
-const hasForgottenWriters = ({ node, before }: Step): boolean =>
-  classes.some(
-    of =>
-      before.outbox[of].follower?.reset === undefined &&
-      !contextLeq(confirmedOf(before, of).seen, confirmedOf(node, of).seen),
-  )
-
 const ofClass =
   (holds: (now: ClassOutbox, step: Step) => boolean): Check =>
   (node, before) =>
@@ -110,10 +102,7 @@ const ofFollowers = {
   'With peers, an entry leaves only if it is confirmed and `durable`, or else `doubtful`.': ofChange(
     ({ outbox, durable, doubtful }, old, step) => {
       if (outbox === old.outbox || step.node.outbox.contacted === 'no peers') return true
-      // A `saved` report can empty the outbox, and so let a follower forget writers. That repeats its handshake, which
-      // empties `durable` in the same step.
-      const reported = hasForgottenWriters(step) ? old.outbox.dots : joinContexts(durable, old.durable)
-      const saved = commonDots(confirmedDots(step), reported)
+      const saved = commonDots(confirmedDots(step), joinContexts(durable, old.durable))
       return contextLeq(subtractContexts(old.outbox.dots, outbox.dots), joinContexts(saved, doubtful))
     },
   ),

@@ -5,6 +5,7 @@ import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
 import type { DataClass } from '../../../../src/protocol/base/data-class'
 import type { Broadcast } from '../../../../src/protocol/sync/core/sync'
 import { type LastShort, lastShort } from '../../../../src/protocol/wire/connection-codec'
+import type { OutboxMessage } from '../../../../src/protocol/wire/outbox-messages'
 import type {
   NodeEffect,
   NodeEvent,
@@ -39,6 +40,8 @@ interface End {
   isOpen: boolean
   /** Changes that have come over the connection. */
   heard: readonly Sent[]
+  /** The number of its hashes that the peer has refused. The peer has dropped the messages behind those. */
+  restarts: number
 }
 
 /** A connection. */
@@ -58,6 +61,7 @@ export interface Sent {
   readonly life: number
   /** The changes that the sender had received by then. */
   readonly heard: readonly Sent[]
+  readonly restarts: number
 }
 
 interface Running {
@@ -198,7 +202,15 @@ export function connections({
     const wire = running.wires.get(to)
     if (wire === undefined) return
     const [own, other] = endsOf(wire, name)
-    const sent = changes && { from: name, to, of: changes[0], message: changes[1], life: changes[2], heard: own.heard }
+    const sent = changes && {
+      from: name,
+      to,
+      of: changes[0],
+      message: changes[1],
+      life: changes[2],
+      heard: own.heard,
+      restarts: own.restarts,
+    }
     if (sent !== undefined) wire.sent.push(sent)
     const bytes = encode(own.codec)
     messages++
@@ -211,6 +223,7 @@ export function connections({
         return
       }
       if (sent !== undefined) other.heard = [...other.heard, sent]
+      if ((message as Partial<OutboxMessage>).body?.kind === 'differs') other.restarts++
       dispatch(to, { kind: 'message', from: name, message })
     })
   }
@@ -265,6 +278,7 @@ export function connections({
       isMet: false,
       isOpen: true,
       heard: [],
+      restarts: 0,
     }
   }
 

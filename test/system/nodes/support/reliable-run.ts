@@ -234,9 +234,10 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     ) ??
     ((net.notes.get('sent again') ?? 0) > before && !hasOldTab ? 'something was sent again' : undefined) ??
     twice(net.wires.filter(({ ends }) => !ends.some(({ name, role }) => role === undefined && old.includes(name))))
+  // A comparison with a peer that has left is kept for up to ten minutes.
   const found =
     problem() ??
-    ((net.run(240_000) || net.timers().length > 0) && old.length === 0
+    ((net.run(660_000) || net.timers().length > 0) && old.length === 0
       ? `there is no silence: ${net.timers()}`
       : problem()) ??
     unsaved(names, members, net, made)
@@ -280,10 +281,12 @@ function lacking(nodes: Named, made: readonly Made[]): string | undefined {
 function twice(wires: readonly Wire[]): string | undefined {
   const seenIn = memoByIdentity(({ bytes }: Wire['sent'][number]['message']) => decode(Page, bytes).seen)
   for (const { sent } of wires)
-    for (const [i, { from, to, of, message, life, heard }] of sent.entries()) {
-      // Messages to an earlier session do not count, and a node always sends its own changes.
+    for (const [i, { from, to, of, message, life, heard, restarts }] of sent.entries()) {
+      // Messages to an earlier session or behind a refused hash do not count, and a node always sends its own changes.
       const isOwn = seenIn(message).ids.every(id => id.startsWith(`${from}#`))
-      const before = sent.slice(0, i).filter(other => other.from === from && other.life === life)
+      const before = sent
+        .slice(0, i)
+        .filter(other => other.from === from && other.life === life && other.restarts === restarts)
       if (!isOwn) before.push(...heard.filter(other => other.life === message.session))
       const earlierDots = before.filter(other => other.of === of).map(other => seenIn(other.message))
       if (contextLeq(seenIn(message), earlierDots.reduce(joinContexts, emptyContext())))
