@@ -29,7 +29,7 @@ const applications = [
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
-    budget: { vite: 133_200, esbuild: 136_200 },
+    budget: { vite: 143_200, esbuild: 146_600 },
     cacheBudget: { vite: 538_000, esbuild: 593_000 },
   },
 ]

@@ -93,10 +93,10 @@ export function mayBeRefused(history: History, fields: readonly Field[], change:
     return owners.some(owner => !mayReadOwner(roleFor(from, field), field, owner))
   }
   // One step can accept a muting and its end, so that no version shows it. `checkJudgments` checks that membership.
-  const judged = history.judgments.findLast(
+  const lastCheck = history.judgments.findLast(
     ({ token, user: by }) => by === user && effects.some(({ adds }) => adds.includes(token!)),
   )
-  if (judged?.member?.isMuted) return true
+  if (lastCheck?.member?.isMuted) return true
   return [...viewpointsOf(history, fields, user, change.atMs, toMs)].some(from =>
     effects.some(({ field: name, slot, adds, removes }) => {
       const field = fields.find(each => each.name === name)!
