@@ -208,7 +208,8 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
   }
   offline.clear()
   settle(300)
-  const isBusy = net.run(120_000)
+  // A comparison with a peer that has left is kept for up to ten minutes.
+  const isBusy = net.run(660_000)
   const problem =
     net.problems[0] ??
     edits.problem(all(), isRestricted) ??
