@@ -70,6 +70,7 @@ export interface ClassSettings {
   readonly groupMs: number
   /** See `NodeOptions`. */
   readonly snapshotBytes: number
+  readonly pastAfterMs: number
   /** True if there is no disk. */
   readonly isVolatile: boolean
   /** See `SyncOptions`. */

@@ -77,6 +77,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
       peers,
       groupMs,
       snapshotBytes,
+      pastAfterMs,
       isVolatile,
       isReliable,
       isOrdered,

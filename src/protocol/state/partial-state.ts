@@ -76,6 +76,8 @@ export interface PartialCopy {
   readonly isQuiet: boolean
   /** Set if it has started without the past writers. It is empty if its followers need no cutoff. */
   readonly cutoff: CausalContext | undefined
+  /** The monotonic time of its start, and the number of all writers then. */
+  readonly start: { readonly ms: number; readonly writers: number }
   /** True if it is a copy without history, in which a deletion was undone. */
   readonly hasRevivals: boolean
   readonly type: AnyCrdt
