@@ -17,7 +17,10 @@ import type { StepContext } from './part'
 export type RestartSync = (context: StepContext, of: DataClass) => void
 
 /** Some writers of a version, and the stamp up to which they are complete. */
-export type SharedWriters = Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'>
+export type SharedWriters = Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'> & {
+  /** The fewest that are worth a hash, if that is not `pastWritersMin`. */
+  readonly fewest?: number | undefined
+}
 
 export interface RowsHooks {
   /** Adds the dots that this store's upstream has, but does not list in its sync handshake. */
@@ -26,6 +29,8 @@ export interface RowsHooks {
   sharedWriters(context: StepContext, peer: string, of: DataClass): SharedWriters | undefined
   /** Updates the lists of writers. With `canStart`, it also starts the one for followers with these hidden fields. */
   listWriters(context: StepContext, of: DataClass, hidden: FieldSet, canStart: boolean): void
+  /** May remove past writers from confirmed state. Call it before a handshake with the upstream. */
+  forgetWriters(context: StepContext, of: DataClass): void
   /** Starts to send rows to a peer whose `follow` was accepted. */
   serve(context: StepContext, peer: string, follow: Follow, restartSync: RestartSync | undefined): void
   /** Stops sending rows to a peer that has sent `unfollow`, and loading them for it. */

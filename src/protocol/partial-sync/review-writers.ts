@@ -14,26 +14,25 @@ import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, getOf } from '../../clocks/replica-map'
 import { emptyDeltaLog, replicaOf } from '../../replica/replica'
 import { classes, type DataClass } from '../base/data-class'
-import { filterWriters, hasDots } from '../base/ledger'
+import { commonDots, filterWriters, hasDots } from '../base/ledger'
 import { hasPartialMaps } from '../base/pseudo-fields'
-import { note, partFor, persist } from '../kernel/effects'
+import { note, persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
-import { baseOf, followerOf, hasSinks, isFollower } from '../kernel/outbox-context'
+import { baseOf, followerOf, hasSinks } from '../kernel/outbox-context'
 import { replaceConfirmed } from '../outbox/client/follow'
 import { rebuildShown } from '../outbox/client/shown'
-import { isQuietFor, withWriters, writersOf } from '../replicated/kept-writers'
+import { fewPastWriters, isQuietFor, withWriters, writersOf } from '../replicated/kept-writers'
 import { lacksOf } from '../state/partial-state'
 import type { MessageOf } from '../sync/core/sync-message'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
 import { number, recordOf } from '../wire/formats'
-import type { OutboxMessage } from '../wire/outbox-messages'
 import { dots } from '../wire/sync-codec'
 import { latestWriter, latestWritersOf } from './extra-writers'
 import { addWriters, type RowsSettings } from './fields'
 import { isCurrent } from './progress'
-import { type Cache, type Review, type RowsContext, setCache, setRows } from './state'
+import { type Review, type RowsContext, setCache, setRows } from './state'
 
-/** Forgetting costs a snapshot and a handshake, so it waits until the needless writers are this share of the rest. */
+/** Forgetting costs a snapshot, so it waits until the needless writers are this share of the rest. */
 const share = 1 / 8
 
 /** The checksum seed of the record: `rev1` in ASCII. Earlier releases skip it. */
@@ -66,92 +65,76 @@ export function completeHello(
   return { ...hello, seen: joinContexts(own, hello.seen) }
 }
 
-/**
- * Forgets the writers that were needless at the last review too. Reviews are at least `pastAfterMs` apart, so that a
- * recent removal can still be returned to a server that has lost it. Returns true if confirmed state has changed.
- */
-export function reviewWriters(context: RowsContext, settings: RowsSettings, of: DataClass): boolean {
-  const { announced, review: before } = context.rows[of]
-  const { upstream } = context.outbox
-  if (announced === undefined || upstream === undefined || !isAtRest(context, of, upstream)) return false
-  setCache(context, of, { announced: undefined })
-  const { replica } = context[of].sync
-  const wallMs = Math.max(0, Math.floor(context.moment.wallMs))
-  if (before !== undefined && Math.abs(wallMs - before.wallMs) < settings.pastAfterMs) return false
-  const fewest = share * settings.pastWritersMin
-  const shared = countReplicas(announced.theirs) < settings.pastWritersMin ? emptyContext() : announced.theirs
-  const hasSurplus = countReplicas(replica.seen) - countReplicas(announced.theirs) >= fewest
-  if (!(hasSurplus || hasDots(shared) || before) || !isQuietFor(lacksOf(context, settings[of]), of)) return false
+/** Returns true if there is no review yet, or it is `pastAfterMs` old. A later date comes from a wrong clock. */
+function isDue({ moment }: RowsContext, { pastAfterMs }: RowsSettings, review: Review | undefined): boolean {
+  return review === undefined || Math.abs(moment.wallMs - review.wallMs) >= pastAfterMs
+}
 
-  const needless = needlessWriters(context, settings, of, announced)
-  const fresh = subtractContexts(needless, before?.needless ?? emptyContext())
-  const old = filterWriters(needless, id => getOf(fresh, id) === undefined)
-  const kept = subtractContexts(replica.seen, old)
-  const isWorthIt = countReplicas(old) >= Math.max(fewest, share * countReplicas(kept))
-  const review = {
-    wallMs,
-    stamp: replica.stamp,
-    shared,
-    needless: isWorthIt ? subtractContexts(needless, old) : needless,
-  }
+export function setReview(context: RowsContext, settings: RowsSettings, of: DataClass, review?: Review): void {
+  if (review === context.rows[of].review) return
   setCache(context, of, { review })
-  const bytes = settings[of].isVolatile ? undefined : checked(mark, to => format.write(to, review))
-  if (bytes !== undefined) persist(context, keyOf(of), bytes)
-  if (isWorthIt) keepOnly(context, settings, of, kept, upstream)
-  return isWorthIt
+  if (!settings[of].isVolatile) persist(context, keyOf(of), review && checked(mark, to => format.write(to, review)))
 }
 
-/** Returns true if this store has all that its upstream has announced, and has had nothing else during this step. */
-function isAtRest(context: RowsContext, of: DataClass, upstream: string): boolean {
-  const { patches, [of]: cache } = context.rows
-  const isOpen = isFollower(context) && isCurrent(context, { from: upstream, round: cache.round })
-  return (
-    isOpen &&
-    patches.length === 0 &&
-    classes.every(each => {
-      const { outbox, unverified, reset } = followerOf(context, each)
-      const { replica, peers } = context[each].sync
-      const isCaughtUp = contextLeq(peers.get(upstream)?.seen ?? emptyContext(), replica.seen)
-      const earlier = context.outboxBefore?.[each].follower?.outbox ?? outbox
-      return isCaughtUp && reset === undefined && ![outbox.dots, earlier.dots, unverified].some(hasDots)
-    })
+/** Considers a review once per handshake, when the upstream's fields and rows have arrived. */
+export function reviewWriters(context: RowsContext, settings: RowsSettings, of: DataClass): void {
+  const { announced, round, review: last } = context.rows[of]
+  const { replica } = context[of].sync
+  if (announced === undefined || !isCurrent(context, { from: context.outbox.upstream, round })) return
+  if (followerOf(context, of).reset !== undefined || !contextLeq(announced.theirs, replica.seen)) return
+  setCache(context, of, { announced: undefined })
+  const { theirs, own } = announced
+  const fewest = fewPastWriters(settings)
+  const shared = countReplicas(theirs) < fewest ? emptyContext() : theirs
+  const hasSurplus = countReplicas(replica.seen) - countReplicas(theirs) >= fewest
+  if (
+    !(hasSurplus || hasDots(shared)) ||
+    !isDue(context, settings, last) ||
+    !isQuietFor(lacksOf(context, settings[of]), of)
   )
+    return
+  // The upstream has listed all writers that the whole fields need, or has sent them since.
+  const listed = joinContexts(theirs, subtractContexts(replica.seen, own))
+  // A follower of this store would take forgotten dots for lost ones, and return them.
+  const isSource = context.outbox.decides || hasSinks(context)
+  const needless = isSource ? emptyContext() : withoutNeeded(context, settings, of, replica.seen, listed)
+  const wallMs = Math.max(0, Math.floor(context.moment.wallMs))
+  setReview(context, settings, of, { wallMs, stamp: replica.stamp, shared, needless })
 }
 
-function keepOnly(
+/**
+ * Before a handshake, forgets the writers that have been needless since the last review. That must be a week old, so
+ * that a recent removal can still be returned to a server that has lost it.
+ */
+export function forgetWriters(context: RowsContext, settings: RowsSettings, of: DataClass): void {
+  const { review } = context.rows[of]
+  if (review === undefined || !hasDots(review.needless) || !isDue(context, settings, review)) return
+  const { outbox, unverified, reset } = followerOf(context, of)
+  const earlier = context.outboxBefore?.[of].follower?.outbox ?? outbox
+  if (reset !== undefined || [outbox.dots, earlier.dots, unverified].some(hasDots)) return
+  const { replica } = context[of].sync
+  const continued = subtractContexts(replica.seen, review.needless)
+  const needless = withoutNeeded(context, settings, of, commonDots(review.needless, replica.seen), continued)
+  const kept = subtractContexts(replica.seen, needless)
+  if (countReplicas(needless) < Math.max(fewPastWriters(settings), share * countReplicas(kept))) return
+  note(context, 'writers forgotten')
+  setReview(context, settings, of, { ...review, needless: emptyContext() })
+  if (of === 'causal') context.past = emptyContext()
+  const version = withWriters(replica, writersOf(replica, kept))
+  replaceConfirmed(context, settings[of], replicaOf(replica.id, version, emptyDeltaLog()))
+  rebuildShown(context, settings[of])
+}
+
+/** Returns some dots without the writers in `listed`, and without those that this store needs. */
+function withoutNeeded(
   context: RowsContext,
   settings: RowsSettings,
   of: DataClass,
   dots: CausalContext,
-  upstream: string,
-): void {
-  const { replica } = context[of].sync
-  note(context, 'writers forgotten')
-  if (of === 'causal') context.past = emptyContext()
-  replaceConfirmed(
-    context,
-    settings[of],
-    replicaOf(replica.id, withWriters(replica, writersOf(replica, dots)), emptyDeltaLog()),
-  )
-  rebuildShown(context, settings[of])
-  // The upstream would not send the other dots again, so the handshake is repeated.
-  const again: OutboxMessage = { to: 'outbox', body: { kind: 'again' } }
-  partFor(context, 'outbox')?.message?.(context, upstream, again)
-}
-
-function needlessWriters(
-  context: RowsContext,
-  settings: RowsSettings,
-  of: DataClass,
-  { theirs, own }: NonNullable<Cache['announced']>,
+  listed: CausalContext,
 ): CausalContext {
-  // A follower of this store would take the forgotten dots for lost ones, and return them.
-  if (context.outbox.decides || hasSinks(context)) return emptyContext()
-  const { replica } = context[of].sync
-  // The upstream has listed all writers that the whole fields need, or has sent them since.
-  const listed = joinContexts(theirs, subtractContexts(replica.seen, own))
   const needed = neededWriters(context, settings, of)
-  return filterWriters(replica.seen, id => getOf(listed, id) === undefined && !needed.has(id))
+  return filterWriters(dots, id => getOf(listed, id) === undefined && !needed.has(id))
 }
 
 /** Returns the writers that the data names, and those that this store may continue or undo. */

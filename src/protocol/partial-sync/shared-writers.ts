@@ -12,7 +12,7 @@ import type { DataClass } from '../base/data-class'
 import { sameFields } from '../base/field-set'
 import type { SharedWriters } from '../kernel/row-hooks'
 import { hiddenFrom } from '../outbox/common/hidden-fields'
-import { hasSameStart, isQuietFor, keptWritersFor } from '../replicated/kept-writers'
+import { fewPastWriters, hasSameStart, isQuietFor, keptWritersFor } from '../replicated/kept-writers'
 import { lacksOf } from '../state/partial-state'
 import type { RowsSettings } from './fields'
 import type { Review, RowsContext } from './state'
@@ -24,7 +24,8 @@ export function sharedWriters(
   peer: string,
   of: DataClass,
 ): SharedWriters | undefined {
-  if (isQuietFor(lacksOf(context, settings[of]), of)) return reviewed(context, of)
+  if (isQuietFor(lacksOf(context, settings[of]), of))
+    return { ...reviewed(context, of), fewest: fewPastWriters(settings) }
   const hidden = hiddenFrom(context, settings[of], peer)
   if (!isQuietFor(hidden, of)) return undefined
   const kept = keptWritersFor(context, settings, of, hidden)

@@ -22,7 +22,7 @@ import { type FieldSet, hasField, sameFields, withoutFields } from '../base/fiel
 import { filterWriters, hasDots, missingAnywhere, unionOf } from '../base/ledger'
 import { newInstanceId, note } from '../kernel/effects'
 import { ledgerIn } from '../kernel/outbox-context'
-import { hasWholeFields, listFor, omittedFor, writersOf } from '../replicated/kept-writers'
+import { fewPastWriters, hasWholeFields, listFor, omittedFor, writersOf } from '../replicated/kept-writers'
 import { partialWith, type WriterList } from '../state/partial-state'
 import { namesHeld } from '../sync/core/leaf-fields'
 import { addWriters, type RowsSettings } from './fields'
@@ -36,8 +36,6 @@ const pageWriters = 128
 
 /** The thresholds of a list, as multiples of `pastWritersMin`. */
 const factors = {
-  /** Listing fewer writers would save less than the records cost. */
-  start: 1 / 8,
   /** A step that adds this many, such as an import, ends the list. The next one leaves them out. */
   flood: 4,
   /** A list ends once the room has gained this many while no follower has used it. */
@@ -77,7 +75,7 @@ export function ensureList(context: RowsContext, settings: RowsSettings, of: Dat
     )
     return
   }
-  if (count < factors.start * settings.pastWritersMin || lists.length >= listsMax) return
+  if (count < fewPastWriters(settings) || lists.length >= listsMax) return
   if (!hasWholeFields(context, type, of, hidden)) return
   const omitted = omittedFor(hidden, of)
   // A few unknown writers are all listed, so that no follower has to reset.

@@ -22,6 +22,9 @@ import type { StepContext } from '../kernel/part'
 import type { PartialCopy, WriterList } from '../state/partial-state'
 import type { ReplicatedSettings } from './settings'
 
+/** The threshold for the writers of a partial copy or its follower, which have only a small share of all. */
+export const fewPastWriters = ({ pastWritersMin }: ReplicatedSettings): number => Math.ceil(pastWritersMin / 8)
+
 /** The writers that a copy keeps. It leaves out the rest. */
 export type KeptWriters = Pick<WriterList, 'dots' | 'cutoff'>
 

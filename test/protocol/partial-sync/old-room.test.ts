@@ -70,7 +70,7 @@ const cases: readonly Case[] = [
   {
     title: 'the visit of a device does not grow with the rows that it once held',
     check: staysCheap(false),
-    mutants: [[reviews, 'before?.needless ?? emptyContext()', 'emptyContext()']],
+    mutants: [[reviews, 'hasDots(review.needless)', 'false']],
   },
   {
     title: 'the visit of a device does not grow with the writers of a field that it holds whole',

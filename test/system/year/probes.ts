@@ -106,7 +106,8 @@ async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind)
   }
 }
 
-const writes = 8
+/** Some writes also merge earlier records, so the mean needs many. */
+const writes = 64
 
 /** The whole tab edits a row, which the server saves and sends to the other tabs. */
 async function probeWrites(year: Year, month: Month): Promise<void> {
@@ -116,20 +117,16 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
   const sent = (): number => devices.reduce((sum, { lines }) => sum + lines[0].bytes, 0)
   const written = (): number => disks.reduce((sum, { writtenBytes }) => sum + writtenBytes, 0)
   const sentBefore = sent()
-  const onDisks: number[] = []
+  const writtenBefore = written()
   const steps = await stepsOf(async () => {
     for (let i = 0; i < writes; i++) {
-      const before = written()
       editRow(team, lasting.whole, i % 2 === 0 ? 'tasks' : 'comments').arrive()
       await team.site.app.advance('500ms')
-      onDisks.push(written() - before)
     }
   })
   note(month, 'write, bytes on the wire', (sent() - sentBefore) / writes)
   note(month, 'write, steps', steps / writes)
-  // Some writes also merge earlier records, which depends on their position. So the cheapest of each map counts.
-  const cheapest = (parity: number): number => Math.min(...onDisks.filter((_, i) => i % 2 === parity))
-  note(month, 'write, bytes on disks', (cheapest(0) + cheapest(1)) / 2)
+  note(month, 'write, bytes on disks', (written() - writtenBefore) / writes)
 }
 
 /** Returns what holds the memory, by figure. */

@@ -34,7 +34,13 @@ import type { OutboxSettings } from './settings'
 export function writersAndVoidsOf(context: StepContext, peer: string, of: DataClass): WritersAndVoids & SharedWriters {
   const some = rowsHooks(context)?.sharedWriters(context, peer, of)
   const { seen, chains, stamp } = some ?? syncedOf(context, of)
-  return { seen, chains, stamp, voids: some ? emptyContext() : publishedLedger(context, of).voids }
+  return {
+    seen,
+    chains,
+    stamp,
+    fewest: some?.fewest,
+    voids: some ? emptyContext() : publishedLedger(context, of).voids,
+  }
 }
 
 const hashOfVoids = /* @__PURE__ */ hasherOf<Runs>(3, runs => runs)
@@ -112,11 +118,12 @@ function ownPast(context: StepContext, settings: OutboxSettings, peer: string, o
   const { pastWritersMin, pastAfterMs } = settings
   const version = writersAndVoidsOf(context, peer, of)
   const { seen, chains, stamp } = version
-  if (countReplicas(seen) < pastWritersMin) return undefined
+  const fewest = version.fewest ?? pastWritersMin
+  if (countReplicas(seen) < fewest) return undefined
   // The age counts from its own latest change, because it lacks the writers that came while it was away.
   const before = stampLeaving(chains, pastWritersMin, Math.max(0, stamp - pastAfterMs * stampsPerMs))
   const past = sharedPastOf(version, before)
-  return countPast(past) < pastWritersMin ? undefined : past
+  return countPast(past) < fewest ? undefined : past
 }
 
 const omissionOf = (of: DataClass, { stamp, hash }: Digest, lists: number): Omission => ({ of, stamp, hash, lists })
