@@ -3,6 +3,7 @@
 import { countReplicas } from '../../clocks/replica-map'
 import { contactOf, isEqualServer, isFollower, moveLink, post } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
+import type { SharedWriters } from '../kernel/row-hooks'
 import { asked } from '../state/link'
 import type { WritersAndVoids } from '../state/past-state'
 import { stampLeaving } from '../sync/core/past-writers'
@@ -50,11 +51,15 @@ export function refusePast(
 }
 
 /** Returns hashes for earlier stamps, latest first. Each leaves twice as many writers recent as the one before. */
-function hashesBefore({ pastWritersMin }: OutboxSettings, version: WritersAndVoids, refused: number): Digest[] {
+function hashesBefore(
+  { pastWritersMin }: OutboxSettings,
+  version: WritersAndVoids & SharedWriters,
+  refused: number,
+): Digest[] {
   const digests: Digest[] = []
   const { chains } = version
   for (
-    let count = pastWritersMin;
+    let count = version.fewest ?? pastWritersMin;
     count < countReplicas(chains) && digests.length < earlierMax;
     count = 2 * count || 1
   ) {

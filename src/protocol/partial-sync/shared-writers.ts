@@ -24,8 +24,8 @@ export function sharedWriters(
   peer: string,
   of: DataClass,
 ): SharedWriters | undefined {
-  if (isQuietFor(lacksOf(context, settings[of]), of))
-    return { ...reviewed(context, of), fewest: fewPastWriters(settings) }
+  const fewest = fewPastWriters(settings)
+  if (isQuietFor(lacksOf(context, settings[of]), of)) return { ...reviewed(context, of), fewest }
   const hidden = hiddenFrom(context, settings[of], peer)
   if (!isQuietFor(hidden, of)) return undefined
   const kept = keptWritersFor(context, settings, of, hidden)
@@ -33,7 +33,8 @@ export function sharedWriters(
   const copy = [...context.partial.copies.values()].find(
     each => each.of === of && each.peers.size > 0 && sameFields(each.hidden, hidden) && hasSameStart(each, kept),
   )
-  return copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica
+  const { seen, chains, stamp } = copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica
+  return { seen, chains, stamp, fewest }
 }
 
 /** The result for a review ends with it. A writer that continues meanwhile only causes one refusal per connection. */

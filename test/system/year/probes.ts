@@ -2,6 +2,7 @@
 
 import { deepStrictEqual } from 'node:assert/strict'
 import { stepsSinceLastCount } from '../../support/steps'
+import { isGuest } from './application'
 import { withLastingTabs, type Year } from './calendar'
 import type { Figure, Month } from './figures'
 import { type Held, heldBy } from './heap'
@@ -107,7 +108,7 @@ async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind)
 }
 
 /** Some writes also merge earlier records, so the mean needs many. */
-const writes = 64
+const writes = 256
 
 /** The whole tab edits a row, which the server saves and sends to the other tabs. */
 async function probeWrites(year: Year, month: Month): Promise<void> {
@@ -116,11 +117,20 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
   const disks = [...serverDisks(year), ...devices.map(({ disk }) => disk)]
   const sent = (): number => devices.reduce((sum, { lines }) => sum + lines[0].bytes, 0)
   const written = (): number => disks.reduce((sum, { writtenBytes }) => sum + writtenBytes, 0)
+  // The on-demand tab holds the task, and not the comment, so that each probe does the same work.
+  const { tasks, comments } = lasting['on demand'].store
+  const rows = [
+    ['tasks', [...tasks.value.keys()].find(key => !key.includes(' '))],
+    [
+      'comments',
+      [...team.expected.comments].find(([key, { owner }]) => !comments.value.has(key) && !isGuest(owner))?.[0],
+    ],
+  ] as const
   const sentBefore = sent()
   const writtenBefore = written()
   const steps = await stepsOf(async () => {
     for (let i = 0; i < writes; i++) {
-      editRow(team, lasting.whole, i % 2 === 0 ? 'tasks' : 'comments').arrive()
+      editRow(team, lasting.whole, ...rows[i % 2]!).arrive()
       await team.site.app.advance('500ms')
     }
   })

@@ -63,8 +63,8 @@ const writerBytes = 27
 
 /** Returns true if a snapshot would spend much on past writers, which a comparison leaves out for this peer. */
 function hasManyPast({ options, state }: Step, { past }: Peer): boolean {
-  // The peer of a partial copy may have to upload its texts, so the writers must outweigh those.
-  const share = options.canApply === sendsOnly ? 1 : 1 / 4
+  // A peer without history may have to upload its texts, so the writers must outweigh those.
+  const share = state.isStripped ? 1 : 1 / 4
   return past !== undefined && writerBytes * countPast(past) > share * bytesOf(options.type, state.replica.state)
 }
 
