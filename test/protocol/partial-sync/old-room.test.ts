@@ -75,7 +75,7 @@ const cases: readonly Case[] = [
   {
     title: 'the visit of a device does not grow with the writers of a field that it holds whole',
     check: staysCheap(true),
-    mutants: [['protocol/partial-sync/shared-writers.ts', 'kept?.dots', 'undefined']],
+    mutants: [[reviews, 'countReplicas(theirs) < fewest', 'true']],
   },
   {
     title: 'a returning device loses a tag that a listed writer has removed',
