@@ -358,6 +358,15 @@ export function connections({
     durable: (name: string) => durable.get(name)!,
     sent: () => messages,
     /** Timers that run, by node. */
+    /**
+     * Returns the timers that never end, or undefined if all is silent. A comparison with a peer that has left is kept
+     * for up to ten minutes. After that, only the weekly check for compaction may be left, and it must end too.
+     */
+    unending(): string | undefined {
+      world.run(660_000)
+      const isBusy = world.timers().some(timer => !timer.endsWith('replicated compact')) || world.run(8 * 86_400_000)
+      return isBusy ? `there is no silence: ${world.timers()}` : undefined
+    },
     timers: () => [...nodes].flatMap(([name, { timers }]) => [...timers.keys()].map(timer => `${name} ${timer}`)),
     notes,
     problems,

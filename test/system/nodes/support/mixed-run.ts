@@ -208,11 +208,7 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
   }
   offline.clear()
   settle(300)
-  // A comparison with a peer that has left is kept for up to ten minutes.
-  const isBusy = net.run(660_000)
-  const problem =
-    net.problems[0] ??
-    edits.problem(all(), isRestricted) ??
-    (isBusy ? `there is no silence: ${net.timers()}` : undefined)
+  const unending = net.unending()
+  const problem = net.problems[0] ?? edits.problem(all(), isRestricted) ?? unending
   return { problem, notes: net.notes, messages: net.sent() }
 }

@@ -234,13 +234,13 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     ) ??
     ((net.notes.get('sent again') ?? 0) > before && !hasOldTab ? 'something was sent again' : undefined) ??
     twice(net.wires.filter(({ ends }) => !ends.some(({ name, role }) => role === undefined && old.includes(name))))
-  // A comparison with a peer that has left is kept for up to ten minutes.
-  const found =
-    problem() ??
-    ((net.run(660_000) || net.timers().length > 0) && old.length === 0
-      ? `there is no silence: ${net.timers()}`
-      : problem()) ??
-    unsaved(names, members, net, made)
+  const afterRest = (): string | undefined => {
+    // An earlier release keeps sending heartbeats.
+    if (old.length === 0) return net.unending() ?? problem()
+    net.run(240_000)
+    return problem()
+  }
+  const found = problem() ?? afterRest() ?? unsaved(names, members, net, made)
   return { problem: found, notes: net.notes, messages: net.sent() }
 }
 
