@@ -130,7 +130,8 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
   const writtenBefore = written()
   const steps = await stepsOf(async () => {
     for (let i = 0; i < writes; i++) {
-      editRow(team, lasting.whole, ...rows[i % 2]!).arrive()
+      const [map, key] = rows[i % 2]!
+      editRow(team, lasting.whole, map, key).arrive()
       await team.site.app.advance('500ms')
     }
   })
