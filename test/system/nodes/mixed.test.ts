@@ -15,7 +15,7 @@ test('all nodes end with the same bytes, and each change counts once', () => {
 
 test('also if the nodes write snapshots, compact and hash their past writers all the time', () => {
   const notes = new Set<string>()
-  for (let seed = firstSeedWithAge; seed < firstSeedWithAge + byDepth(6, 40, 2000); seed++)
+  for (let seed = firstSeedWithAge; seed < firstSeedWithAge + byDepth(10, 40, 2000); seed++)
     for (const run of [mixedRun(seed), reliableRun(seed)]) {
       expect(run.problem, `seed ${seed}`).toBeUndefined()
       for (const note of run.notes.keys()) notes.add(note)

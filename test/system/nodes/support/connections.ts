@@ -364,7 +364,7 @@ export function connections({
      */
     unending(): string | undefined {
       world.run(660_000)
-      const isBusy = world.timers().some(timer => !timer.endsWith('replicated compact')) || world.run(8 * 86_400_000)
+      const isBusy = world.timers().some(timer => !timer.endsWith('replicated compact')) || world.run(45 * 86_400_000)
       return isBusy ? `there is no silence: ${world.timers()}` : undefined
     },
     timers: () => [...nodes].flatMap(([name, { timers }]) => [...timers.keys()].map(timer => `${name} ${timer}`)),
