@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Run } from '../shared/attempts'
-import { type Child, startChild, withStarted } from '../shared/children'
+import { type AnyActions, type Child, startChild, withStarted } from '../shared/children'
 import type { GrowthActions } from './actions'
 import type { Goal } from './peer'
 import { limited, type Step } from './steps'
@@ -25,14 +25,14 @@ export const isLong = (ms: number): boolean => ms > 5_000
 export const nothing: Goal = { views: 0, letters: 0, rows: 0 }
 
 /** Runs `work` with so many new processes, and ends them. */
-export function withProcesses<R>(
-  { file, peer, limitMs }: GrowthRun,
+export function withProcesses<R, Actions extends AnyActions = GrowthActions>(
+  { file, peer, limitMs }: Pick<GrowthRun, 'file' | 'peer' | 'limitMs'>,
   count: number,
-  work: (...processes: Process[]) => Promise<R>,
+  work: (...processes: Child<Actions>[]) => Promise<R>,
 ): Promise<R> {
   const nodeArgs = ['--expose-gc', '--max-old-space-size=6000']
   const starting = Array.from({ length: count }, async () =>
-    limited(await startChild<GrowthActions>(file, [peer], nodeArgs), limitMs),
+    limited(await startChild<Actions>(file, [peer], nodeArgs), limitMs),
   )
   return withStarted(starting, work)
 }

@@ -8,7 +8,8 @@ import type { Figures } from '../../shared/figures'
 import { flags } from '../../shared/flags'
 import { writePage } from '../../shared/pages'
 import { versionsOf } from '../../shared/versions'
-import { type AgedRun, newestRows, wholeRoom, withProcesses } from './measure'
+import { withProcesses } from '../processes'
+import { type AgedRun, newestRows, type Process, wholeRoom } from './measure'
 import { agedPage, type Column, tableOf } from './page'
 import type { Stored } from './peer'
 
@@ -30,7 +31,7 @@ type Age = Column['age']
 const runOf = (peer: string): AgedRun => ({ file: options.side as string, peer, limitMs: 1000 * Number(options.limit) })
 
 const generate = (peer: string, age: Age, room = 'team'): Promise<Stored> =>
-  withProcesses(runOf(peer), 1, maker =>
+  withProcesses(runOf(peer), 1, (maker: Process) =>
     age === 'replaced' ? maker.call('replaced') : maker.call('edited', age, room),
   )
 

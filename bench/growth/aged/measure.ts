@@ -1,28 +1,18 @@
 /** Measures one stored room, with a new server process and a new client process. */
-import { type Child, startChild, withStarted } from '../../shared/children'
+import type { Child } from '../../shared/children'
 import { pause } from '../../shared/clock'
 import { type Figures, medians } from '../../shared/figures'
-import { limited } from '../steps'
+import { withProcesses } from '../processes'
 import type { AgedActions } from './actions'
 import type { Stored } from './peer'
 
-type Process = Child<AgedActions>
+export type Process = Child<AgedActions>
 
 export interface AgedRun {
   readonly file: string
   readonly peer: string
   /** The timeout of a step. */
   readonly limitMs: number
-}
-
-export function withProcesses<R>(
-  { file, peer, limitMs }: AgedRun,
-  count: number,
-  work: (...processes: Process[]) => Promise<R>,
-): Promise<R> {
-  const nodeArgs = ['--expose-gc', '--max-old-space-size=6000']
-  const start = async () => limited(await startChild<AgedActions>(file, [peer], nodeArgs), limitMs)
-  return withStarted(Array.from({ length: count }, start), work)
 }
 
 interface Pair {
@@ -76,7 +66,7 @@ async function writeCost(pair: Pair, room: string, most: number, everyMs = 20) {
 
 /** All rows, on one client. A small room comes first, so that no figure includes loading the code. */
 export const wholeRoom = (run: AgedRun, stored: Stored, young: Stored): Promise<Figures> =>
-  withProcesses(run, 2, async (server, client) => {
+  withProcesses(run, 2, async (server: Process, client: Process) => {
     const pair = { server, client }
     const url = await server.call('serve', false)
     await server.call('open', 'young', young)
@@ -113,7 +103,7 @@ export const wholeRoom = (run: AgedRun, stored: Stored, young: Stored): Promise<
 
 /** The traffic of a client that loads the newest rows on demand: for its first load, and for a reconnect. */
 export const newestRows = (run: AgedRun, stored: Stored, hasName: boolean) =>
-  withProcesses(run, 2, async (server, client) => {
+  withProcesses(run, 2, async (server: Process, client: Process) => {
     const pair = { server, client }
     const url = await server.call('serve', hasName)
     await server.call('open', 'team', stored)

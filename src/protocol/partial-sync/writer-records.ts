@@ -37,7 +37,7 @@ import { upToNow } from './writer-lists'
 /** The checksum seed of these records: `wri1` in ASCII. */
 const mark = 0x77726931
 
-export const writersPrefix = 'rows/writers/'
+const writersPrefix = 'rows/writers/'
 const listsKey = `${writersPrefix}lists`
 const pagePrefix = (list: Pick<WriterList, 'number'>): string => `${writersPrefix}${list.number}/`
 

@@ -12,7 +12,7 @@ import { endOf } from '../state/pages'
 import { contentOf } from './record-log'
 
 /** A start that finds more records than this replaces them with a snapshot. */
-export const recordsMax = 64
+const recordsMax = 64
 
 /** Returns true if the records are too small in all to be worth a snapshot. */
 export function areSmall(records: readonly DiskRecord<AnyCrdt>[], snapshotBytes: number): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { emptyContext, type Runs, versionOf } from '../../../clocks/causal-context'
+import { perMs } from '../../../clocks/hlc'
 import { countReplicas, getOf, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
 import { sameItems } from '../../../core/collections/arrays'
 import { classes, type DataClass } from '../../base/data-class'
@@ -111,8 +112,6 @@ function mayOffer({ isDirect }: Contact, message: Message): boolean {
   return body.kind === 'follow' ? !body.hasRepaired : body.kind !== 'answer'
 }
 
-const stampsPerMs = 1024
-
 /** Returns the past writers of this store, if they are worth a hash. */
 function ownPast(context: StepContext, settings: OutboxSettings, peer: string, of: DataClass): SharedPast | undefined {
   const { pastWritersMin, pastAfterMs } = settings
@@ -121,7 +120,7 @@ function ownPast(context: StepContext, settings: OutboxSettings, peer: string, o
   const fewest = version.fewest ?? pastWritersMin
   if (countReplicas(seen) < fewest) return undefined
   // The age counts from its own latest change, because it lacks the writers that came while it was away.
-  const before = stampLeaving(chains, pastWritersMin, Math.max(0, stamp - pastAfterMs * stampsPerMs))
+  const before = stampLeaving(chains, pastWritersMin, Math.max(0, stamp - pastAfterMs * perMs))
   const past = sharedPastOf(version, before)
   return countPast(past) < fewest ? undefined : past
 }
