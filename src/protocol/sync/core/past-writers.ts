@@ -25,6 +25,8 @@ import type { Node } from '../../../clocks/replica-tree'
 import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
 import type { Chains, Mark } from '../../../replica/chain'
+import { type Delta, deltaOf } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
 
 /** A number of entries, and the two halves of the sum of their 64-bit hashes. Each is an unsigned 32-bit integer. */
 export type Hash = readonly number[]
@@ -100,7 +102,7 @@ export function hasherOf<Value>(
   return (map, recent) => addHashes(hashOf(map), hashOf(entriesFor(map, recent)), -1)
 }
 
-const entriesFor = <Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> =>
+export const entriesFor = <Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> =>
   mapReplicas(ids, (_, id) => getOf(map, id))
 
 const hashOfDots = /* @__PURE__ */ hasherOf<Runs>(1, runs => runs)
@@ -153,4 +155,11 @@ export function withPastEntries<Value>(
 ): ReplicaMap<Value> {
   const kept = changeReplicas(all, recent, (value, _, id) => (getOf(listed, id) === undefined ? undefined : value))
   return joinReplicaMaps(kept, listed, (ours, theirs) => (isSame(ours, theirs) ? ours : theirs))
+}
+
+/** Restores the past writers that a version has left out, if any. */
+export function withPastWriters<T extends AnyCrdt>(listed: Delta<T>, past: PastWriters | undefined): Delta<T> {
+  if (past === undefined) return listed
+  const seen = withPastEntries(listed.seen, past.seen, past.recent)
+  return deltaOf({ ...listed, seen, chains: withPastEntries(listed.chains, past.chains, past.recent) })
 }

@@ -17,14 +17,15 @@ import { decode } from '../../../replica/encode'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, type Replica, withAgedLog, withoutLog } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { type Brief, deltaOfBrief, withWritersHash } from './brief'
+import { deltaOfBrief, withWritersHash } from './brief'
 import { type BufferEntry, heldBytesMax, memoryOf } from './delta-buffer'
 import type { PeerDraft, Sender, Step } from './extensions'
 import { restartHandshake, scheduleAck, sendHandshake } from './handshake'
 import { limitsOf } from './item-size'
+import { withPastWriters } from './past-writers'
 import { activePeer, note, refuse } from './step'
 import { advanceInbox, emptyInbox } from './stream'
-import type { MessageOf, SyncSession } from './sync-message'
+import type { MessageOf, SyncSession, WithPast } from './sync-message'
 import type { Peer, SyncState } from './sync-state'
 
 /** Decodes and applies a delta of a peer's session. Returns true if the replica has it now. */
@@ -33,8 +34,7 @@ export function applyBytes(
   peer: PeerDraft,
   session: SyncSession,
   bytes: Uint8Array,
-  brief?: Brief,
-  decoded?: Delta<AnyCrdt>,
+  { brief, delta: decoded, past }: Pick<Changes, 'brief' | 'delta' | 'past'> = {},
 ): boolean {
   const { type, limits: given } = step.options
   const { room, schemas } = step.event
@@ -50,8 +50,8 @@ export function applyBytes(
   const limits = limitsOf({ limits: given, room, schemas: noting })
   const apply = (): boolean => {
     if (brief === undefined || bytes.length > 0) {
-      const whole = decoded ?? decode(type, bytes, limits)
-      return applyDelta(step, peer, session, whole, bytes, isTranslated)
+      const whole = decoded ?? withPastWriters(decode(type, bytes, limits), past)
+      return applyDelta(step, peer, session, whole, past ? undefined : bytes, isTranslated)
     }
     let delta = deltaOfBrief(type, replica, brief, limits)
     if (isTranslated && delta !== undefined && 'state' in delta)
@@ -161,7 +161,7 @@ export function newsFor<T extends AnyCrdt>(type: T, merged: Replica<T>, before: 
 }
 
 /** A client that confirms its own upload has the `delta` of the bytes already. No decoded message has that property. */
-type Changes = MessageOf<'changes'> & { readonly delta?: Delta<AnyCrdt> }
+type Changes = MessageOf<'changes'> & WithPast & { readonly delta?: Delta<AnyCrdt> }
 
 /** Applies an interval (a run of the peer's consecutive deltas), and acknowledges what is joined without a gap. */
 export function receiveChanges(step: Step, name: string, message: Changes): void {
@@ -170,7 +170,7 @@ export function receiveChanges(step: Step, name: string, message: Changes): void
   if (peer === undefined) return
   if (message.from > peer.inbox.position) step.extensions.receiving().receiveEarly(step, peer, message)
   else {
-    if (applyBytes(step, peer, session, bytes, message.brief, message.delta)) advanceInbox(peer, upTo)
+    if (applyBytes(step, peer, session, bytes, message)) advanceInbox(peer, upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
     // Row-by-row sync delivers its change ids as an empty interval, which needs no acknowledgement.
     if (upTo > 0) scheduleAck(step, peer, message.isPatient ? bytes.length : undefined)

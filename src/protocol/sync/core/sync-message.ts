@@ -147,9 +147,9 @@ export type SyncMessage =
 /** The message of one kind. */
 export type MessageOf<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>
 
-/** An `answer` has this if its header leaves out past writers. The node sends their hash instead. */
+/** Set if a state, or the header of an `answer`, leaves out past writers. The node sends their hash instead. */
 export interface WithPast {
-  readonly past?: PastWriters
+  readonly past?: PastWriters | undefined
 }
 
 /** The estimated bytes that follow a message in its transfer. A connection reads this, and does not encode it. */

@@ -4,10 +4,11 @@ import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champDelete, champEntries, champOf, champSet } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-join'
 import type { Scalar } from '../../../core/collections/key'
+import { decode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { leafFieldsOf, leafId, nonEmptyLeaves, withLeafField } from '../core/leaf-fields'
-import type { PastWriters } from '../core/past-writers'
+import { type PastWriters, withPastWriters } from '../core/past-writers'
 import type { Fingerprint, Range, RangeAsker } from '../core/transfer-state'
 import {
   childrenOf,
@@ -19,7 +20,6 @@ import {
   printOf,
   samePrint,
 } from './fingerprint'
-import { decodeHeader } from './header'
 import {
   type AnsweredRange,
   type AnswerWriter,
@@ -175,7 +175,7 @@ export function withAnswer<T extends AnyCrdt>(
   past?: PastWriters,
 ): RangeAsker<T> {
   const { type, isNamed } = asker
-  const of = asker.head ?? decodeHeader(type, head as Uint8Array, limits, past)
+  const of = asker.head ?? withPastWriters(decode(type, head as Uint8Array, limits), past)
   const { print, ahead, done, ranges } = decodeAnswer(type, answer, of.seen, limits, isNamed)
   const round = asker.round + 1
   const isLost =

@@ -14,17 +14,19 @@ import type { AnyCrdt } from '../../../types/contract'
 import type { PeerDraft, RangesExtension, Receiver, Step } from '../core/extensions'
 import { restartHandshake, sendHandshake } from '../core/handshake'
 import { nonEmptyLeaves, withLeafField } from '../core/leaf-fields'
+import type { PastWriters } from '../core/past-writers'
 import { applyDelta, catchInvalid } from '../core/receive-changes'
 import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../core/step'
 import { addFlight, flightOf, restartWait, rewind } from '../core/stream'
 import { sendsOnly } from '../core/sync'
 import type { MessageOf, WithPast } from '../core/sync-message'
 import type { Difference } from '../core/transfer-state'
+import { encodeHead } from '../fragments/fragment'
 import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
+import { encodeShort } from '../sending/short-version'
 import { finishedDiff, nextDifference, startDifference } from './difference'
 import { warmFingerprints } from './fingerprint'
-import { headerOf } from './header'
 import { answerRanges, askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-comparison'
 
 export const ranges: RangesExtension = {
@@ -212,4 +214,14 @@ function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>, 
   step.sending?.sendTo(step, name)
   // Report the new version, so that the peer need not start its own comparison.
   sendHandshake(step, name)
+}
+
+/** Returns the dots and marks of a version, if possible without the past writers of both peers. */
+function headerOf(
+  type: AnyCrdt,
+  version: Delta<AnyCrdt>,
+  past: PastWriters | undefined,
+): WithPast & { readonly head: Uint8Array } {
+  const head = past && encodeShort(type, { ...version, state: type.bottom }, past)
+  return head ? { head, past } : { head: encodeHead(type, version) }
 }

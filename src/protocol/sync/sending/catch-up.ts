@@ -18,8 +18,10 @@ import { countPast } from '../core/past-writers'
 import { note, scheduleBatch, send } from '../core/step'
 import { addFlight, flightOf, type OutStream } from '../core/stream'
 import { sendsOnly } from '../core/sync'
+import type { WithPast } from '../core/sync-message'
 import type { Lacking, Peer, Snapshot } from '../core/sync-state'
 import { bytesAfterStage, downloadBytesMin, pin } from './download'
+import { encodeShort } from './short-version'
 
 /**
  * Returns true if a peer needs `catchUp`: the delta buffer does not reach back to it, or it has nothing of a large
@@ -66,6 +68,25 @@ function hasManyPast({ options, state }: Step, { past }: Peer): boolean {
   // A peer without history may have to upload its texts, so the writers must outweigh those.
   const share = state.isStripped ? 1 : 1 / 4
   return past !== undefined && writerBytes * countPast(past) > share * bytesOf(options.type, state.replica.state)
+}
+
+/** The approximate bytes that a comparison spends on each entry that differs. */
+const differenceBytes = 128
+
+/**
+ * Returns a state without its past writers, unless a comparison would cost less. It must be too short for a download,
+ * whose bytes outlast the connection.
+ */
+function shortState(
+  { options }: Step,
+  { past, seen, download }: Peer,
+  version: Delta<AnyCrdt>,
+): Uint8Array | undefined {
+  const { type, messageBytes } = options
+  if (past === undefined || download || bytesOf(type, version.state) > clientStateBytes) return undefined
+  const bytes = encodeShort(type, version, past)
+  const comparisonBytes = differenceBytes * countDots(subtractContexts(version.seen, seen))
+  return bytes && bytes.length < Math.min(comparisonBytes, downloadBytesMin, messageBytes) ? bytes : undefined
 }
 
 /** Up to this many changes are sent instead of a snapshot. */
@@ -133,6 +154,11 @@ type LackingKind = ReturnType<typeof loggedChanges>['kind'] | 'found'
 function sendLacking(step: Step, peer: Receiver, kind: LackingKind, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
   const lacking = { upTo: bufferEnd(step.state.buffer), delta, version: deltaOf(step.state.replica) }
+  const short = kind === 'state' ? shortState(step, peer, delta) : undefined
+  if (short !== undefined) {
+    sendWhole(step, peer, true, lacking, short, { past: peer.past })
+    return
+  }
   const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer) || hasManyPast(step, peer))
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
@@ -151,7 +177,7 @@ function sendWhole(
   isState: boolean,
   lacking: Lacking,
   bytes: Uint8Array,
-  isPatient?: boolean,
+  form?: WithPast & { readonly isPatient?: boolean },
 ): void {
   const { name, out } = peer
   const { upTo } = lacking
@@ -165,7 +191,7 @@ function sendWhole(
     send(
       step,
       name,
-      peer.download ? { ...message, bytesAfter: bytesAfterStage(step, peer, upTo) } : { ...message, isPatient },
+      peer.download ? { ...message, bytesAfter: bytesAfterStage(step, peer, upTo) } : { ...message, ...form },
     )
   }
 }
@@ -176,7 +202,7 @@ function sendSnapshot(step: Step, peer: Receiver): void {
   const lacking = { upTo, delta, version: delta }
   step.state.snapshot = snapshot
   if (bytes === undefined) startFragments(step, peer, lacking)
-  else sendWhole(step, peer, true, lacking, bytes, bytes.length < step.options.windowBytes)
+  else sendWhole(step, peer, true, lacking, bytes, { isPatient: bytes.length < step.options.windowBytes })
 }
 
 /** A snapshot is reused until this many changes have followed it. */

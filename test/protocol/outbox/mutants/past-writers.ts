@@ -93,6 +93,13 @@ export const mutants: readonly (SourceMutant & { readonly scenario: Scenario })[
     scenario: 'a room whose writers all came within an hour lists only the latest',
   },
   {
+    name: 'a short state is always compared',
+    path: 'protocol/sync/sending/catch-up.ts',
+    original: 'shortState(step, peer, delta)',
+    mutated: 'undefined',
+    scenario: 'a client that lacks many changes of a short state gets it at once, without them',
+  },
+  {
     name: 'a short state is always sent whole',
     path: 'protocol/sync/sending/catch-up.ts',
     original: 'hasManyPast(step, peer)',

@@ -37,6 +37,8 @@ export interface Traffic {
   /** The number of messages that a store has dropped because of their hash. */
   readonly refused: number
   readonly hashes: number
+  /** The number of rounds of range comparisons. */
+  readonly rounds: number
 }
 
 export interface Client {
@@ -135,6 +137,7 @@ function trafficIn(effects: readonly NodeEffect[]): Traffic {
   return {
     longest: Math.max(0, ...messages.map(message => encodeMessage(message, () => outboxCodec as never).length)),
     refused: effects.filter(effect => effect.kind === 'note' && effect.note === 'hash refused').length,
+    rounds: messages.filter(message => 'sync' in message && message.sync.kind === 'ask').length,
     hashes: messages.filter(message => 'omits' in message).length,
   }
 }

@@ -128,6 +128,22 @@ export const scenarios = {
   ),
   'a restarted server finds what a client lacks without listing them': restartFor('ann'),
   'it also does for a client with a read list': restartFor('reader'),
+  'a client that lacks many changes of a short state gets it at once, without them': () =>
+    inOldRoom(twoYears, async w => {
+      const disk = w.oldDisk()
+      const early = await w.serve({ disk })
+      const client = await w.client('ann')
+      client.line.cut()
+      for (let i = 0; i < 50; i++) write(early, 'missed')
+      await w.close(early)
+      const server = await w.serve({ disk })
+      const traffic = await w.trafficOf(client.line.heal)
+      isShort(traffic)
+      same(traffic.rounds, 0)
+      await w.close(client.store)
+      client.line.cut()
+      agree(['missed'], server, (await w.client('ann', { disk: client.disk }, client.line)).store)
+    }),
   'members reconnect without listing them': pairOf(asMember),
   'an edge does too': pairOf(() => ({ authorize: () => true })),
   'a member that was away for months gets the writers that it lacks': pairOf(asMember, true),

@@ -1,0 +1,28 @@
+/** Encodes a version without the past writers that its receiver has too (docs/internals/past-writers.md). */
+
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { joinReplicaMaps, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
+import { collectIds } from '../../../codec/size-writer'
+import { sameItems } from '../../../core/collections/arrays'
+import { encode } from '../../../replica/encode'
+import { type Delta, deltaOf } from '../../../replica/replica'
+import type { AnyCrdt } from '../../../types/contract'
+import { entriesFor, type PastWriters, withoutPastEntries } from '../core/past-writers'
+
+/**
+ * Keeps the writers that the state names, since a decoder checks its dots. `withPastWriters` restores the rest. Returns
+ * undefined if the version no longer has those past writers, such as during a reset.
+ */
+export function encodeShort(type: AnyCrdt, version: Delta<AnyCrdt>, past: PastWriters): Uint8Array | undefined {
+  const ids = new Set<ReplicaId>()
+  collectIds(ids, writer => type.write(writer, version.state))
+  const named = replicaMapOf([...ids].map(id => [id, true] as const))
+  const listed = <Value>(map: ReplicaMap<Value>, all: ReplicaMap<Value>): ReplicaMap<Value> | undefined => {
+    const rest = withoutPastEntries(map, all, past.recent)
+    return rest && joinReplicaMaps(rest, entriesFor(map, named), value => value)
+  }
+  const seen = listed(version.seen, past.seen)
+  const chains = listed(version.chains, past.chains)
+  if (!seen || !chains || !sameItems(seen.ids, chains.ids)) return undefined
+  return encode(type, deltaOf({ ...version, seen, chains }))
+}
