@@ -50,6 +50,9 @@ export const withVoids = (ledger: Ledger, voids: CausalContext): Ledger => ({
   voids: joinContexts(ledger.voids, voids),
 })
 
+export const withoutVoids = (ledger: Ledger, voids: CausalContext): Ledger =>
+  hasDots(voids) ? { ...ledger, voids: subtractContexts(ledger.voids, voids) } : ledger
+
 export const voidsOnlyIn = (a: Ledger, b: Ledger): CausalContext => subtractContexts(a.voids, b.voids)
 
 /** Returns the dots that a field lacks. Undefined stands for the fields that no ledger lists. */

@@ -37,6 +37,8 @@ export interface RowsHooks {
   endServing(context: StepContext, peer: string): void
   /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
+  /** Sends a follower the withheld voids of some writers, before it gets their dots. */
+  revealVoids(context: StepContext, peer: string, of: DataClass, writers: CausalContext): void
   /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */
   isHeld(context: StepContext, peer: string): boolean
   /** Returns true if a returning peer will get the rows that belong to an earlier version of the other fields. */

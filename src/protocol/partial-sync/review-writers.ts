@@ -32,8 +32,8 @@ import { addWriters, type RowsSettings } from './fields'
 import { isCurrent } from './progress'
 import { type Review, type RowsContext, setCache, setRows } from './state'
 
-/** Forgetting costs a snapshot, so it waits until the needless writers are this share of the rest. */
-const share = 1 / 8
+/** Forgetting costs a snapshot, so it waits for this many needless writers. */
+const fewNeedless = (settings: RowsSettings): number => Math.ceil(fewPastWriters(settings) / 4)
 
 /** The checksum seed of the record: `rev1` in ASCII. Earlier releases skip it. */
 const mark = 0x72657631
@@ -84,9 +84,8 @@ export function reviewWriters(context: RowsContext, settings: RowsSettings, of: 
   if (followerOf(context, of).reset !== undefined || !contextLeq(announced.theirs, replica.seen)) return
   setCache(context, of, { announced: undefined })
   const { theirs, own } = announced
-  const fewest = fewPastWriters(settings)
-  const shared = countReplicas(theirs) < fewest ? emptyContext() : theirs
-  const hasSurplus = countReplicas(replica.seen) - countReplicas(theirs) >= fewest
+  const shared = countReplicas(theirs) < fewPastWriters(settings) ? emptyContext() : theirs
+  const hasSurplus = countReplicas(replica.seen) - countReplicas(theirs) >= fewNeedless(settings)
   if (
     !(hasSurplus || hasDots(shared)) ||
     !isDue(context, settings, last) ||
@@ -115,8 +114,8 @@ export function forgetWriters(context: RowsContext, settings: RowsSettings, of: 
   const { replica } = context[of].sync
   const continued = subtractContexts(replica.seen, review.needless)
   const needless = withoutNeeded(context, settings, of, commonDots(review.needless, replica.seen), continued)
+  if (countReplicas(needless) < fewNeedless(settings)) return
   const kept = subtractContexts(replica.seen, needless)
-  if (countReplicas(needless) < Math.max(fewPastWriters(settings), share * countReplicas(kept))) return
   note(context, 'writers forgotten')
   setReview(context, settings, of, { ...review, needless: emptyContext() })
   if (of === 'causal') context.past = emptyContext()

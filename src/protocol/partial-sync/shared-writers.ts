@@ -5,7 +5,7 @@
 
 import { emptyContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { getOf, joinReplicaMaps, mapDifferentReplicas, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
 import { emptyChains } from '../../replica/chain'
 import type { DataClass } from '../base/data-class'
@@ -37,20 +37,35 @@ export function sharedWriters(
   return { seen, chains, stamp, fewest }
 }
 
-/** The result for a review ends with it. A writer that continues meanwhile only causes one refusal per connection. */
-const known = /* @__PURE__ */ memoByIdentity((_: Review): { writers?: SharedWriters } => ({}))
+type Writers = Pick<SharedWriters, 'seen' | 'chains'>
 
+/** The last result for a review, and the version that it comes from. Both end with the review. */
+const known = /* @__PURE__ */ memoByIdentity((_: Review): { last?: readonly [shared: Writers, all: Writers] } => ({}))
+
+/** Returns the writers of the last review as they are now. Only the first call walks all writers. */
 function reviewed(context: RowsContext, of: DataClass): SharedWriters {
   const { review } = context.rows[of]
   if (review === undefined) return { seen: emptyContext(), chains: emptyChains(), stamp: 0 }
   const { seen, chains } = context[of].sync.replica
   const memo = known(review)
+  const ifShared = <Value>(value: Value, id: ReplicaId): Value | undefined => getOf(review.shared, id) && value
+  const [shared, before] = memo.last ?? []
   // The maps keep most nodes of confirmed state, which makes comparing them cheap.
-  const isShared = (id: ReplicaId): boolean => getOf(review.shared, id) !== undefined
-  memo.writers ??= {
-    seen: mapReplicas(seen, (runs, id) => (isShared(id) ? runs : undefined)),
-    chains: mapReplicas(chains, (marks, id) => (isShared(id) ? marks : undefined)),
-    stamp: review.stamp,
+  function sharedIn<Value>(
+    now: ReplicaMap<Value>,
+    old?: ReplicaMap<Value>,
+    last?: ReplicaMap<Value>,
+  ): ReplicaMap<Value> {
+    if (old === undefined || last === undefined) return mapReplicas(now, ifShared)
+    const changed = mapDifferentReplicas(now, old, (value, other, id) =>
+      value === other ? undefined : ifShared(value, id),
+    )
+    return joinReplicaMaps(last, changed, (_, value) => value)
   }
-  return memo.writers
+  const next = {
+    seen: sharedIn(seen, before?.seen, shared?.seen),
+    chains: sharedIn(chains, before?.chains, shared?.chains),
+  }
+  memo.last = [next, { seen, chains }]
+  return { ...next, stamp: review.stamp }
 }

@@ -22,7 +22,14 @@ import { type FieldSet, hasField, sameFields, withoutFields } from '../base/fiel
 import { filterWriters, hasDots, missingAnywhere, unionOf } from '../base/ledger'
 import { newInstanceId, note } from '../kernel/effects'
 import { ledgerIn } from '../kernel/outbox-context'
-import { fewPastWriters, hasWholeFields, listFor, omittedFor, writersOf } from '../replicated/kept-writers'
+import {
+  fewPastWriters,
+  hasWholeFields,
+  listFor,
+  omittedFor,
+  showsEffects,
+  writersOf,
+} from '../replicated/kept-writers'
 import { partialWith, type WriterList } from '../state/partial-state'
 import { namesHeld } from '../sync/core/leaf-fields'
 import { addWriters, type RowsSettings } from './fields'
@@ -148,13 +155,15 @@ const hasFollowers = ({ partial }: RowsContext, { of, omitted }: WriterList): bo
 
 /**
  * Returns the writers that may have affected the whole fields since the list's version. A new dot is ruled out only by
- * a delta that names all its effects, and has none there.
+ * a delta that shows all its effects, and has none there.
  */
 function possibleWriters(context: RowsContext, type: AnyCrdt, list: WriterList): ReplicaId[] {
   const { of, omitted, version } = list
   const { replica, session } = context[of].sync
   const news = subtractContexts(replica.seen, version.seen)
-  const deltas = context.gained.flatMap(gain => (gain.of === of && gain.delta?.names ? gain.delta : []))
+  const deltas = context.gained.flatMap(({ of: other, delta }) =>
+    other === of && delta && showsEffects(context, of, delta) ? delta : [],
+  )
   const hasContent = ({ state }: Delta<AnyCrdt>): boolean =>
     namesHeld(type, state).some(name => !hasField(omitted, name))
   const unrelated = unionOf(deltas, delta => (hasContent(delta) ? emptyContext() : delta.seen))

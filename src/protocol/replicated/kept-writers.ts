@@ -3,7 +3,7 @@
  * *whole fields*: the fields that they hold completely. Patches bring the writers of their rows.
  */
 
-import { type CausalContext, emptyContext, sameContexts } from '../../clocks/causal-context'
+import { type CausalContext, contextLeq, emptyContext, sameContexts } from '../../clocks/causal-context'
 import { countReplicas, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
 import { emptyChains, latestStamp } from '../../replica/chain'
 import { type Delta, makeDelta } from '../../replica/replica'
@@ -18,6 +18,7 @@ import {
   withoutPseudoFields,
   withPartialMaps,
 } from '../base/pseudo-fields'
+import { ledgerIn } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 import type { PartialCopy, WriterList } from '../state/partial-state'
 import type { ReplicatedSettings } from './settings'
@@ -61,6 +62,10 @@ export function keptWritersFor(
   if (list !== undefined || hasWholeFields(context, settings[of].type, of, hidden)) return list
   return { dots: noWriters(), cutoff: emptyCutoff() }
 }
+
+/** Returns true if the state of a delta shows all its effects. A placeholder names no keys, but it removes nothing. */
+export const showsEffects = (context: StepContext, of: DataClass, { names, seen }: Delta<AnyCrdt>): boolean =>
+  names || contextLeq(seen, ledgerIn(context, of).voids)
 
 /** Returns the void that some kept writers add to the ledger of its followers, if any. */
 export const voidOf = (kept: { readonly cutoff: CausalContext | undefined } | undefined): CausalContext =>

@@ -55,6 +55,14 @@ const tabsAgree = (isWatched: boolean, serverSchema?: object): Case['check'] => 
     })
 }
 
+const keepsState =
+  (where: Parameters<Stories['meetsRejectedWriter']>[0]): Case['check'] =>
+  async run => {
+    const { bytes, ...rest } = await run.meetsRejectedWriter(where)
+    expect(rest).toEqual({ hasMet: true, errors: [] })
+    expect(bytes).toBeLessThan(4000)
+  }
+
 const cases: readonly Case[] = [
   loads({ layout: 'only a map' }, '', [[copies, 'withoutUnsaved(context, of, version.seen)', 'disk.saved']]),
   loads({ layout: 'only a causal map' }, ''),
@@ -75,7 +83,67 @@ const cases: readonly Case[] = [
   {
     title: 'the visit of a device does not grow with the writers of a field that it holds whole',
     check: staysCheap(true),
-    mutants: [[reviews, 'countReplicas(theirs) < fewest', 'true']],
+    mutants: [[reviews, 'countReplicas(theirs) < fewPastWriters(settings)', 'true']],
+  },
+  {
+    title: 'a first load and a reconnect do not grow with rejected changes, and those cause no handshake',
+    async check(run) {
+      const { loads, reconnects, visits, errors } = await run.manyRejections(false)
+      expect(errors).toEqual([])
+      expect(loads[1]).toBeLessThan(loads[0]! + 200)
+      expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
+      expect(visits[1]).toBeLessThan(reconnects[1]! / 2)
+    },
+    mutants: [
+      ['protocol/outbox/server/follow-verdict.ts', 'voidsOf(ledger.voids, isNeedless)', 'emptyContext()'],
+      [kept, 'contextLeq(seen, ledgerIn(context, of).voids)', 'false'],
+    ],
+  },
+  {
+    title: 'a reconnect does not grow with the rejected changes of listed writers',
+    async check(run) {
+      const { reconnects, errors } = await run.manyRejections(true)
+      expect(errors).toEqual([])
+      expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
+    },
+    mutants: [['protocol/outbox/common/shared-past.ts', 'getOf(seen, id) !== undefined', 'false']],
+  },
+  {
+    title: 'a client learns of an old rejection before a row of its writer, and so does not reset',
+    check: keepsState('in a row'),
+    mutants: [['protocol/partial-sync/send.ts', 'revealVoids(context, peer, item.of, item.rows.seen)', 'undefined']],
+  },
+  {
+    title: 'a client learns of an old rejection before a tag of its writer, and so does not reset',
+    check: keepsState('in a whole field'),
+    mutants: [[copies, 'hasDots(newWriters)', 'false']],
+  },
+  {
+    title: 'a client learns of an old rejection when it submits that change',
+    check: async run =>
+      expect(await run.submitsRejected()).toEqual({
+        before: ['mine', 'spam'],
+        after: [['mine'], ['mine']],
+        errors: [],
+      }),
+    mutants: [
+      [
+        'protocol/outbox/server/receive-submit.ts',
+        'revealVoids(inbound.context, inbound.from, inbound.of, delta.seen)',
+        'undefined',
+      ],
+    ],
+  },
+  {
+    title: 'the hash of a connected client stays right if an idle writer continues in other rows',
+    async check(run) {
+      const { before, after, errors } = await run.idleWriterContinues()
+      expect(errors).toEqual([])
+      expect(after).toBeLessThan(before + 200)
+    },
+    mutants: [
+      ['protocol/partial-sync/shared-writers.ts', 'joinReplicaMaps(last, changed, (_, value) => value)', 'last'],
+    ],
   },
   {
     title: 'a returning device loses a tag that a listed writer has removed',

@@ -37,6 +37,9 @@ export const layouts = {
 const onDemand = { onDemand: ['tasks'] }
 const tagsOf = ({ tags }: Client): string[] => [...tags.value].sort()
 
+const canApply = ({ value }: { value: { tags?: Client['tags']['value'] } }): boolean => !value.tags?.has('spam')
+const addSpam = ({ tags }: Client) => tags.change(all => all.add('spam'))
+
 function roomIn(world: World, schema: object = full, hasRule = false) {
   const at = world.address()
   const rules = hasRule ? { rules: rulesOf(schema as Schema, { tasks: { read: ({ row }) => row.at >= 0 } }) } : {}
@@ -52,7 +55,7 @@ function roomIn(world: World, schema: object = full, hasRule = false) {
         user: { id: 'ann' },
         history: credentials !== 'guest',
       })
-      room.server = await world.rooms(serverSchema as Schema, { at, disk: room.disk, authorize, ...rules })
+      room.server = await world.rooms(serverSchema as Schema, { at, disk: room.disk, authorize, canApply, ...rules })
     },
     async stop() {
       await world.close(room.server!)
@@ -80,6 +83,16 @@ function roomIn(world: World, schema: object = full, hasRule = false) {
     async visitors(count: number) {
       for (let i = 0; i < count; i++) await room.visit()
     },
+    /** A new writer makes a change that is rejected, and then the usual one. */
+    spam: (edit?: (store: Client) => unknown) =>
+      room.visit(
+        async store => {
+          addSpam(store)
+          await world.pass(500)
+          await edit?.(store)
+        },
+        { onRejected() {} },
+      ),
     addTag: () => room.visit(({ tags }) => tags.change(all => all.add('urgent'))),
     removeTag: () => room.visit(({ tags }) => tags.change(all => all.delete('urgent'))),
   }
@@ -401,5 +414,127 @@ export const lastingTab = () =>
       young.tasks.change(tasks => tasks.at('offline').at.set(100))
       await world.pass(5000)
       return { tasks: [...old.tasks.value.keys()].sort(), errors: world.errors }
+    }),
+  )
+
+/** Opens a watched room with long notes, so that a reset shows in the bytes. */
+async function roomWithNotes(world: World) {
+  const room = roomIn(world)
+  const noise = Array.from({ length: 1500 }, (_, at) => (Math.imul(at + 1, 0x9e3779b1) >>> 0).toString(36)).join('')
+  await room.start()
+  await room.visit(({ notes }) => notes.change(all => all.insert(0, noise)))
+  await world.close(await room.open('early'))
+  await room.visitors(8)
+  return room
+}
+
+/** Returns the bytes that a line carries while it breaks and returns. */
+async function reconnectBytes(world: World, line: Line, meter: { bytes: number }): Promise<number> {
+  line.cut()
+  await world.pass(1000)
+  meter.bytes = 0
+  line.heal()
+  await world.pass(5000)
+  return meter.bytes
+}
+
+/**
+ * Each visitor has a rejected change. Returns the bytes of a first load and of a reconnect, after few visits and after
+ * many. Also returns those that a connected client gets for one more visit.
+ */
+export const manyRejections = (alsoTags: boolean) =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const tag = ({ tags }: Client) => alsoTags && tags.change(all => all.add('seen'))
+      const [loads, reconnects, visits]: number[][] = [[], [], []]
+      for (const count of [12, 48]) {
+        for (let i = 0; i < count; i++) await room.spam(tag)
+        await world.pass(8 * dayMs)
+        await room.spam(tag)
+        const line = room.at.line()
+        const meter = counted(line)
+        const store = await room.open(`reader ${count}`, { ...onDemand, peers: [meter] })
+        loads!.push(meter.bytes)
+        reconnects!.push(await reconnectBytes(world, line, meter))
+        meter.bytes = 0
+        await room.spam()
+        visits!.push(meter.bytes)
+        await world.close(store)
+      }
+      return { loads: loads!, reconnects: reconnects!, visits: visits!, errors: world.errors }
+    }),
+  )
+
+/** A client meets a writer whose change was rejected before it came. Returns the bytes of its next reconnect. */
+export const meetsRejectedWriter = (where: 'in a row' | 'in a whole field') =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const author = await room.open('author', { onRejected() {} })
+      addSpam(author)
+      await world.pass(500)
+      author.tasks.change(tasks => tasks.at('archived').at.set(-1))
+      await room.visitors(4)
+      const line = room.at.line()
+      const meter = counted(line)
+      const reader = await room.open('reader', { ...onDemand, peers: [meter] })
+      if (where === 'in a row') reader.tasks.rows({ keys: ['archived'] }).subscribe(() => {})
+      else author.tags.change(all => all.add('late'))
+      await world.pass(1000)
+      const hasMet = reader.tasks.value.has('archived') || reader.tags.value.has('late')
+      return { hasMet, bytes: await reconnectBytes(world, line, meter), errors: world.errors }
+    }),
+  )
+
+/** The copy of a disk has a pending change that was rejected meanwhile. It opens under another name. */
+export const submitsRejected = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const line = room.at.line()
+      const disk = world.disk()
+      const options = { ...onDemand, onRejected() {} }
+      const author = await room.open('author', { ...options, replica: 'author', disk, peers: [line] })
+      line.cut()
+      addSpam(author)
+      await world.pass(1000)
+      const copy = disk.copy()
+      line.heal()
+      await world.pass(5000)
+      await world.close(author)
+      await room.visitors(4)
+      line.cut()
+      const store = await room.open('copy', { ...options, replica: 'copy', disk: copy, peers: [line] })
+      store.tags.change(all => all.add('mine'))
+      const before = tagsOf(store)
+      line.heal()
+      await world.pass(5000)
+      return { before, after: [tagsOf(store), tagsOf(await room.open('other', {}))], errors: world.errors }
+    }),
+  )
+
+/**
+ * A writer of the tags has been idle for weeks, and then writes a task that a connected client lacks. Returns the bytes
+ * of that client's reconnects before and after.
+ */
+export const idleWriterContinues = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const author = await room.open('author', { connections: { keepAliveMs: dayMs } })
+      author.tags.change(all => all.add('early'))
+      for (let i = 0; i < 12; i++) await room.addTag()
+      await world.pass(8 * dayMs)
+      await room.addTag()
+      // It keeps the copy running.
+      await room.open('other')
+      const line = room.at.line()
+      const meter = counted(line)
+      await room.open('reader', { ...onDemand, peers: [meter] })
+      const before = await reconnectBytes(world, line, meter)
+      author.tasks.change(tasks => tasks.at('archived').at.set(-1))
+      await world.pass(1000)
+      return { before, after: await reconnectBytes(world, line, meter), errors: world.errors }
     }),
   )

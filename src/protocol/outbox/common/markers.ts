@@ -1,11 +1,11 @@
 /** Finds the markers of a writer among the voids. `agreement.ts` makes and compares them. */
 
-import type { CausalContext, Runs } from '../../../clocks/causal-context'
+import { type CausalContext, joinContexts, type Runs } from '../../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../../clocks/replica-id'
-import { eachReplica } from '../../../clocks/replica-map'
+import { eachReplica, replicaMapOf } from '../../../clocks/replica-map'
 import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
-import { rewriteName } from '../../base/ledger'
+import { filterWriters, rewriteName } from '../../base/ledger'
 
 /**
  * A *marker* is a void that records that a server has rebased or restamped some dots. Two servers may rewrite the same
@@ -35,3 +35,11 @@ export const markersByWriter: (voids: CausalContext) => ReadonlyMap<number, Mark
     return markers
   },
 )
+
+/** Returns the voids of some writers, and the markers of those that have one. O(voids). */
+export function voidsOf(voids: CausalContext, isChosen: (id: ReplicaId) => boolean): CausalContext {
+  const markers = markersByWriter(voids)
+  const chosen = filterWriters(voids, isChosen)
+  if (markers.size === 0) return chosen
+  return joinContexts(chosen, replicaMapOf(chosen.ids.flatMap(id => markers.get(hashOf(id)) ?? [])))
+}

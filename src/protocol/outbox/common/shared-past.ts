@@ -3,7 +3,7 @@
  * code sees whole messages. docs/internals/past-writers.md explains the protocol.
  */
 
-import { emptyContext, type Runs, versionOf } from '../../../clocks/causal-context'
+import { type Runs, versionOf } from '../../../clocks/causal-context'
 import { perMs } from '../../../clocks/hlc'
 import { countReplicas, getOf, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
 import { sameItems } from '../../../core/collections/arrays'
@@ -24,24 +24,19 @@ import {
   withoutPastEntries,
   withPastEntries,
 } from '../../sync/core/past-writers'
-import type { WithPast } from '../../sync/core/sync-message'
 import type { Digest, Omission } from '../../wire/node-message'
 import type { BodyOf, ByClass, Claim } from '../../wire/outbox-messages'
-import { hashOf, type Marker, markersByWriter } from './markers'
+import { hashOf, type Marker, markersByWriter, voidsOf } from './markers'
 import type { Message } from './rollback'
 import type { OutboxSettings } from './settings'
 
-/** Returns what a hash on the connection to a peer can cover. With partial maps, only one side can split the voids. */
+/** Returns what a hash on the connection to a peer can cover. With partial maps, those are only some writers. */
 export function writersAndVoidsOf(context: StepContext, peer: string, of: DataClass): WritersAndVoids & SharedWriters {
   const some = rowsHooks(context)?.sharedWriters(context, peer, of)
   const { seen, chains, stamp } = some ?? syncedOf(context, of)
-  return {
-    seen,
-    chains,
-    stamp,
-    fewest: some?.fewest,
-    voids: some ? emptyContext() : publishedLedger(context, of).voids,
-  }
+  const { voids } = publishedLedger(context, of)
+  const shared = some ? voidsOf(voids, id => getOf(seen, id) !== undefined) : voids
+  return { seen, chains, stamp, fewest: some?.fewest, voids: shared }
 }
 
 const hashOfVoids = /* @__PURE__ */ hasherOf<Runs>(3, runs => runs)
@@ -133,8 +128,8 @@ export function omitPast(context: StepContext, settings: OutboxSettings, to: str
   if (!('sync' in message)) return message
   if (message.sync.kind === 'hello') return withoutPast(context, settings, to, message)
   if (!('past' in message.sync)) return message
-  // A range comparison has left them out of its header already.
-  const { past, ...sync } = message.sync as typeof message.sync & Required<WithPast>
+  // The sync machine has left them out of its bytes already.
+  const { past, ...sync } = message.sync as typeof message.sync & { readonly past: Digest }
   return { to: message.to, sync, omits: [omissionOf(message.to, past, 0)] }
 }
 
@@ -222,8 +217,8 @@ export function restorePast(
 }
 
 function restored(message: Message, { of, lists }: Omission, past: SharedPast): Message {
-  // Only the range comparison can read its header.
-  if (message.to === of && message.sync.kind === 'answer')
+  // Only the sync machine can decode those bytes.
+  if (message.to === of && (message.sync.kind === 'answer' || message.sync.kind === 'changes'))
     return { to: of, sync: Object.assign({ past }, message.sync) }
   return withLists(message, of, <Value>(listed: ReplicaMap<Value>, list: number) =>
     lists & list ? withPastEntries(listed, ...sourceOf<Value>(past, list)) : listed,

@@ -11,6 +11,7 @@ import type { ClassSettings } from '../../kernel/class-settings'
 import { partFor, reportRejected } from '../../kernel/effects'
 import {
   addVoids,
+  byClass,
   contactOf,
   isAuthority,
   isEqualServer,
@@ -32,14 +33,15 @@ import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
 import { hiddenFrom, writersFor } from '../common/hidden-fields'
 import { hasEqualServers } from '../common/other-servers'
+import { postVoids } from '../common/post-voids'
 import { lacksRuledMaps } from '../common/ruled-maps'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { hasMore, reasonsFor, verdictOn } from './follow-verdict'
+import { hasMore, verdictOn, voidsToWithhold } from './follow-verdict'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
   const { isSink, source } = contactOf(context, name)
-  setContact(context, name, { isSink: false, asked: undefined })
+  setContact(context, name, { isSink: false, asked: undefined, withheld: undefined })
   if (!isSink) return
   if (isAuthority(context)) setContact(context, name, { eventual: newLink, causal: newLink })
   if (!source?.isOpen) stopSync(context, settings, name)
@@ -70,7 +72,8 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     return
   }
   for (const of of classes) prepareWriters(context, settings, from, of)
-  const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
+  const withheld = byClass(of => voidsToWithhold({ context, settings, from, of }, asked))
+  const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked, withheld[of]))
   if (eventual === undefined || causal === undefined) {
     if (isAuthority(context)) warnOfOtherHistory(context, from)
     return
@@ -83,7 +86,10 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   if (context.outbox.isEdge) for (const of of classes) listTaken(context, from, of)
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
   for (const of of classes) reportRefusals(context, from, verdicts[of])
-  if (eventual.action === 'open' && causal.action === 'open') openSink(context, settings, from, asked, verdicts)
+  if (eventual.action === 'open' && causal.action === 'open') {
+    if (classes.some(of => hasDots(withheld[of]))) setContact(context, from, { withheld })
+    openSink(context, settings, from, asked, verdicts)
+  }
 }
 
 /** Only a single server sees each change by itself, and all its followers get one cutoff. So no other starts a list. */
@@ -190,7 +196,7 @@ export function awaitsRepair(
 export function publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void {
   for (const [name, contact] of context.outbox.contacts)
     if (contact.isSink || (isEqualServer(context.outbox, contact) && !contact.event.hidden?.length))
-      post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots) })
+      postVoids(context, name, of, dots)
 }
 
 export function addAndPublishVoids(context: StepContext, settings: ClassSettings, voids: CausalContext): void {

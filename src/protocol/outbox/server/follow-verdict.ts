@@ -8,12 +8,15 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { getOf } from '../../../clocks/replica-map'
 import type { Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { covers, type FieldSet, hasField, historyOf, isEmpty, sameFields, unite } from '../../base/field-set'
 import {
   commonDots,
+  disputeName,
   emptyLedger,
   hasDots,
   hasMissing,
@@ -21,32 +24,36 @@ import {
   type Ledger,
   missingAnywhere,
   missingIn,
+  rewriteName,
   voidsOnlyIn,
+  withoutVoids,
   withVoids,
 } from '../../base/ledger'
-import { withPartialMaps } from '../../base/pseudo-fields'
+import { hasPartialMaps, withPartialMaps } from '../../base/pseudo-fields'
+import { knowsPastWriters } from '../../base/traffic'
 import type { ClassSettings } from '../../kernel/class-settings'
 import {
   confirmedOf,
   contactOf,
   hasUpstream,
   isAuthority,
-  isEqualServer,
-  isVoter,
   ledgerIn,
   ownerOf,
   publishedLedger,
   syncedOf,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
+import { rowsHooks } from '../../kernel/row-hooks'
 import { voidOf } from '../../replicated/kept-writers'
 import { lacksOf } from '../../state/partial-state'
 import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
 import { claimOf } from '../client/follow'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
 import { lacksFor, writersFor } from '../common/hidden-fields'
+import { voidsOf } from '../common/markers'
+import { reasonsFor } from '../common/post-voids'
 import { lostAnywhere } from '../common/returned-dots'
-import type { OutboxSettings } from '../common/settings'
+import type { Inbound, OutboxSettings } from '../common/settings'
 
 /**
  * Returns `repair` if the follower has more, and has not just sent it. Otherwise it returns `open` if the two states
@@ -58,6 +65,7 @@ export function verdictOn(
   from: string,
   of: DataClass,
   asked: Follow,
+  withheld: CausalContext,
 ): Verdict | undefined {
   const theirs = asked.claims[of]
   const lacks = lacksFor(context, settings[of], from)
@@ -78,7 +86,7 @@ export function verdictOn(
   }
   const hasNews = hasContentToReturn(context, of, asked, ours)
   const canKeep = canKeepState(context, settings, of, asked, ours)
-  const published = withCutoff(publishedLedger(context, of))
+  const published = withCutoff(withoutVoids(publishedLedger(context, of), withheld))
   const newVoids = voidsOnlyIn(published, theirs.ledger)
   if (canKeep && !hasNews) {
     const reasons = reasonsFor(context, of, from, newVoids)
@@ -95,6 +103,29 @@ export function verdictOn(
   }
   const passedOn = sameFields(lacks, theirs.lacks) ? refusalsForTabs(context, of) : []
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
+}
+
+/**
+ * Returns the voids that a follower does not get yet. If it gets only some past writers, it needs only their voids, and
+ * those of its own tabs. O(voids).
+ */
+export function voidsToWithhold({ context, settings, from, of }: Inbound, { claims, round }: Follow): CausalContext {
+  const { seen } = claims[of]
+  const { event, hello } = contactOf(context, from)
+  const kept = writersFor(context, settings, of, from)
+  if (kept === undefined || !isAuthority(context) || !knowsPastWriters(event) || hello?.decides) return emptyContext()
+  // A claim names neither the state before a reset, nor the rows of an interrupted patch.
+  const mayReset = !hasDots(seen) && round > 1
+  if (mayReset || rowsHooks(context)?.canResume(context, from, of, emptyContext())) return emptyContext()
+  const ledger = publishedLedger(context, of)
+  const needed = [seen, kept.dots.seen, missingAnywhere(ledger)]
+  const owner = ownerOf(from)
+  const isNeedless = (id: ReplicaId): boolean =>
+    needed.every(dots => getOf(dots, id) === undefined) &&
+    !id.startsWith(disputeName) &&
+    !id.startsWith(rewriteName) &&
+    ownerOf(id) !== owner
+  return voidsOf(ledger.voids, isNeedless)
 }
 
 /** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */
@@ -141,9 +172,15 @@ function canKeepState(
   if (!sameFields(ours.lacks, theirs.lacks)) return false
   if (!agreesWith(theirs, ours)) return false
   // It has changes in a form that an authority gave them, and this store does not know that rewrite.
-  if (!isMutual && hasRewrite(voidsOnlyIn(theirs.ledger, ours.ledger))) return false
+  if (!isMutual && hasUnknownRewrite(context, theirs, ours)) return false
   // With `history: false`, it may lack the history that a later undo depends on.
   return !(canReset && hasField(ours.lacks, historyOf(of)) && settings.peers().needsReset(synced, theirs.seen))
+}
+
+/** A store with partial maps may lack the markers of the writers that it lacks. */
+function hasUnknownRewrite({ partial }: StepContext, theirs: Claim, ours: Claim): boolean {
+  const unknown = voidsOnlyIn(theirs.ledger, ours.ledger)
+  return hasPartialMaps(partial.lacks) ? namesAny(unknown, theirs.seen) : hasRewrite(unknown)
 }
 
 /** Returns true if the follower's ledger can be united with this store's, and none of its losses blocks a merge. */
@@ -162,17 +199,6 @@ function hiddenDoubts(context: StepContext, settings: ClassSettings, shown: Ledg
   const own = subtractContexts(missingAnywhere(ledger), missingAnywhere(shown))
   if (follower === undefined || isEmpty(lacksOf(context, settings))) return own
   return joinContexts(own, commonDots(follower.doubtful, syncedOf(context, settings.of).seen))
-}
-
-/** Only the sender, the author and equal servers learn why a change was rejected. */
-export function reasonsFor(context: StepContext, of: DataClass, name: string, voids: CausalContext): readonly Reason[] {
-  if (!hasDots(voids)) return []
-  const owner = ownerOf(name)
-  const isEqual = isEqualServer(context.outbox, contactOf(context, name)) && isVoter(context, name)
-  return context.outbox[of].reasons.filter(
-    ({ dots, sender }) =>
-      (isEqual || sender === name || dots.ids.some(id => ownerOf(id) === owner)) && contextLeq(dots, voids),
-  )
 }
 
 /**

@@ -12,7 +12,7 @@ import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { hasDots, type Ledger, missingAnywhere } from '../../base/ledger'
 import { contactOf, ledgerIn, moveLink, syncedOf } from '../../kernel/outbox-context'
 import { keepOwn } from '../../replicated/class-data'
-import { dotsOf } from '../../state/entry'
+import { dotsOf, type Entry } from '../../state/entry'
 import type { Link } from '../../state/link'
 import type { HoldRound } from '../../state/outbox-state'
 import { deltaOfBrief, withWritersHash } from '../../sync/core/brief'
@@ -21,6 +21,7 @@ import type { Submit } from '../../wire/outbox-messages'
 import { namesAny } from '../common/agreement'
 import { limitsFor, refuseForged, requestResend, submittedEntries, typeOf } from '../common/incoming'
 import { ignored, isBusy, isResendDue, opened, released, takesSubmit } from '../common/link-receiving'
+import { revealVoids } from '../common/post-voids'
 import { guarded } from '../common/rollback'
 import { isDecided } from '../common/seen-dots'
 import type { Inbound } from '../common/settings'
@@ -32,7 +33,12 @@ import { isAcceptable } from './verdicts'
 export function receiveSubmit(inbound: Inbound, { isRestart, isJoined, standing, bytes }: Submit): void {
   if (!admit(inbound, isRestart)) return
   if (isJoined) receiveJoin(inbound, bytes, standing)
-  else decideEach(inbound, submittedEntries(inbound, bytes))
+  else receiveEntries(inbound, submittedEntries(inbound, bytes))
+}
+
+function receiveEntries(inbound: Inbound, entries: readonly Entry[]): void {
+  for (const { delta } of entries) revealVoids(inbound.context, inbound.from, inbound.of, delta.seen)
+  decideEach(inbound, entries)
 }
 
 /** Handles a short join, which arrives as a `changes` message of the sync protocol. */
