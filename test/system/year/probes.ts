@@ -107,8 +107,8 @@ async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind)
   }
 }
 
-/** Some writes also merge earlier records, so the mean needs many. */
-const writes = 256
+/** Some writes also merge earlier records, or cause a snapshot. So the mean needs enough for several of those. */
+const writes = 1024
 
 /** The whole tab edits a row, which the server saves and sends to the other tabs. */
 async function probeWrites(year: Year, month: Month): Promise<void> {

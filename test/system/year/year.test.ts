@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { byDepth, slow } from '../../support/depth'
-import { allowances, exceeded, type Figure, type Month, type Report } from './figures'
+import { allowances, exceeded, type Figure, type Month, type Report, tableOf } from './figures'
 
 const cwd = fileURLToPath(new URL('../../../', import.meta.url))
 const timeout = 1_800_000
@@ -31,6 +31,17 @@ test('a figure may grow by a quarter, and by its allowance for each new writer',
 })
 
 describe('in the simulated year', slow, () => {
+  test.each([
+    ['never closes', 'open'],
+    ['is only visited briefly', 'brief'],
+  ])('a room that %s stays within its bounds', { timeout }, async (_, setting) => {
+    const report = await simulate('--only', setting, '--visits', byDepth('1', '4', '30'))
+    expect(exceeded(report), tableOf(report, true)).toEqual([])
+    // Both classes have passed the threshold of 256 writers, and then kept gaining them.
+    expect(report.early.writers).toBeGreaterThan(2 * 256)
+    expect(report.late.writers - report.early.writers).toBeGreaterThan(500)
+  })
+
   test('lost offline edits are noticed', { timeout }, async () => {
     await expect(simulate('--only', 'brief', '--without', 'edits')).rejects.toThrow('ERR_ASSERTION')
   })
