@@ -88,6 +88,10 @@ export function withEntry(type: AnyCrdt, outbox: Outbox, entry: Entry, recentMax
   return recent.length < recentMax ? next : paged(type, next)
 }
 
+/** Appends an entry, unless the outbox has it already. */
+export const withNewEntry = (type: AnyCrdt, outbox: Outbox, entry: Entry): Outbox =>
+  contextLeq(dotsOf(entry.delta), outbox.dots) ? outbox : withEntry(type, outbox, entry)
+
 /** Makes a page of the recent entries. */
 export function paged(type: AnyCrdt, outbox: Outbox): Outbox {
   const entries = [...logItems(outbox.recent)]

@@ -66,6 +66,17 @@ describe('the outbox', () => {
     }
   })
 
+  test('loads an entry once that has left, and has returned while its first record stays', () => {
+    const step = store()
+    step.enqueue(first, second)
+    step.write()
+    setFollower(step.context, of, { outbox: withoutFirst(step.follower().outbox, dots(1)) })
+    step.enqueue(first, third)
+    expect(step.write()).toEqual(['2'])
+    const entries = allEntries(type, step.restart().stored.outbox, undefined)
+    expect(entries.map(({ delta }) => delta.seen)).toEqual([dots(1), dots(2), dots(3)])
+  })
+
   test('counts as saved only after its write, and so do rejections and holds', () => {
     const step = store()
     const { context } = step

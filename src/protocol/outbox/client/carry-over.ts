@@ -38,7 +38,7 @@ import type { StepContext } from '../../kernel/part'
 import { keepOwn } from '../../replicated/class-data'
 import { dotsOf, type Entry, type Exported } from '../../state/entry'
 import type { NodeState } from '../../state/node-state'
-import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from '../../state/pages'
+import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry, withNewEntry } from '../../state/pages'
 import { lacksOf } from '../../state/partial-state'
 import { schemasOf } from '../../state/schema-state'
 import { editionOf } from '../../storage/old-editions'
@@ -106,7 +106,7 @@ function joinOutboxes(
 ): Outbox {
   const entriesOf = (outbox: Outbox) => allEntries(type, outbox, schemas)
   const append = (to: Outbox, entries: readonly Entry[]): Outbox =>
-    entries.reduce((all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)), to)
+    entries.reduce((all, entry) => withNewEntry(type, all, entry), to)
   const empty = emptyOutbox(endOf(first))
   // A placeholder from an edge server is not final. The original entry must stay, so that its rejection is reported and
   // later entries are rebased.
