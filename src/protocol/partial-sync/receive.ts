@@ -153,13 +153,19 @@ function isLive(context: RowsContext, of: DataClass): boolean {
   return isOpen && !patches.some(patch => patch.of === of)
 }
 
+/** Drops the patches whose sync has ended. */
+export function dropEndedPatches(context: RowsContext): void {
+  const { patches } = context.rows
+  const current = patches.filter(patch => isCurrent(context, patch))
+  if (current.length < patches.length) setRows(context, { patches: current })
+}
+
 /** Makes the rows of a class fit confirmed state and the outbox. Returns false if they do already. */
 export function updateRows(context: RowsContext, settings: RowsSettings, of: DataClass, offered?: Offered): boolean {
   const { follower } = context.outbox[of]
   if (follower === undefined || follower.reset !== undefined) return false
-  const { patches, [of]: cache } = context.rows
-  const current = patches.filter(patch => isCurrent(context, patch))
-  if (current.length < patches.length) setRows(context, { patches: current })
+  const cache = context.rows[of]
+  dropEndedPatches(context)
   // A rejection renumbers the outbox entries, and may release a row without adding dots.
   const isSettled = cache.kept.size > 0 && cache.first !== follower.outbox.first
   const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks && !isSettled

@@ -13,7 +13,7 @@ import { setCache } from '../../../src/protocol/partial-sync/state'
 import { joinOf } from '../../../src/protocol/state/pages'
 import type { PatchEnd, PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first, losing, openSource, someRows } from '../outbox/open-step'
-import { client, endOf, map, none, of, type Rows, rowsIn, type, writer } from './rows-step'
+import { client, endOf, map, none, of, type Rows, rowsIn, stateOf, type, writer } from './rows-step'
 
 function following() {
   const step = client()
@@ -68,6 +68,16 @@ describe('a patch', () => {
     step.send({ b: 1 }, undefined, { round: 2 })
     step.update()
     expect(step.context.rows.patches).toMatchObject([{ round: 2, portions: { length: 1 } }])
+  })
+
+  test('is dropped in the step in which its sync ends, also after the last update of the rows', () => {
+    const step = following()
+    step.send({ a: 1 })
+    step.update()
+    const before = stateOf(step.context)
+    step.sync(2, false)
+    step.part.afterEvent(step.context, before)
+    expect(step.context.rows.patches).toEqual([])
   })
 
   test('that was made for an earlier handshake waits for a current one', () => {

@@ -69,7 +69,7 @@ export const noise = new Uint8Array(66_000).map(() => {
   return seed >> 8
 })
 
-type Hook = 'message' | 'timer' | 'request' | 'connected' | 'disconnected' | 'start' | 'intercept'
+type Hook = 'message' | 'timer' | 'request' | 'connected' | 'disconnected' | 'start' | 'intercept' | 'afterEvent'
 type Query =
   | 'isHeld'
   | 'isCaughtUp'
