@@ -32,6 +32,7 @@ import { comparisonFor } from './compare'
 import { extraWriters } from './extra-writers'
 import {
   addWriters,
+  cellsIn,
   dotsBy,
   hasMap,
   mapsOf,
@@ -44,8 +45,8 @@ import {
 } from './fields'
 import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
-import { ensureSelector, versionOf } from './selectors'
-import { outdatedRows, prepareFilters, type Serving } from './servable'
+import { ensureSelector, servedOf, versionOf } from './selectors'
+import { prepareFilters, type Serving } from './servable'
 import {
   cachedMaps,
   filtersOf,
@@ -89,8 +90,8 @@ export const haveChanged = (maps: readonly RowMap[], { before, now }: Pick<Step,
 
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
-  const before = baseOf(earlier, of)
-  const now = baseOf(context, of)
+  const before = servedOf(earlier, of)
+  const now = servedOf(context, of)
   const hasChanged = type.children.some((_, at) => before.state[at] !== now.state[at])
   const gain = haveChanged(mapsOf(settings, of), { before, now }) ? gainOf(context, type, of, before, now) : undefined
   const version = once(() => versionOf(context, settings, of, now))
@@ -179,19 +180,18 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
     const { map, rule, isRuled } = reader
     const given = wanted[at] as readonly Filter[]
     if (mode === 'offer' && !isRuled) {
-      updates.push(offeredUpdate(map, change.to.cellsOf(map.name)))
+      updates.push(offeredUpdate(map, cellsIn(baseOf(context, map.of).state, map)))
       return given
     }
     const last = mode === 'next' ? stream.holdings.get(map) : undefined
     const selection = select(selector, change, rule, given, last?.selection)
     const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
     const finer = comparison.state === 'answered' ? comparison.maps.find(each => each.map === map.name) : undefined
-    const withdrawn = last && outdatedRows(serving, map, last)
     const update = last
-      ? nextUpdate(reader, serving, last, selection, writers, withdrawn)
+      ? nextUpdate(reader, serving, last, selection, writers)
       : firstUpdate(reader, serving, selection, digests, finer)
     if (update !== undefined) updates.push(update)
-    holdings.set(map, last?.selection === selection && last.withdrawn === withdrawn ? last : { selection, withdrawn })
+    holdings.set(map, last?.selection === selection && last.withdrawn === undefined ? last : { selection })
     return selection.filters
   })
   const isServed = ({ id, cut }: Filter): boolean => served.has(id) && isSameCut(cut, served.get(id)?.cut)

@@ -102,7 +102,7 @@ export const offeredUpdate = (map: RowMap, cells: Cells): RowUpdate => updateOf(
 /** The rows of one map that a follower has after a patch. */
 export interface Holding {
   readonly selection: Selection
-  /** The selected rows that it lacks: they were withdrawn from a repeated patch, or the sender merely keeps them. */
+  /** The selected rows that it lacks, because they were withdrawn from a repeated patch. */
   readonly withdrawn?: ReadonlySet<string> | undefined
 }
 
@@ -110,7 +110,6 @@ export interface Holding {
  * Returns a follower's update for the changed rows, filters and rights, or undefined if they do not affect it.
  *
  * @param writers gains the writers of deletions, so that the follower's next stamps are later.
- * @param outdated the rows to withdraw, or to leave withdrawn.
  */
 export function nextUpdate(
   reader: Reader,
@@ -118,7 +117,6 @@ export function nextUpdate(
   { selection: before, withdrawn }: Holding,
   after: Selection,
   writers: Set<ReplicaId>,
-  outdated?: ReadonlySet<string>,
 ): RowUpdate | undefined {
   const { map, isStripped } = reader
   const cells = change.to.cellsOf(map.name)
@@ -128,18 +126,11 @@ export function nextUpdate(
     if (now === undefined) addDropped(update, key, champGet(cells, key), writers)
     else addChanged(update, reader, gain, key, was, now)
   }
-  // Withdrawn and outdated rows are left to the two loops below.
-  eachMoved(
-    selector,
-    change,
-    before,
-    after,
-    (key, was, now) => withdrawn?.has(key) || outdated?.has(key) || add(key, was, now),
-  )
-  for (const key of outdated ?? []) if (!withdrawn?.has(key)) add(key, undefined, undefined)
+  // Withdrawn rows are left to the loop below.
+  eachMoved(selector, change, before, after, (key, was, now) => withdrawn?.has(key) || add(key, was, now))
   for (const key of withdrawn ?? []) {
     const cell = champGet(cells, key)
-    if (!outdated?.has(key) && has(change.to, after, key, cell)) add(key, undefined, cell)
+    if (has(change.to, after, key, cell)) add(key, undefined, cell)
   }
   return update
 }

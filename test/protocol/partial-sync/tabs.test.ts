@@ -216,6 +216,21 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       expect(seen.at(-1)).toBe('i1,i2 of 8')
     }))
 
+  test('does not end at a hidden row that the tab with the socket only keeps', () =>
+    inWorld({}, async world => {
+      const { tab, tabs, line, room, watch, set } = await trackerIn(world, name)
+      const first = await tab()
+      const { seen } = watch(await tab({ peers: [tabs] }), 8)
+      await world.pass(1000)
+      withLatency(line, 50)
+      // The server's window now has no cut, so the first tab counts the rows itself.
+      await set(room, 'i7', 7, 'bob')
+      await set(first, 'i7', 6.5)
+      await world.pass(3000)
+      expect(world.rejections).toHaveLength(1)
+      expect(seen.slice(1)).toEqual(['i0,i1,i2,i3,i4,i5,i6,i7 of 9', 'i0,i1,i2,i3,i4,i5,i6,i8 of 8'])
+    }))
+
   test('is loaded although the windows of another tab take the whole budget', () =>
     inWorld({}, async world => {
       const { tab, watch, shown } = await trackerIn(world, name)

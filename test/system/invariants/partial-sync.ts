@@ -7,9 +7,10 @@ import { champGet, emptyChamp } from '../../../src/core/collections/champ'
 import { logItems } from '../../../src/core/collections/log'
 import { classes, type DataClass } from '../../../src/protocol/base/data-class'
 import { sameFields } from '../../../src/protocol/base/field-set'
-import { baseOf, confirmedOf, findContact, syncedOf } from '../../../src/protocol/kernel/outbox-context'
+import { confirmedOf, findContact, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { cellsIn, type RowMap } from '../../../src/protocol/partial-sync/fields'
+import { servedOf } from '../../../src/protocol/partial-sync/selectors'
 import { filtersIn } from '../../../src/protocol/partial-sync/sinks'
 import {
   type Cache,
@@ -196,8 +197,9 @@ const ofSinks = {
   'Each window that this store counts has the right cut for `base`, or else for the current version.': ofStream(
     ({ maps, holdings, base }, sink, { node, before, of, peer }) => {
       const hasSameRows = syncedOf(node, of) === syncedOf(before, of) && node.rows[of].table === before.rows[of].table
-      if (hasSameRows && sink === before.rows.sinks.get(peer)) return true
-      const rows = rowsOf(maps, base ?? baseOf(node, of))
+      const hasSameKept = node.rows[of].kept === before.rows[of].kept
+      if (hasSameRows && hasSameKept && sink === before.rows.sinks.get(peer)) return true
+      const rows = rowsOf(maps, base ?? servedOf(node, of))
       return [...holdings.values()].every(({ selection }) => hasTrueCuts(rows, selection))
     },
   ),
