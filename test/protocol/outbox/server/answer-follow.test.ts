@@ -1,6 +1,7 @@
 // How a server, an edge server or a tab answers the handshake of a follower.
 
 import { describe, expect, test } from 'vitest'
+import { joinContexts } from '../../../../src/clocks/causal-context'
 import { fieldSet } from '../../../../src/protocol/base/field-set'
 import { emptyLedger, type Ledger } from '../../../../src/protocol/base/ledger'
 import {
@@ -13,7 +14,7 @@ import {
 } from '../../../../src/protocol/kernel/outbox-context'
 import { markersOf } from '../../../../src/protocol/outbox/common/agreement'
 import { answerFollow, awaitsRepair, publishVoids } from '../../../../src/protocol/outbox/server/answer-follow'
-import { refusalsForTabs } from '../../../../src/protocol/outbox/server/follow-verdict'
+import { refusalsForTabs, voidsToWithhold } from '../../../../src/protocol/outbox/server/follow-verdict'
 import type { DeferredRepair } from '../../../../src/protocol/state/link'
 import type { Claim, Follow, Verdict } from '../../../../src/protocol/wire/outbox-messages'
 import {
@@ -105,6 +106,40 @@ describe('a server with one change', () => {
     step.add('ann', {}, { hidden: ['other'] })
     const verdict = ask(step)
     expect([verdict?.doubtful, verdict?.ledger.missing.size]).toEqual([dots(1), 0])
+  })
+})
+
+describe('a server of an old room, with a client that holds some rows,', () => {
+  const voids = joinContexts(dots(2), markersOf(undefined, dots(2)))
+  interface Asking {
+    readonly name?: string
+    readonly claim?: Partial<Claim>
+    readonly round?: number
+    readonly level?: number
+    readonly decides?: boolean
+    readonly resumes?: boolean
+    readonly missing?: boolean
+  }
+
+  test.each<[string, Asking, boolean]>([
+    ['withholds a void and its marker from a new one', {}, false],
+    ['sends them if it has that writer', { claim: { seen: dots(1) } }, true],
+    ['sends them to a tab of their author', { name: 'ann~2' }, true],
+    ['sends them if that writer has missing dots', { missing: true }, true],
+    ['sends them if it may be resetting', { round: 2 }, true],
+    ['sends them if it resumes its patches', { resumes: true }, true],
+    ['sends them to an earlier release', { level: 6 }, true],
+    ['sends them to an edge', { decides: true }, true],
+  ])('%s', (_, { name = 'cy', claim, round = 1, level = 7, decides = false, resumes = false, missing }, isSent) => {
+    const step = openStep('server', { pastWritersMin: 1 })
+    const { context, settings } = step
+    step.confirm(first)
+    setClass(context, of, { ledger: { ...(missing ? losing(1) : emptyLedger), voids } })
+    setOutbox(context, { hidesFields: true })
+    step.add(name, { decides }, { hidden: [someRows, 'other'], level })
+    step.setRowsHooks({ canResume: () => resumes })
+    const withheld = voidsToWithhold({ context, settings, from: name, of }, followWith(claim, { round }))
+    expect(withheld).toEqual(isSent ? none : voids)
   })
 })
 
