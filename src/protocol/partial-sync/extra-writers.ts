@@ -1,12 +1,13 @@
 /** Finds the writers that a follower needs, although none of its rows may name them. */
 
 import type { ReplicaId } from '../../clocks/replica-id'
-import { firstReplica, foldReplicasOnce, getOf } from '../../clocks/replica-map'
-import type { Chains, Mark } from '../../replica/chain'
+import { firstReplica, getOf } from '../../clocks/replica-map'
+import type { Chains } from '../../replica/chain'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { hasDots } from '../base/ledger'
 import { ownerOf } from '../kernel/outbox-context'
+import { writersAfter } from '../sync/core/past-writers'
 import type { Stream } from './state'
 
 /** Returns the writers for the first patch of a handshake. A follower without dots is new, or resets. */
@@ -17,24 +18,11 @@ export const extraWriters = (version: Delta<AnyCrdt>, peer: string, { needed }: 
 
 const lastStamp = (chains: Chains, id: ReplicaId): number => getOf(chains, id)?.at(-1)?.stamp ?? 0
 
-type Latest = { readonly id: ReplicaId; readonly stamp: number } | undefined
-
-const laterOf = (all: readonly Latest[]): Latest =>
-  all.reduce((a, b) => (a === undefined || (b !== undefined && b.stamp > a.stamp) ? b : a), undefined)
-
-const latestIn = /* @__PURE__ */ foldReplicasOnce<readonly Mark[], Latest>(
-  (values, ids) => laterOf(ids.map((id, at) => ({ id, stamp: values[at]?.at(-1)?.stamp ?? 0 }))),
-  laterOf,
-)
-
 /**
  * Returns the writer with the latest stamp, if there is one. A follower's next stamps must be later than those of the
  * deletions that it has missed.
  */
-export function latestWriter({ chains }: Delta<AnyCrdt>): ReplicaId[] {
-  const latest = latestIn(chains)
-  return latest === undefined ? [] : [latest.id]
-}
+export const latestWriter = ({ chains }: Delta<AnyCrdt>): ReplicaId[] => writersAfter(chains, -1, 1).map(([id]) => id)
 
 /** An undo history has this many steps by default, and so at most as many writers. */
 const ownWritersMax = 100

@@ -10,6 +10,7 @@ import type { ClassSettings } from '../kernel/class-settings'
 import { type HeldLimits, heldLimits, type NodeOptions } from '../state/node-state'
 import type { Groups } from '../state/partial-state'
 import type { SyncExtensions } from '../sync/core/extensions'
+import { weekMs } from '../sync/core/receive-changes'
 import type { SyncOptions } from '../sync/core/sync'
 import { syncMachine } from '../sync/core/sync-machine'
 import { sizeProblem } from './memory-limits'
@@ -40,8 +41,6 @@ interface Code {
   readonly sync: SyncExtensions
   readonly peers: ClassSettings['peers']
 }
-
-const weekMs = 604_800_000
 
 export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Code): ReplicatedSettings {
   const { eventual, causal, groupMs = 0, isVolatile = false, compactMs = 60_000, compactDots = 1000 } = options

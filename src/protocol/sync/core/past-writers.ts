@@ -55,7 +55,7 @@ const latestIn: (node: Node<Marks>) => number = /* @__PURE__ */ memoByIdentity((
 )
 
 /** Returns the writers with a change after a stamp, or the `most` latest of them. O(r log w) for r of w writers. */
-function writersAfter(chains: Chains, stamp: number, most = Infinity): (readonly [ReplicaId, Marks])[] {
+export function writersAfter(chains: Chains, stamp: number, most = Infinity): (readonly [ReplicaId, Marks])[] {
   const latest = <Item>(items: readonly Item[], stampOf: (item: Item) => number): Item[] => {
     const later = items.filter(item => stampOf(item) > stamp)
     return later.length < most ? later : later.sort((a, b) => stampOf(b) - stampOf(a)).slice(0, most)

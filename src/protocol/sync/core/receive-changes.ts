@@ -113,7 +113,7 @@ function addSeen(
   step.sending?.addAuthors(step, peer.name, seen)
 }
 
-const weekMs = 604_800_000
+export const weekMs = 604_800_000
 
 /**
  * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
