@@ -144,7 +144,6 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     event,
   )
   findWriters(context, event)
-  if (event.previous === undefined) trimWithoutPeers(context, settings)
 }
 
 /** Prepares a class whose storage has retired writers (`old-storage/retired-writers.ts`). */
@@ -232,15 +231,11 @@ function join(
   arrange(context, settings)
 }
 
-function trimWithoutPeers(context: StepContext, settings: OutboxSettings): void {
-  if (isFollower(context) && context.outbox.contacted === 'no peers')
-    for (const of of classes) trimOutbox(context, settings[of])
-}
-
 function saved(context: StepContext, settings: OutboxSettings, token: number): void {
   const before = context.outbox
   savedUpTo(context, settings, token)
-  trimWithoutPeers(context, settings)
+  if (before.role === 'follower' && before.contacted === 'no peers')
+    for (const of of classes) trimOutbox(context, settings[of])
   for (const of of before.role === 'authority' ? classes : []) {
     const voids = subtractContexts(before[of].unsavedVoids, context.outbox[of].unsavedVoids)
     if (hasDots(voids)) settings.deciding().releaseVoids(context, settings, of, voids)

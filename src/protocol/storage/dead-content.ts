@@ -5,10 +5,7 @@
 
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { DataClass } from '../base/data-class'
-import { followerOf, type OfNode } from '../kernel/outbox-context'
 import type { DiskRecord } from '../state/class-state'
-import { endOf } from '../state/pages'
 import { contentOf } from './record-log'
 
 /** A start that finds more records than this replaces them with a snapshot. */
@@ -31,20 +28,6 @@ export function hasMuchDead(records: readonly DiskRecord<AnyCrdt>[], version: De
   const bytes = bytesIn(records)
   // Content counts before compression. If the live content compresses far better, less can fill most of the records.
   return 3 * dead > all || (2 * dead > bytes && bytes > 2 * (records[0]?.bytes ?? 0))
-}
-
-/** An entry may take this many bytes beside its content. The number of entries has a limit of its own. */
-const entryBytes = 128
-
-/** Returns true if a follower's entries hold much that later ones have deleted or overwritten. */
-export function hasDeadEntries(node: OfNode, of: DataClass, snapshotBytes: number): boolean {
-  const { outbox, shown } = followerOf(node, of)
-  const { records, isDirty } = node.outbox[of].disk
-  // A page has its entries, and again their join.
-  const stored = records.reduce((sum, { content, bytes = 0 }) => sum + bytes / (typeof content === 'number' ? 1 : 2), 0)
-  const content = stored - entryBytes * (endOf(outbox) - outbox.first)
-  if (isDirty || content <= snapshotBytes) return false
-  return content + bytesIn(node[of].disk.records) > 2 * contentOf(shown) + snapshotBytes
 }
 
 /** Less dead content is not worth a snapshot of a strong or quorum field. */

@@ -15,6 +15,7 @@ const Rows = lwwMap<string>()
 const schema = { eventual: eventual(Rows), causal: causal(Rows) }
 const classes = ['eventual', 'causal'] as const
 const authorize = () => true
+const sole = { replica: 'main', members: ['main'] }
 
 test.each(classes)('one deletion of %s data shrinks the storages of a server and a device that stay open', of =>
   inWorld({}, async w => {
@@ -36,7 +37,7 @@ test.each(classes)('one deletion of %s data shrinks the storages of a server and
 
 test.each([
   ['a server', { authorize }],
-  ['a store without peers', {}],
+  ['a sole member', sole],
 ])('%s that closes right after a deletion leaves a small storage', async (_, options) => {
   const storage = memoryStorage()
   const store = await open(schema, { storage, ...options })
@@ -47,9 +48,9 @@ test.each([
 })
 
 describe.each([
-  ['a server', { authorize }, 1.55],
-  ['a store without peers', {}, 2.4],
-])('over a long time, in %s', slow, (_, options, timesMax) => {
+  ['a server', { authorize }],
+  ['a sole member', sole],
+])('over a long time, in %s', slow, (_, options) => {
   /** Writes 40 KB a minute, and returns the peak of the storage and the bytes written, in units of those 40 KB. */
   const run = (kept: number) =>
     inWorld({}, async w => {
@@ -67,7 +68,7 @@ describe.each([
 
   test('replaced content stays in proportion, and is written a few times', async () => {
     const { peak, written } = await run(10)
-    expect(peak).toBeLessThan(timesMax * 10)
+    expect(peak).toBeLessThan(1.55 * 10)
     expect(written).toBeLessThan(4 * 60)
   })
 
@@ -89,20 +90,19 @@ test('live content that compresses well does not hide dead content that does not
   }),
 )
 
-test('a store without peers gives its first server what is left after it has shrunk', () =>
+test('the storage of a store without peers shrinks once it opens as a sole member', () =>
   inWorld({}, async w => {
-    const [at, disk] = [w.address(), w.disk()]
+    const disk = w.disk()
     const alone = await w.open(schema, { disk })
     for (const recipe of [filling(0, 10), deleting(1, 10), filling(20, 21)]) {
       alone.causal.change(recipe)
       await w.pass(100)
     }
     w.crash(alone)
+    const member = await w.open(schema, { disk, ...sole })
+    await w.pass(2000)
+    expect([...member.causal.value.keys()].sort()).toEqual(['row 0', 'row 20'])
     expect(bytesIn(disk.records)).toBeLessThan(25_000)
-    const server = await w.open(schema, { replica: 'server', peers: [at], authorize })
-    await w.open(schema, { disk, peers: [at.line()] })
-    await w.pass(3000)
-    expect([[...server.causal.value.keys()].sort(), w.rejections]).toEqual([['row 0', 'row 20'], []])
   }))
 
 const Class = openStruct({ eventual: Rows })
