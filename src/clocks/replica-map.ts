@@ -332,6 +332,11 @@ export function mapReplicas<Value, Next>(
   return withLeaves(map, leaf => mapLeaf(leaf, change))
 }
 
+/** Returns the entries of a map for the ids of another. O(ids × log w). */
+export function entriesFor<Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> {
+  return mapReplicas(ids, (_, id) => getOf(map, id))
+}
+
 /**
  * Creates a `mapReplicas` that caches its result per tree node, so it costs O(log w) after one entry has changed.
  * `change` must be pure.

@@ -4,7 +4,7 @@
  */
 
 import { type CausalContext, contextLeq, emptyContext, sameContexts } from '../../clocks/causal-context'
-import { countReplicas, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
+import { countReplicas, entriesFor, joinReplicaMaps, type ReplicaMap } from '../../clocks/replica-map'
 import { emptyChains, latestStamp } from '../../replica/chain'
 import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -80,8 +80,8 @@ const noWriters = (): Writers => ({ seen: emptyContext(), chains: emptyChains(),
 
 /** Returns the dots and marks that some writers have in a version, together with earlier ones. O(ids × log w). */
 export function writersOf(version: Delta<AnyCrdt>, ids: ReplicaMap<unknown>, earlier = noWriters()): Writers {
-  const seen = mapReplicas(ids, (_, id) => getOf(version.seen, id))
-  const chains = mapReplicas(seen, (_, id) => getOf(version.chains, id))
+  const seen = entriesFor(version.seen, ids)
+  const chains = entriesFor(version.chains, seen)
   return {
     seen: joinReplicaMaps(earlier.seen, seen, (_, runs) => runs),
     chains: joinReplicaMaps(earlier.chains, chains, (_, marks) => marks),
