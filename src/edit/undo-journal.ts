@@ -7,7 +7,9 @@
 import { contextLeq } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
+import { entriesFor, joinReplicaMaps, mapReplicas, type ReplicaMap, replicaMapOf } from '../clocks/replica-map'
 import { hashOfState } from '../codec/hash-writer'
+import { collectIds } from '../codec/size-writer'
 import { type Json, valuesEqual } from '../codec/value'
 import { withItem } from '../core/collections/arrays'
 import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
@@ -40,6 +42,8 @@ export interface Journal {
   restored: RestoredDots
   /** The last snapshot, as a version of that struct. */
   last?: Snapshot
+  /** The writers that the records have for that snapshot. They include all that its state names. */
+  readonly writers: Set<ReplicaId>
   /** The number of records. */
   length: number
   /** True for a partially loaded map. Its snapshots have only the rows of their edit. */
@@ -55,7 +59,7 @@ export interface Update {
 }
 
 export function emptyJournal(type: AnyCrdt, at: number, isPartial: boolean): Journal {
-  return { type, at, steps: new Map(), restored: noneRestored(), length: 0, isPartial }
+  return { type, at, steps: new Map(), restored: noneRestored(), writers: new Set(), length: 0, isPartial }
 }
 
 /** Returns the keys that an edit of a map has changed. */
@@ -155,12 +159,15 @@ function writeStep(journal: Journal, to: BlobWriter, known: FieldStep | undefine
   if (!known) {
     to.head.uint(Number(step.isRedo))
     to.head.optional(step.selection)
-  } else writeSnapshot(journal, to, savedEdit(journal, step.edits[count - 1] as FieldEdit).after)
+  } else {
+    const { writer, after } = savedEdit(journal, step.edits[count - 1] as FieldEdit)
+    writeSnapshot(journal, to, after, writer)
+  }
   to.head.list(step.edits.slice(count), edit => {
     const { writer, before, after } = savedEdit(journal, edit)
     to.head.id(writer)
-    writeSnapshot(journal, to, before)
-    writeSnapshot(journal, to, after)
+    writeSnapshot(journal, to, before, writer)
+    writeSnapshot(journal, to, after, writer)
   })
 }
 
@@ -173,7 +180,7 @@ function readStep(from: BlobReader, known: FieldStep | undefined, snapshot: () =
   return { ...step, edits }
 }
 
-function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): void {
+function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot, writer: ReplicaId): void {
   const { type, at, last } = journal
   const { seen, state } = snapshot
   const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : withItem(type.bottom, at, state) }
@@ -190,14 +197,44 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
     follows &&
     (!journal.isPartial || hashOfState(type, merge(type, last, delta).state) === hashOfState(type, version.state))
   to.head.uint(Number(isExact))
-  to.blob(encodeQuickly(type, isExact ? delta : version))
+  if (!isExact) journal.writers.clear()
+  to.blob(encodeQuickly(type, withNeededWriters(journal, isExact ? delta : version, version, writer)))
   journal.last = version
+}
+
+/**
+ * Leaves out the writers that neither the field nor its edits name, and adds the others to the journal. A writer that
+ * is new to the journal brings all its dots in `version`.
+ */
+function withNeededWriters(
+  { type, writers }: Journal,
+  delta: Snapshot,
+  version: Snapshot,
+  writer: ReplicaId,
+): Snapshot {
+  const ids = new Set([writer, editionOf(version.seen) as ReplicaId])
+  collectIds(ids, to => type.write(to, delta.state))
+  // A merge ignores a difference without dots, although it may remove something.
+  const changed = delta.seen.ids
+  if (changed.length > 0 && !changed.some(id => writers.has(id) || ids.has(id))) ids.add(changed[0] as ReplicaId)
+  const added = replicaMapOf([...ids].filter(id => !writers.has(id)).map(id => [id, true]))
+  const needed = <Value>(changes: ReplicaMap<Value>, all: ReplicaMap<Value>): ReplicaMap<Value> =>
+    joinReplicaMaps(
+      mapReplicas(changes, (value, id) => (writers.has(id) ? value : undefined)),
+      entriesFor(all, added),
+      value => value,
+    )
+  const saved = { ...delta, seen: needed(delta.seen, version.seen), chains: needed(delta.chains, version.chains) }
+  for (const id of ids) writers.add(id)
+  return saved
 }
 
 function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {
   const { type, at, last } = journal
   const base = readFlag(from) ? (last ?? from.head.refuse('a whole snapshot', 'a difference')) : undefined
   const delta = decode(type, from.blob(), { ...noLimits, schemas })
+  if (!base) journal.writers.clear()
+  for (const id of [...delta.seen.ids, ...delta.ahead.ids]) journal.writers.add(id)
   journal.last = base ? merge(type, base, delta) : delta
   return { ...journal.last, state: journal.last.state[at] }
 }
