@@ -22,6 +22,8 @@ import { contentOf, noSnapshots } from './record-log'
 const checkMs = 1000
 /** A snapshot needs room beside the records. After one has failed, a nearly full disk is left to the changes. */
 const retryMs = 3_600_000
+/** A snapshot collects all later changes, so it waits only this long for a stalled disk. */
+const waitMsMax = 60_000
 /** More content uses fast encoding, because full compression would block the node. */
 const compressedMax = 65_536
 
@@ -64,11 +66,17 @@ export function checkRecords(context: StepContext, { of, type, snapshotBytes }: 
   let bytes: Uint8Array | undefined
   if (isLong(type, version.state)) context.effects.push({ kind: 'encode', of, type, version })
   else bytes = (contentOf(version) > compressedMax ? encodeQuickly : encode)(type, version)
-  setSnapshots(context, of, { next: { version, bytes, since: undefined } })
+  setSnapshots(context, of, { next: { version, bytes, since: undefined, readyMs: nowMs(context) } })
 }
 
 /** Takes the bytes from the host, unless other data has replaced the records meanwhile. */
 export function receiveSnapshot(context: StepContext, { of, version, bytes }: EncodedSnapshot): void {
   const { next } = context[of].disk.snapshots
-  if (next?.version === version) setSnapshots(context, of, { next: { ...next, bytes } })
+  if (next?.version === version) setSnapshots(context, of, { next: { ...next, bytes, readyMs: nowMs(context) } })
+}
+
+/** Gives up a snapshot that has waited too long for the running write. The end of that write leads to another check. */
+export function endStalledSnapshot(context: StepContext, of: DataClass): void {
+  const { next } = context[of].disk.snapshots
+  if (next?.bytes && nowMs(context) > next.readyMs + waitMsMax) setSnapshots(context, of, { next: undefined })
 }
