@@ -18,11 +18,11 @@ process.setMaxListeners(0)
 export const connect: LoadLibrary['connect'] = async (url, name) => clientOf(connectDoc(url, name).doc)
 
 /** A document that is connected without awareness. */
-export function connectDoc(url: string, name: string) {
+export function connectDoc(url: string, name: string, socket: unknown = WebSocket) {
   const doc = new Y.Doc()
   const awareness = new Awareness(doc)
   awareness.setLocalState(null)
-  const options = { WebSocketPolyfill: WebSocket as never, disableBc: true, awareness }
+  const options = { WebSocketPolyfill: socket as never, disableBc: true, awareness }
   const provider = new WebsocketProvider(url, name, doc, options)
   // Without awareness, an idle client receives nothing and would reconnect every 30 s.
   clearInterval(provider._checkInterval)

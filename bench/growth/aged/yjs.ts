@@ -1,8 +1,7 @@
 /** Yjs with y-websocket and its server. Garbage collection is on, and the stored form is one snapshot. */
 import { WebSocketServer } from 'ws'
-import { Awareness } from 'y-protocols/awareness'
-import { WebsocketProvider } from 'y-websocket'
 import * as Y from 'yjs'
+import { connectDoc } from '../../load/y-websocket'
 import { pause } from '../../shared/clock'
 import { type AgedLibrary, keyOf, replacingVisits, rowCount, type Stored, titleOf, visitsOf } from './peer'
 
@@ -63,13 +62,7 @@ export const serve: AgedLibrary['serve'] = async server => {
 }
 
 export const connect: AgedLibrary['connect'] = async (url, room, { WebSocket }) => {
-  const doc = new Y.Doc()
-  const awareness = new Awareness(doc)
-  awareness.setLocalState(null)
-  const options = { WebSocketPolyfill: WebSocket as never, disableBc: true, awareness }
-  const provider = new WebsocketProvider(url, room, doc, options)
-  // Without awareness, an idle client receives nothing and would reconnect every 30 s.
-  clearInterval(provider._checkInterval)
+  const { doc, provider } = connectDoc(url, room, WebSocket)
   return {
     size: () => tasksOf(doc).size,
     async synced() {
