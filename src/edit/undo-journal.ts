@@ -203,7 +203,7 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot, wri
 }
 
 /**
- * Leaves out the writers that neither the field nor its edits name, and adds the others to the journal. A writer that
+ * Leaves out the writers that neither the field nor its edits name, and adds the rest to the journal. A writer that
  * is new to the journal brings all its dots in `version`.
  */
 function withNeededWriters(
