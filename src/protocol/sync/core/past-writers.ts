@@ -11,12 +11,12 @@ import type { ReplicaId } from '../../../clocks/replica-id'
 import {
   changeReplicas,
   countReplicas,
+  entriesFor,
   everyDifferentReplica,
   foldReplicasOnce,
   getOf,
   joinReplicaMaps,
   mapDifferentReplicas,
-  mapReplicas,
   type ReplicaMap,
   replicaMapOf,
   rootOf,
@@ -101,9 +101,6 @@ export function hasherOf<Value>(
   )
   return (map, recent) => addHashes(hashOf(map), hashOf(entriesFor(map, recent)), -1)
 }
-
-export const entriesFor = <Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> =>
-  mapReplicas(ids, (_, id) => getOf(map, id))
 
 const hashOfDots = /* @__PURE__ */ hasherOf<Runs>(1, runs => runs)
 /** Stamps are left out, because two replicas can have different ones for a change (`replacementStamp`). */

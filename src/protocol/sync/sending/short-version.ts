@@ -1,13 +1,13 @@
 /** Encodes a version without the past writers that its receiver has too (docs/internals/past-writers.md). */
 
 import type { ReplicaId } from '../../../clocks/replica-id'
-import { joinReplicaMaps, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
+import { entriesFor, joinReplicaMaps, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
 import { collectIds } from '../../../codec/size-writer'
 import { sameItems } from '../../../core/collections/arrays'
 import { encode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { entriesFor, type PastWriters, withoutPastEntries } from '../core/past-writers'
+import { type PastWriters, withoutPastEntries } from '../core/past-writers'
 
 /**
  * Keeps the writers that the state names, since a decoder checks its dots. `withPastWriters` restores the rest. Returns
