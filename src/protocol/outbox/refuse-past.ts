@@ -30,6 +30,7 @@ export function refusePast(
   message: Message,
   omissions: readonly Omission[],
 ): void {
+  if (isAskedFor(context, from, message, omissions)) return
   for (const { of, stamp, hash } of omissions) {
     const refused = { stamp, hash }
     // Earlier hashes cost a walk over all writers, so a connection gets them once.
@@ -48,6 +49,20 @@ export function refusePast(
     })
   }
   askAgain(context, settings, from, message)
+}
+
+/**
+ * Returns true if an equal server has sent a message before it received the refusal of its hash. The comparison after
+ * that refusal restarts its sync already, and each further one would repeat its changes. Only its own request for a
+ * comparison needs an answer, because it may have dropped that of this server.
+ */
+function isAskedFor(context: StepContext, from: string, message: Message, omissions: readonly Omission[]): boolean {
+  const isAsking = message.to === 'outbox' && message.body.kind === 'compare' && message.body.isAsking
+  if (isAsking || !isEqualServer(context.outbox, contactOf(context, from))) return false
+  return omissions.every(omission => {
+    const { refused, own, theirs } = agreementWith(context, from, omission.of)
+    return isSameDigest(refused, omission) && ![own, theirs].some(each => isSameDigest(each, omission))
+  })
 }
 
 /** Returns hashes for earlier stamps, latest first. Each leaves twice as many writers recent as the one before. */

@@ -4,7 +4,9 @@
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../../src/protocol/node'
+import type { NodeMachine } from '../../protocol/support/full-node'
 import { byDepth } from '../../support/depth'
+import { isRefusal } from './support/connections'
 import { mixedRun } from './support/mixed-run'
 import { firstSeedWithAge, reliableRun } from './support/reliable-run'
 
@@ -21,6 +23,21 @@ test('also if the nodes write snapshots, compact and hash their past writers all
       for (const note of run.notes.keys()) notes.add(note)
     }
   expect([...notes]).toEqual(expect.arrayContaining(['snapshot', 'compacted', 'hash matched']))
+})
+
+test('two servers compare again once for a refused hash, however many messages have it', () => {
+  const refusals: string[] = []
+  const wrap = (machine: NodeMachine, name: string): NodeMachine => ({
+    ...machine,
+    step(state, event) {
+      const next = machine.step(state, event)
+      for (const effect of next.effects)
+        if (effect.kind === 'send' && isRefusal(effect.message)) refusals.push(`${name} to ${effect.to}`)
+      return next
+    },
+  })
+  expect(reliableRun(1_000_342, { wrap }).problem).toBeUndefined()
+  expect(refusals.filter(each => /one to three|three to one/.test(each))).toEqual(['one to three', 'three to one'])
 })
 
 test.each([

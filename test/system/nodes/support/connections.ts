@@ -40,7 +40,7 @@ interface End {
   isOpen: boolean
   /** Changes that have come over the connection. */
   heard: readonly Sent[]
-  /** The number of its hashes that the peer has refused. The peer has dropped the messages behind those. */
+  /** The number of hashes that either end has refused. Each refusal drops messages, and restarts both directions. */
   restarts: number
 }
 
@@ -92,6 +92,8 @@ export interface ConnectionsOptions {
   readonly stepped?: (name: string, state: NodeState) => void
 }
 
+export const isRefusal = (message: NodeMessage): boolean => (message as Partial<OutboxMessage>).body?.kind === 'differs'
+
 export function connections({
   draw,
   options,
@@ -138,6 +140,8 @@ export function connections({
     }
     if (effect.kind === 'send') {
       const { to, message } = effect
+      const wire = running.wires.get(to)
+      if (wire && isRefusal(message)) endsOf(wire, name)[0].restarts++
       // A client submits its pending changes in the same form.
       const isSubmit = state.outbox.role === 'follower' && state.outbox.contacts.get(to)?.hello?.role === 'authority'
       const changes = !isSubmit && 'sync' in message && message.sync.kind === 'changes' ? message.sync : undefined
@@ -222,8 +226,9 @@ export function connections({
         problems.push(`${to} cannot read what ${name} sends: ${String(error)}`)
         return
       }
-      if (sent !== undefined) other.heard = [...other.heard, sent]
-      if ((message as Partial<OutboxMessage>).body?.kind === 'differs') other.restarts++
+      // The numbers differ behind a hash that the receiver has refused, and it drops those changes.
+      if (sent?.restarts === other.restarts) other.heard = [...other.heard, sent]
+      if (isRefusal(message)) other.restarts++
       dispatch(to, { kind: 'message', from: name, message })
     })
   }
