@@ -22,7 +22,16 @@ import { schemasOf } from '../state/schema-state'
 import { rewritten } from '../storage/record-log'
 import type { ClassMessage } from '../wire/node-message'
 import type { PatchEnd, PatchPortion } from '../wire/row-messages'
-import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
+import {
+  applyPatch,
+  combine,
+  type Draft,
+  draftOf,
+  finish,
+  type Offered,
+  removeUnconfirmed,
+  unloadUnconfirmed,
+} from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
 import { countPortion, isCurrent, isOutdatedPortion } from './progress'
 import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
@@ -175,7 +184,7 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const hasImport = moveImported(draft)
   if (offered !== undefined) {
     combine(draft, offered)
-    removeUnconfirmed(draft, () => true)
+    unloadUnconfirmed(draft)
   }
   applyReady(draft)
   finish(draft, isLive(context, of))

@@ -9,11 +9,11 @@ import { versionOfCells } from '../../../src/protocol/partial-sync/fields'
 import { findLostRows, reportStillLost } from '../../../src/protocol/partial-sync/lost-rows'
 import { receivePortion, updateRows } from '../../../src/protocol/partial-sync/receive'
 import { staleRowsAfter } from '../../../src/protocol/partial-sync/stale-rows'
-import { setCache } from '../../../src/protocol/partial-sync/state'
+import { filtersOf, setCache } from '../../../src/protocol/partial-sync/state'
 import { joinOf } from '../../../src/protocol/state/pages'
 import type { PatchEnd, PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first, losing, openSource, someRows } from '../outbox/open-step'
-import { client, endOf, map, none, of, type Rows, rowsIn, stateOf, type, writer } from './rows-step'
+import { cells, client, endOf, map, none, of, type Rows, rowsIn, stateOf, type, writer } from './rows-step'
 
 function following() {
   const step = client()
@@ -100,6 +100,15 @@ test('imported rows move from confirmed state to the cache, also on disk', () =>
   step.update()
   expect([step.held(), rowsIn(syncedOf(step.context, of).state)]).toEqual([{ a: 1 }, {}])
   expect(step.context[of].disk.writing).toMatchObject({ seen: dots(1), state: type.bottom })
+})
+
+test('a filter is incomplete after it has lost a row of another tab, whose confirmed state was not taken', () => {
+  const step = following()
+  const loaded = filtersOf([cells()])
+  setCache(step.context, of, { loaded, position: 1 })
+  const { state } = writer('server')({ a: 1 }).delta
+  updateRows(step.context, step.settings, of, { table: [state[0]], loaded, position: 2 })
+  expect([step.held(), step.context.rows[of].loaded.size]).toEqual([{}, 0])
 })
 
 describe('the stale rows', () => {
