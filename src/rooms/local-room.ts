@@ -133,6 +133,8 @@ class LocalRoom implements Room, Transport, DiskOwner {
   opened = undefined as unknown as Opened
   draining: Promise<void> | undefined = undefined
   rewriting: Promise<void> | undefined = undefined
+  /** The numbers of the last rewrite that has begun, and of the last that has saved all changes before it. */
+  readonly #rewrites: { begun: number; flushed: number } = { begun: 0, flushed: 0 }
   feeds: RoomFeeds | undefined = undefined
   followUps: RoomFollowUps | undefined = undefined
   #host: TransportHost | undefined
@@ -251,14 +253,16 @@ class LocalRoom implements Room, Transport, DiskOwner {
     if (!this.isGone() && !this.rewriting) this.opened.context.compact()
   }
 
-  async save(): Promise<boolean> {
+  async save(isOnlyEarlier: boolean = false): Promise<boolean> {
     const { supervisor } = this.opened.context
+    const begun = this.#rewrites.begun
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
       await supervisor.restarted()
       await this.#rush(() => saved(supervisor.instance))
       const { disk } = supervisor.instance
-      const isSaved = supervisor.storage().kind === 'open' && disk.isIdle() && !this.rewriting
+      const isIdle = supervisor.storage().kind === 'open' && disk.isIdle() && !this.rewriting
+      const isSaved = isIdle || (isOnlyEarlier && this.#rewrites.flushed > begun)
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
       await sleep(this.#kind.clock, reopenMs)
     }
@@ -277,6 +281,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     }
     const done = supervisor.restartAfter(async instance => {
       const { shell, peers, disk } = instance
+      const number = ++this.#rewrites.begun
       // If the restart fails, this instance serves them again from memory.
       for (const link of [...peers.links.all]) link.close('restarting')
       const before = shell.state
@@ -284,6 +289,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       disk.stop()
       await this.#rush(async () => disk.writing)
       checkStorage()
+      if (supervisor.storage().kind === 'open') this.#rewrites.flushed = number
       instance.handedOver = onlyUnsaved(plan, before)
       this.feeds?.pause()
       await this.#disk.closeFor(work)

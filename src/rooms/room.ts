@@ -36,6 +36,8 @@ export interface Room extends Closable {
   readonly rewriting?: Promise<void> | undefined
   readonly feeds?: RoomFeeds | undefined
   readonly followUps?: RoomFollowUps | undefined
+  /** @param isOnlyEarlier is true if later changes may stay unsaved. It then does not wait for a series of purges. */
+  readonly save: (isOnlyEarlier?: boolean) => Promise<boolean>
   /** Returns true if it has to be opened again: its store is closed, or its owner is unavailable. */
   readonly isGone: () => boolean
   /** Connects a client whose hello is still to come. Resolves to undefined if that has failed. */

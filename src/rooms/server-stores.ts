@@ -38,7 +38,8 @@ export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): Serv
       const held = await lobby.registry.hold(room, { isForced: true })
       const { opened, rewriting } = held.room
       if (rewriting) await rewriting
-      if (opened && !held.room.isGone()) return { opened, save: () => held.room.save(), release: () => held.release() }
+      if (opened && !held.room.isGone())
+        return { opened, save: () => held.room.save(true), release: () => held.release() }
       await held.evict()
     }
   }

@@ -12,6 +12,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { slow } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
+import { inWorld } from '../../support/world/world'
 import { feedTable } from '../feeds/feed-table'
 import { member, two } from '../members'
 import { serverOf, slicingClock } from '../stored-rooms'
@@ -155,6 +156,23 @@ describe('while a purge runs', () => {
     resume()
   })
 })
+
+test('a store closes without an error once its changes are saved, although more purges wait', () =>
+  inWorld({}, async world => {
+    const [disk, onError] = [world.disk(), vi.fn()]
+    const server = await world.rooms(schema, { at: world.address(), disk, onError })
+    const room = await world.wait(server.open('doc'))
+    await world.wait(room.notes.change(notes => notes.set('a', 'old')).reached('saved'))
+    disk.delayMs = 600
+    const purges = Array.from({ length: 12 }, () => server.purge('doc'))
+    await world.wait(purges[0]!)
+    room.notes.change(notes => notes.set('b', 'new'))
+    await world.wait(room.close())
+    expect(onError).not.toHaveBeenCalled()
+    const copy = await world.rooms(schema, { at: world.address(), disk: disk.copy() })
+    await world.wait(Promise.all(purges))
+    expect((await world.wait(copy.open('doc'))).notes.value.get('b')).toBe('new')
+  }))
 
 test('a server in memory still expects the loss of what its predecessor had sold', async () => {
   const storage = memoryStorage()
