@@ -144,6 +144,8 @@ export class Cluster {
   private readonly schemas = new Map<number, object>()
   /** The user behind each replica name that has connected. */
   private readonly names = new Map<string, string>()
+  /** The stores of the server that wait for its storage before they close. */
+  private readonly closing = new Set<AnyStore>()
 
   constructor(
     private readonly world: World,
@@ -263,7 +265,11 @@ export class Cluster {
       undo: {},
       subscriptions: [],
     })
-    room?.close().catch(error => this.history.find('error', `closing the room: ${error}`))
+    if (room) this.closing.add(room)
+    room
+      ?.close()
+      .catch(error => this.history.find('error', `closing the room: ${error}`))
+      .finally(() => this.closing.delete(room))
     return result
   }
 
@@ -433,6 +439,9 @@ export class Cluster {
     const isAboveEdge = hasEdge(this.schedule) && by === 'server'
     const canApply = ({ data, value }: { data: readonly string[]; value: Readonly<Record<string, unknown>> }) =>
       !ruled.some(({ name, kind }) => data.includes(name) && kinds[kind]!.tokens(value[name] as never).some(isBad))
+    // A store learns only at its next attempt that its disk has space again.
+    const lacksSpace = (): boolean =>
+      disk.isFull || [...this.closing].some(room => String(Object(room.status().storage).reason).includes(noSpace))
     const common = {
       ...sizeOptions(this.schedule),
       rules: rulesOf(schema as never, Object.fromEntries([...ruled.map(ruleOf), ...rowRules]) as never),
@@ -445,7 +454,7 @@ export class Cluster {
         else if (hasLostData && /the room .* has stopped .* has lost data/.test(String(error)))
           history.count('stopped room reported')
         else if (String(error).includes(feedFault)) history.count(feedFault)
-        else if (String(error).includes(noSpace) || (disk.isFull && Object(error).name === 'StorageError'))
+        else if (String(error).includes(noSpace) || (Object(error).name === 'StorageError' && lacksSpace()))
           history.count('full disk reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
