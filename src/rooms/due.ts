@@ -40,6 +40,8 @@ export interface DueRooms {
   readonly waiting: () => number
   readonly start: () => void
   readonly stop: () => void
+  /** Ends the retries of registrations. All rooms must be closed, because their writes wait for those. */
+  readonly close: () => void
 }
 
 const scanMs = 10_000
@@ -57,6 +59,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   let waiting = 0
   let isStopped = false
   let added = signal()
+  let isClosed = false
+  const closed = signal()
 
   /** Opens a room for its unfinished work. Resolves to true if the room's entry in the list is no longer needed. */
   async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
@@ -118,10 +122,11 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
         for (;;) {
           const isSaved = await entries.add(entry).then(
             () => true,
-            error => void onError(error, room),
+            // The list closes before the last rooms do.
+            error => void ((isStopped && Object(error).code === 'closed') || onError(error, room)),
           )
-          if (isSaved || lanes.isOver) return
-          await sleep(clock, retryMs)
+          if (isSaved || isClosed) return
+          await Promise.race([sleep(clock, retryMs), closed.promise])
         }
       }
       async function leave(isBehind: boolean, atMs: number | undefined): Promise<void> {
@@ -149,6 +154,10 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     },
     stop() {
       isStopped = true
+    },
+    close() {
+      isClosed = true
+      closed.resolve()
     },
   }
 }

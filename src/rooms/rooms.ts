@@ -276,6 +276,7 @@ export async function serve<S>(
     await within(clock, closeMs(), lanes.idle())
     await Promise.all([stores.close(), followUpTargets.close(), entries.close(), deleted?.close()])
     await open.close()
+    due.close()
     if (!(await endsWithin(clock, closeMs(), lanes.idle())))
       onError(new Error('rooms: a hook or a feed was still running when closeDeadline passed.'))
     lanes.isOver = true

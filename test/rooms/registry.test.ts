@@ -174,6 +174,19 @@ describe('the list of rooms with unfinished work', () => {
     expect(woken()).toEqual(['a'])
   })
 
+  test('stops retrying a registration once the server has closed, and does not report that', async () => {
+    const { due, entries, onError } = listing([])
+    const saved = vi.fn()
+    entries.add.mockRejectedValue(Object.assign(new Error('This room server is closed.'), { code: 'closed' }))
+    due.stop()
+    void due.register('a', 'feeds').saved.then(saved)
+    await pass(1500)
+    expect(saved).not.toHaveBeenCalled()
+    due.close()
+    await pass()
+    expect([saved.mock.calls.length, onError.mock.calls]).toEqual([1, []])
+  })
+
   test.each([true, false])('keeps the entry of a follow-up until its room has registered itself: %s', async isDone => {
     const { due, names, room, clock } = listing(['a dead 1 0'])
     Object.assign(room, { followUps: isDone ? { registered: async () => true } : undefined })
