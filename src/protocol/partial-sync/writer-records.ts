@@ -21,6 +21,7 @@ import {
 } from '../../clocks/replica-map'
 import { readVector, writeVector } from '../../codec/replica-map'
 import { classes, type DataClass } from '../base/data-class'
+import { commonDots } from '../base/ledger'
 import { persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import { writersOf } from '../replicated/kept-writers'
@@ -111,7 +112,11 @@ export function saveLists(context: RowsContext, settings: RowsSettings): void {
   const { savedLists } = context.rows
   const { lists } = context.partial
   if (lists.length + savedLists.lists.length === 0 || settings.eventual.isVolatile) return
-  const now = savedFor(lists, of => countDots(context[of].disk.writing?.seen ?? context[of].disk.saved))
+  const now = savedFor(lists, of => {
+    const { disk, sync } = context[of]
+    // The changes of an action reach the disk before confirmed state, and so before the lists.
+    return countDots(commonDots(disk.writing?.seen ?? disk.saved, sync.replica.seen))
+  })
   for (const [key, value] of changedRecords(savedLists, now)) persist(context, key, value)
   setRows(context, { savedLists: now })
 }
