@@ -84,17 +84,21 @@ export class Facts {
 
   /**
    * The rule that a private row without `onConflict` is not both deleted and edited. Another store must have changed
-   * the same row, one of the two changes must remove something, and the server must name this reason.
+   * the same row, one of the two changes must remove something, and the server must name this reason. While it has lost
+   * changes of that map, it cannot tell a deleted row from a lost one, and names the loss.
    */
   racesWithDeletion(change: Change, failedMs: number): boolean {
     const reasons = [...change.answers.map(({ reason }) => reason), ...(change.reasons ?? [])]
-    if (!reasons.some(reason => reason.includes('deleted and edited at the same time'))) return false
+    const hasReason = (text: string): boolean => reasons.some(reason => reason.includes(text))
+    const isNamedFor = (field: string): boolean =>
+      hasReason('deleted and edited at the same time') ||
+      (hasReason('that the server has lost') && this.isReportedIncomplete(field))
     const mayDelete = ({ effects, reverts }: Change): boolean =>
       reverts !== undefined || effects.some(({ removes, touches }) => removes.length > 0 || touches[0] === deletion)
     const isGuarded = (field: string): boolean =>
       !this.traitsOf(field).hasWholeRows && !this.schedule.fields.find(({ name }) => name === field)!.isPublic
     const sharesRow = ({ effects, reverts = [] }: Change): boolean =>
-      effects.some(({ field, slot }) => isGuarded(field) && this.writesRow(change, field, slot)) ||
+      effects.some(({ field, slot }) => isGuarded(field) && isNamedFor(field) && this.writesRow(change, field, slot)) ||
       reverts.some(sharesRow)
     return this.history.changes.some(
       other =>
