@@ -431,14 +431,16 @@ export class Facts {
   }
 
   /**
-   * Returns true if a change that a rule forbids alone was accepted only after the server lost its disk or restored a
-   * backup. The server may have rejected it before, without its author's knowledge.
+   * Returns true if a change was accepted only after the server lost its disk or restored a backup. The server had
+   * rejected it before without its author's knowledge, or may have, because a rule forbids it alone.
    */
   private isAcceptedOnSecondTry(change: Change): boolean {
     const acceptedMs = acceptedMsOf(change)
-    return (
-      change.effects.some(({ adds }) => adds.some(isBad)) &&
-      this.lossesOf(change).some(({ atMs, isCrash }) => !isCrash && acceptedMs !== undefined && atMs <= acceptedMs)
+    const { effects, voidedMs = Number.POSITIVE_INFINITY } = change
+    const isForbidden = effects.some(({ adds }) => adds.some(isBad))
+    return this.lossesOf(change).some(
+      ({ atMs, isCrash }) =>
+        !isCrash && acceptedMs !== undefined && atMs <= acceptedMs && (isForbidden || voidedMs <= atMs),
     )
   }
 

@@ -71,6 +71,8 @@ export interface Change {
   isReportedLost?: boolean
   /** True once a receipt has reported that the server refused it without a verdict. */
   isReportedDropped?: boolean
+  /** When a server first rejected it. No client may have learned of that. */
+  voidedMs?: number
   /** When `onRejected` first named it, in any tab, and with which reason. */
   rejection?: { readonly atMs: number; readonly reason: string }
   /** The reasons in all tabs. Only the one that has submitted it may know the server's. */

@@ -24,7 +24,7 @@ import {
 } from './history'
 import { kinds } from './kinds'
 import { transferMs } from './lines'
-import { NodeProbe } from './node-probe'
+import { NodeProbe, recordingVoids } from './node-probe'
 import { checkHistory } from './oracle'
 import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
@@ -453,7 +453,7 @@ export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promis
     const history = newHistory(world.now, world.warnings)
     const probe = schedule.hasWindows && new NodeProbe(schedule, history, world.now)
     const { thresholds } = schedule
-    const plain = () => new Run(world, schedule, history, probe).run(until)
+    const plain = () => recordingVoids(history, world.now, () => new Run(world, schedule, history, probe).run(until))
     function onTidied(note: string, by: string): void {
       history.log(`  ${by}: ${note}`)
       history.count(note)

@@ -1,0 +1,47 @@
+// A shrunk schedule with a restored backup, in which the oracle once took a documented limit for a fault.
+
+import { expect, test } from 'vitest'
+import { otherVerdicts } from './history'
+import { runSchedule } from './run'
+import type { Step } from './schedule'
+
+const change = (by: string, edit: 'add' | 'remove'): Step => ({
+  do: 'change',
+  by,
+  edits: [{ field: 'tags', edit }],
+  pick: 1,
+})
+const wait = (ms: number): Step => ({ do: 'wait', ms })
+
+test('a lost removal stays lost if the restored server accepts a change that it had rejected for a permission', async () => {
+  const { findings, statistics } = await runSchedule({
+    ...{ seed: 1, topology: 'server', hasRoles: true },
+    fields: [{ name: 'tags', kind: 'addWinsSet', of: 'eventual', since: 1 }],
+    users: ['ann', 'eve'].map(name => ({ name, isNamed: true, role: {}, aheadMs: 0, undoGroupMs: 0, tabs: 1 })),
+    steps: [
+      change('ann 1', 'add'),
+      { do: 'start', by: 'eve 1' },
+      wait(1000),
+      { do: 'back up' },
+      // Only Ann learns of the rejection.
+      { do: 'cut', user: 'eve' },
+      change('eve 1', 'add'),
+      { do: 'permit', user: 'eve', role: { write: [] } },
+      { do: 'latency', user: 'eve', ms: 400 },
+      { do: 'heal', user: 'eve' },
+      wait(3200),
+      { do: 'cut', user: 'eve' },
+      change('ann 1', 'remove'),
+      wait(1000),
+      // After a reload, Ann's repair is her whole state, with the rejection.
+      { do: 'close', by: 'ann 1' },
+      { do: 'restore' },
+      { do: 'start', by: 'server' },
+      { do: 'permit', user: 'eve', role: {} },
+      { do: 'heal', user: 'eve' },
+      wait(10_000),
+    ],
+  })
+  expect(statistics.has(otherVerdicts)).toBe(true)
+  expect(findings).toEqual([])
+}, 30_000)
