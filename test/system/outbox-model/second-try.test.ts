@@ -14,7 +14,7 @@ const change = (by: string, edit: 'add' | 'remove'): Step => ({
 const wait = (ms: number): Step => ({ do: 'wait', ms })
 
 test('a lost removal stays lost if the restored server accepts a change that it had rejected for a permission', async () => {
-  const { findings, statistics } = await runSchedule({
+  const { findings, statistics, changes, losses } = await runSchedule({
     ...{ seed: 1, topology: 'server', hasRoles: true },
     fields: [{ name: 'tags', kind: 'addWinsSet', of: 'eventual', since: 1 }],
     users: ['ann', 'eve'].map(name => ({ name, isNamed: true, role: {}, aheadMs: 0, undoGroupMs: 0, tabs: 1 })),
@@ -44,4 +44,6 @@ test('a lost removal stays lost if the restored server accepts a change that it 
   })
   expect(statistics.has(otherVerdicts)).toBe(true)
   expect(findings).toEqual([])
+  // The server has saved only the id of the removal. Its receipt must not take that for more, even during a reset.
+  expect(changes[2]!.answers.filter(({ level, atMs }) => level === 'all' && atMs > losses[0]!.atMs)).toEqual([])
 }, 30_000)

@@ -104,6 +104,9 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
     return { kind: 'doubtful', reason: 'The server has lost the change, and may not have all of it back.' }
   if (follower === undefined) return undefined
   if (has(follower.outbox.voids)) return { kind: 'pending' }
+  // The old state of a reset still has the changes that the server has lost or rejected, and whose ids it has saved.
+  const next = follower.reset?.ledger
+  if (next && (has(next.voids) || has(missingAnywhere(next)))) return { kind: 'pending' }
   const isPending =
     !has(confirmedOf(state, of).seen) ||
     has(follower.unverified) ||
