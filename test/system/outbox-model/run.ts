@@ -2,6 +2,7 @@
 // history.
 
 import type { OperationId } from 'meldkit'
+import { pendingChanges } from 'meldkit/store'
 import { withThresholds } from '../../support/thresholds'
 import type { Disk } from '../../support/world/disk'
 import type { Load } from '../../support/world/network'
@@ -34,6 +35,8 @@ import { type Counts, initialToken, isBad, tokenPattern, valueText } from './tok
 
 /** The time that stores get to recover. It covers the 30 s that a failed repair may wait. */
 const patienceMs = 45_000
+/** The time that a relay server waits for a hold. */
+const holdMs = 2000
 /** Several times what a schedule needs per server. */
 const eventsMax = 7000
 /** A frame that was sent under an earlier role arrives within this time. */
@@ -49,6 +52,8 @@ class Run {
   private backup: { readonly disk: Disk; readonly atMs: number } | undefined
   /** The value of each field when its tokens were last recorded. */
   private readonly observed = new WeakMap<object, unknown>()
+  /** The number of holds that the pending changes of each user need. */
+  private readonly holds = new Map<string, number>()
   private readonly texts = new WeakMap<Load, FrameText>()
 
   constructor(
@@ -357,13 +362,25 @@ class Run {
         schedule,
         names.flatMap(name => cluster.linesOf(name)),
       )
-    return patienceMs + over(users) + over([...cluster.servers.keys()])
+    const holdsMs = users.reduce((sum, user) => sum + holdMs * (this.holds.get(user) ?? 0), 0)
+    return patienceMs + over(users) + over([...cluster.servers.keys()]) + holdsMs
+  }
+
+  /** A relay server needs a hold for each portion whose stamps it lowers, and a short portion has only one change. */
+  private countHolds(): void {
+    const { topology, sizes, users } = this.schedule
+    if (topology !== 'relay' || !sizes?.messageBytes) return
+    for (const { name } of users.filter(({ aheadMs }) => aheadMs > 0)) {
+      const tabs = [...this.cluster.tabs.values()].filter(({ instance }) => instance.user === name)
+      this.holds.set(name, Math.max(0, ...tabs.map(({ store }) => pendingChanges(store).length)))
+    }
   }
 
   /** Each store makes one more change of each class. All must arrive, and all stores must agree. */
   private async checkRecovery(): Promise<void> {
     const { world, cluster, history, editor } = this
     await world.pass(3000)
+    this.countHolds()
     await cluster.with('server', async server => {
       const tabs = [...cluster.tabs.values()]
       const probes = [server, ...tabs].flatMap(running =>
