@@ -3,14 +3,14 @@
 import { encode } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { fieldSet, noFields } from '../../../src/protocol/base/field-set'
-import { setClass, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
+import { setClass, setFollower, setOutbox, syncedOf } from '../../../src/protocol/kernel/outbox-context'
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { versionOfCells } from '../../../src/protocol/partial-sync/fields'
 import { findLostRows, reportStillLost } from '../../../src/protocol/partial-sync/lost-rows'
 import { receivePortion, updateRows } from '../../../src/protocol/partial-sync/receive'
 import { staleRowsAfter } from '../../../src/protocol/partial-sync/stale-rows'
-import { filtersOf, setCache } from '../../../src/protocol/partial-sync/state'
-import { joinOf } from '../../../src/protocol/state/pages'
+import { filtersOf, rowId, setCache } from '../../../src/protocol/partial-sync/state'
+import { emptyOutbox, joinOf } from '../../../src/protocol/state/pages'
 import type { PatchEnd, PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first, losing, openSource, someRows } from '../outbox/open-step'
 import { cells, client, endOf, map, none, of, type Rows, rowsIn, stateOf, type, writer } from './rows-step'
@@ -109,6 +109,19 @@ test('a filter is incomplete after it has lost a row of another tab, whose confi
   const { state } = writer('server')({ a: 1 }).delta
   updateRows(step.context, step.settings, of, { table: [state[0]], loaded, position: 2 })
   expect([step.held(), step.context.rows[of].loaded.size]).toEqual([{}, 0])
+})
+
+test('a kept row leaves in the step in which the end of a reset rejects its change', () => {
+  const step = following()
+  const { context } = step
+  step.confirm(first)
+  step.update()
+  setCache(context, of, { kept: new Map([[rowId(map, 'a'), [map, 'a']]]) })
+  setFollower(context, of, { reset: { old: syncedOf(context, of) } as never })
+  const before = stateOf(context)
+  setFollower(context, of, { reset: undefined, outbox: emptyOutbox(1) })
+  step.part.afterEvent(context, before)
+  expect([step.held(), context.rows[of].kept.size]).toEqual([{}, 0])
 })
 
 describe('the stale rows', () => {
