@@ -85,7 +85,7 @@ export class Facts {
   /**
    * The rule that a private row without `onConflict` is not both deleted and edited. Another store must have changed
    * the same row, one of the two changes must remove something, and the server must name this reason. While it has lost
-   * changes of that map, it cannot tell a deleted row from a lost one, and names the loss.
+   * changes of that map, a deleted row looks like a lost one, and it names the loss.
    */
   racesWithDeletion(change: Change, failedMs: number): boolean {
     const reasons = [...change.answers.map(({ reason }) => reason), ...(change.reasons ?? [])]

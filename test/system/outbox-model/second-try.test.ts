@@ -13,7 +13,7 @@ const change = (by: string, edit: 'add' | 'remove'): Step => ({
 })
 const wait = (ms: number): Step => ({ do: 'wait', ms })
 
-test('a lost removal stays lost if the restored server accepts a change that it had rejected for a permission', async () => {
+test('a removal stays lost if the restored server accepts a change that it had rejected', async () => {
   const { findings, statistics, changes, losses } = await runSchedule({
     ...{ seed: 1, topology: 'server', hasRoles: true },
     fields: [{ name: 'tags', kind: 'addWinsSet', of: 'eventual', since: 1 }],
