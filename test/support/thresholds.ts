@@ -3,7 +3,7 @@
 import { simulated, type Thresholds } from '../../src/store/make-node'
 import { withWrappedNodes } from './wrapped-nodes'
 
-const tidying = /^(snapshot|compacted|hash |past writers|writers |cutoff)/
+const tidying = /^(snapshot|compacted|hash |past writers|writers |cutoff|withheld )/
 
 /**
  * Sets the thresholds of all stores that start during `run`. Stores from dist/ or an earlier release keep their own.

@@ -11,6 +11,7 @@ import {
   subtractContexts,
 } from '../../../src/clocks/causal-context'
 import { authoredDots } from '../../../src/clocks/initial-writer'
+import { getOf } from '../../../src/clocks/replica-map'
 import { logItems } from '../../../src/core/collections/log'
 import { classes, type DataClass } from '../../../src/protocol/base/data-class'
 import { commonDots, hasDots } from '../../../src/protocol/base/ledger'
@@ -28,6 +29,7 @@ import type { Link } from '../../../src/protocol/state/link'
 import type { NodeState } from '../../../src/protocol/state/node-state'
 import type { ClassOutbox, Contact, Follower } from '../../../src/protocol/state/outbox-state'
 import { endOf, type Outbox, standingDots } from '../../../src/protocol/state/pages'
+import { syncWith } from '../../../src/protocol/state/partial-state'
 import type { Area, Check, Invariants } from './invariant'
 
 /** A step, as it concerns one class. */
@@ -174,6 +176,10 @@ const ofPeers = {
     ({ isDirect, isSink }, node) => !isDirect || !(isSink || isFollower(node)),
   ),
   'Only a follower has sources.': ofContact(({ source }, node) => source === undefined || isFollower(node)),
+  'The copy of a sink has no writer of a withheld void.': node =>
+    [...node.outbox.contacts].every(([peer, { withheld }]) =>
+      classes.every(of => (withheld?.[of]?.ids ?? []).every(id => !getOf(syncWith(node, of, peer).replica.seen, id))),
+    ),
   '`next` is never past the end of the outbox.': ofLink(
     ({ sending }, { follower }) => sending.next <= (follower ? endOf(follower.outbox) : 0),
   ),

@@ -165,6 +165,22 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ]
   }
 
+  /** A change is rejected while another user is away. That user then meets its writer, in a row or in a whole field. */
+  function oldRejection(): Step[] {
+    if (!hasRows || !has('rules')) return []
+    const reader = pick(users)
+    const [by, tab] = [`${pick(users.filter(user => user !== reader)).name} 1`, pick(tabsOf(reader))]
+    const ruled = pick(edited.filter(({ kind, since }) => kinds[kind]!.isRuled && since === 1))
+    const bad: Step = { do: 'change', by, edits: [{ field: ruled.name, edit: 'add', isBad: true }], pick: below(1e6) }
+    const later = pick(edited.filter(({ of }) => of === ruled.of))
+    return [
+      ...[...tabsOf(reader).map(quit), quit(by), { do: 'start', by } as const, wait(300), bad, wait(1, 500, 500)],
+      ...[...maybe(...row(by)), wait(300), { do: 'start', by: tab } as const, wait(10, 600)],
+      ...maybe({ do: 'subscribe', by: tab, field: cards.name, filter: {} }, wait(10, 600)),
+      ...[edit(by, later, 'add'), ...row(by), wait(10, 600), ...maybe(...reconnect(reader.name))],
+    ]
+  }
+
   function drawSteps(): Step[] {
     const user = pick(users)
     const by = pick(tabsOf(user))
@@ -206,5 +222,5 @@ export function withAge(young: Schedule, dice: Dice): Schedule {
     ...(hasRows && below(3) > 0 ? removedTag(users[0]!) : lateWork('ann', draft)),
   ]
   const steps = schedule.steps.flatMap(step => [...(below(40) === 0 ? drawSteps() : []), step])
-  return { ...schedule, thresholds, fields, steps: [...first, ...steps, ...last] }
+  return { ...schedule, thresholds, fields, steps: [...first, ...oldRejection(), ...steps, ...oldRejection(), ...last] }
 }

@@ -1,7 +1,8 @@
 // Short scripts with real stores. Together they reach each state in which a mutant of the outbox goes wrong.
 
-import { addWinsSet, causal, text } from 'meldkit'
+import { addWinsSet, causal, lwwMap, text } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
+import { withThresholds } from '../../../support/thresholds'
 import type { OpenOptions, World } from '../../../support/world/world'
 import { script } from './mutant'
 
@@ -109,3 +110,20 @@ export const lateServer = script(async world => {
   await serve(world, { peers })
   await world.pass(1000)
 })
+
+/** In an old room, a change is rejected before a client with some rows comes. Its author then adds a tag. */
+export const oldRejection = script(world =>
+  withThresholds({ pastWritersMin: 1 }, async () => {
+    const withRows = { ...schema, rows: causal(lwwMap<number>()) }
+    const at = world.address()
+    const canApply = ({ value }: { value: { tags?: ReadonlySet<string> } }) => !value.tags?.has('bad')
+    await world.open(withRows, { replica: 'server', peers: [at], authorize: () => true, canApply })
+    const author = await world.open(withRows, { peers: [at.line()], onRejected() {} })
+    author.tags.change(tags => tags.add('bad'))
+    await world.pass(1000)
+    await world.open(withRows, { peers: [at.line()], onDemand: ['rows'] })
+    await world.pass(1000)
+    author.tags.change(tags => tags.add('good'))
+    await world.pass(1000)
+  }),
+)

@@ -2,7 +2,7 @@
 
 import type { invariants } from '../outbox'
 import type { Mutants } from './mutant'
-import { behindEdge, interruptedReset, lateServer, offline, twoMembers, typing } from './outbox-scripts'
+import { behindEdge, interruptedReset, lateServer, offline, oldRejection, twoMembers, typing } from './outbox-scripts'
 
 export const outboxMutants: Mutants<typeof invariants> = {
   'A node has `follower` exactly while its role is `follower`.': {
@@ -186,6 +186,13 @@ export const outboxMutants: Mutants<typeof invariants> = {
     original: 'updateDirect(context, settings, each)',
     mutated: 'chooseSources(context, settings)',
     run: lateServer,
+  },
+  'The copy of a sink has no writer of a withheld void.': {
+    name: 'a copy gains a writer without its voids',
+    path: 'protocol/replicated/partial-copies.ts',
+    original: 'hasDots(newWriters)',
+    mutated: 'false',
+    run: oldRejection,
   },
   '`next` is never past the end of the outbox.': {
     name: 'a rebase shifts the links too far',
