@@ -360,12 +360,15 @@ describe('a filter', () => {
     request(before, { kind: 'rows', counts: [[a, 1]] })
     request(before, { kind: 'written rows', field: 'cells', keys: ['x'] })
     const step = client()
+    const { delta } = writer('server')({ a: 1 })
+    step.confirm({ delta: { ...delta, state: type.bottom }, undoes: undefined, isVoid: false })
     if (!isSame) before.context.partial = { ...before.context.partial, lacks: ['other'] }
     step.at(7000)
     request(step, { kind: 'rows', counts: [[a, 1]] })
     request(step, (before.part.handOver(before.context) as object[])[0]!)
     expect(step.context.rows.own.get(a.id)).toMatchObject({ subscribers: 2, usedMs: 7000 })
     expect([step.context.rows.written.size, loaded(step)]).toEqual([1, isSame ? [a.id] : []])
+    expect(held(step)).toEqual(isSame ? { a: 1 } : {})
   })
 
   test.each<[string, Filter[], number]>([
