@@ -119,6 +119,8 @@ const unopened: Room = {
 
 const saveAttempts = 10
 const reopenMs = 100
+/** The most writes that a closing store waits for. They also cover the rounds of a strong change. */
+const closingWrites = 6
 
 function authorize(connection: Connection): Permissions {
   const { permissions, isServer } = connection as Admitted
@@ -259,10 +261,12 @@ class LocalRoom implements Room, Transport, DiskOwner {
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
       await supervisor.restarted()
-      await this.#rush(() => saved(supervisor.instance))
-      const { disk } = supervisor.instance
-      const isIdle = supervisor.storage().kind === 'open' && disk.isIdle() && !this.rewriting
-      const isSaved = isIdle || (isOnlyEarlier && this.#rewrites.flushed > begun)
+      const { instance } = supervisor
+      await (isOnlyEarlier ? this.#flush(closingWrites) : this.#rush(() => saved(instance)))
+      const isWritten = supervisor.instance.disk.isIdle() || (isOnlyEarlier && instance === supervisor.instance)
+      const isSaved =
+        (isWritten && supervisor.storage().kind === 'open' && !this.rewriting) ||
+        (isOnlyEarlier && this.#rewrites.flushed > begun)
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
       await sleep(this.#kind.clock, reopenMs)
     }
@@ -346,11 +350,11 @@ class LocalRoom implements Room, Transport, DiskOwner {
       context.take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
   }
 
-  /** A busy room is never idle, so this waits for two writes only: the running one and the next cover all changes. */
-  #flush(): Promise<void> {
+  /** A busy room is never idle, so this counts writes: the running one and the next cover all changes. */
+  #flush(writes: number = 2): Promise<void> {
     const { shell, disk } = this.opened.context.currentNode()
     return this.#rush(async () => {
-      for (const _ of [1, 2]) {
+      for (let count = 0; count < writes; count++) {
         shell.write()
         await disk.writing
       }

@@ -36,7 +36,7 @@ export interface Room extends Closable {
   readonly rewriting?: Promise<void> | undefined
   readonly feeds?: RoomFeeds | undefined
   readonly followUps?: RoomFollowUps | undefined
-  /** @param isOnlyEarlier is true if later changes may stay unsaved. It then does not wait for a series of purges. */
+  /** @param isOnlyEarlier is true if later changes may stay unsaved. A busy room or more purges then delay nothing. */
   readonly save: (isOnlyEarlier?: boolean) => Promise<boolean>
   /** Returns true if it has to be opened again: its store is closed, or its owner is unavailable. */
   readonly isGone: () => boolean

@@ -2,6 +2,7 @@
 
 import { causal, eventual, lwwMap, lwwRegister, orMap, quorum, strong, struct, text } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
+import type { OperatedRoomServer } from 'meldkit/rooms'
 import { evolve, removed } from 'meldkit/schema'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -160,7 +161,9 @@ describe('while a purge runs', () => {
 test('a store closes without an error once its changes are saved, although more purges wait', () =>
   inWorld({}, async world => {
     const [disk, onError] = [world.disk(), vi.fn()]
-    const server = await world.rooms(schema, { at: world.address(), disk, onError })
+    const server = (await world.rooms(schema, { at: world.address(), disk, onError })) as OperatedRoomServer<
+      typeof schema
+    >
     const room = await world.wait(server.open('doc'))
     await world.wait(room.notes.change(notes => notes.set('a', 'old')).reached('saved'))
     disk.delayMs = 600
