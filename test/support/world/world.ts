@@ -45,7 +45,7 @@ export interface ClientOptions extends Omit<OpenOptions, 'peers' | 'relay' | 're
 
 export type DocClient = RoomClient<{ docs: Schema }>
 
-export interface ServeOptions<S> extends RoomsOptions<S>, Pick<StoreOptions, 'actions'> {
+export interface ServeOptions<S> extends RoomsOptions<S>, Pick<StoreOptions, 'actions' | 'canApply'> {
   readonly at: Address
   /** Keeps the room `doc` with the option `storage`. */
   readonly disk?: Disk

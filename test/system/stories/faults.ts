@@ -45,7 +45,7 @@ export const faults: readonly Fault[] = [
   {
     name: 'the handshake reveals unsaved rejections',
     path: 'protocol/outbox/server/follow-verdict.ts',
-    original: 'publishedLedger(context, of)',
+    original: 'withoutVoids(publishedLedger(context, of), withheld)',
     mutated: 'ledgerIn(context, of)',
     story: '03-rejection-is-saved-first',
     breaksTraces: true,

@@ -137,7 +137,7 @@ function trafficIn(effects: readonly NodeEffect[]): Traffic {
   return {
     longest: Math.max(0, ...messages.map(message => encodeMessage(message, () => outboxCodec as never).length)),
     refused: effects.filter(effect => effect.kind === 'note' && effect.note === 'hash refused').length,
-    rounds: messages.filter(message => 'sync' in message && message.sync.kind === 'ask').length,
+    rounds: messages.filter(message => Object(message).sync?.kind === 'ask').length,
     hashes: messages.filter(message => 'omits' in message).length,
   }
 }
