@@ -257,7 +257,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a changed row is sent without asking the read rule',
-    seed: 2_000_012,
+    seed: 2_000_014,
     kind: 'leak',
     apply: replacing(rowUpdates, 'nextUpdate', real => (reader, span, { selection }, after, writers) => {
       const rights = { rule: { field: reader.map.name }, filters: undefined, parent: undefined }
