@@ -91,7 +91,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'every client learns the reasons',
-    path: 'protocol/outbox/server/follow-verdict.ts',
+    path: 'protocol/outbox/common/post-voids.ts',
     original: 'isEqualServer(context.outbox, contactOf(context, name)) && isVoter(context, name)',
     mutated: 'true',
     story: '02-rejection',

@@ -117,9 +117,13 @@ export const oldRejection = script(world =>
     const withRows = { ...schema, rows: causal(lwwMap<number>()) }
     const at = world.address()
     const canApply = ({ value }: { value: { tags?: ReadonlySet<string> } }) => !value.tags?.has('bad')
-    await world.open(withRows, { replica: 'server', peers: [at], authorize: () => true, canApply })
+    await world.rooms(withRows, { at, authorize: () => true, canApply })
     const author = await world.open(withRows, { peers: [at.line()], onRejected() {} })
     author.tags.change(tags => tags.add('bad'))
+    await world.pass(1000)
+    // The first patch names the latest writer.
+    const other = await world.open(withRows, { peers: [at.line()] })
+    other.tags.change(tags => tags.add('other'))
     await world.pass(1000)
     await world.open(withRows, { peers: [at.line()], onDemand: ['rows'] })
     await world.pass(1000)
