@@ -60,7 +60,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   let isStopped = false
   let added = signal()
   let isClosed = false
-  const closed = signal()
+  /** The pauses of the registrations that wait for a retry. */
+  const pauses = new Set<() => void>()
 
   /** Opens a room for its unfinished work. Resolves to true if the room's entry in the list is no longer needed. */
   async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
@@ -126,7 +127,10 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
             error => void ((isStopped && Object(error).code === 'closed') || onError(error, room)),
           )
           if (isSaved || isClosed) return
-          await Promise.race([sleep(clock, retryMs), closed.promise])
+          const { promise, resolve } = signal()
+          pauses.add(resolve)
+          await Promise.race([sleep(clock, retryMs), promise])
+          pauses.delete(resolve)
         }
       }
       async function leave(isBehind: boolean, atMs: number | undefined): Promise<void> {
@@ -157,7 +161,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     },
     close() {
       isClosed = true
-      closed.resolve()
+      for (const end of pauses) end()
     },
   }
 }
