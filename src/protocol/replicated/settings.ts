@@ -3,6 +3,7 @@
  */
 
 import type { Limits } from '../../codec/format'
+import { weekMs } from '../../core/base/duration'
 import type { AnyCrdt } from '../../types/contract'
 import type { ChangeFilter } from '../base/change-filter'
 import type { DataClass } from '../base/data-class'
@@ -10,7 +11,6 @@ import type { ClassSettings } from '../kernel/class-settings'
 import { type HeldLimits, heldLimits, type NodeOptions } from '../state/node-state'
 import type { Groups } from '../state/partial-state'
 import type { SyncExtensions } from '../sync/core/extensions'
-import { weekMs } from '../sync/core/receive-changes'
 import type { SyncOptions } from '../sync/core/sync'
 import { syncMachine } from '../sync/core/sync-machine'
 import { sizeProblem } from './memory-limits'

@@ -11,6 +11,7 @@ import {
   sharedContext,
 } from '../../../clocks/causal-context'
 import { DecodeError } from '../../../codec/format'
+import { weekMs } from '../../../core/base/duration'
 import { ForkedReplicaError } from '../../../replica/chain'
 import { diff } from '../../../replica/diff'
 import { decode } from '../../../replica/encode'
@@ -112,8 +113,6 @@ function addSeen(
     peer.seen = peer.seen === before.seen ? all : sharedContext(joinContexts(peer.seen, seen), all)
   step.sending?.addAuthors(step, peer.name, seen)
 }
-
-export const weekMs = 604_800_000
 
 /**
  * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
