@@ -84,8 +84,12 @@ export function sizeOfValue(of: unknown): number {
   return Object.entries(of).reduce((sum, [name, item]) => sum + sizeOfValue(name) + sizeOfValue(item), 1)
 }
 
-/** Adds the replica ids that `write` writes to `ids`. Some types use keys such as `3@alice`, so those count too. */
-export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void): void {
+/** Adds the writers that a state names to `ids`, and returns that. Keys such as `3@alice` count too. */
+export function addWriters<State>(
+  ids: Set<ReplicaId>,
+  type: { write(writer: Writer, state: State): void },
+  state: State,
+): Set<ReplicaId> {
   const add = (id: ReplicaId): void => void ids.add(id)
   const skip = (): void => undefined
   const collector: Writer = Object.assign(sizeWriter(), {
@@ -100,7 +104,8 @@ export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void)
       if (typeof of === 'string' && of.includes('@')) ids.add(of.slice(of.indexOf('@') + 1) as ReplicaId)
     },
   })
-  write(collector)
+  type.write(collector, state)
+  return ids
 }
 
 /** The number that a tree writes for a move to the trash. */

@@ -9,7 +9,7 @@ import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
 import { entriesFor, joinReplicaMaps, mapReplicas, type ReplicaMap, replicaMapOf } from '../clocks/replica-map'
 import { hashOfState } from '../codec/hash-writer'
-import { collectIds } from '../codec/size-writer'
+import { addWriters } from '../codec/size-writer'
 import { type Json, valuesEqual } from '../codec/value'
 import { withItem } from '../core/collections/arrays'
 import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
@@ -212,8 +212,7 @@ function withNeededWriters(
   version: Snapshot,
   writer: ReplicaId,
 ): Snapshot {
-  const ids = new Set([writer, editionOf(version.seen) as ReplicaId])
-  collectIds(ids, to => type.write(to, delta.state))
+  const ids = addWriters(new Set([writer, editionOf(version.seen) as ReplicaId]), type, delta.state)
   // A merge ignores a difference without dots, although it may remove something.
   const changed = delta.seen.ids
   if (changed.length > 0 && !changed.some(id => writers.has(id) || ids.has(id))) ids.add(changed[0] as ReplicaId)

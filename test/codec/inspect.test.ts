@@ -6,7 +6,7 @@ import { byteReader } from '../../src/codec/byte-reader'
 import { byteWriter } from '../../src/codec/byte-writer'
 import { readEncodedValue } from '../../src/codec/encoded-value'
 import type { Writer } from '../../src/codec/format'
-import { collectIds, removesOnly, sizeOfValue, sizeWriter } from '../../src/codec/size-writer'
+import { addWriters, removesOnly, sizeOfValue, sizeWriter } from '../../src/codec/size-writer'
 
 const Doc = struct({ map: lwwMap(), set: removeWinsSet<string>(), body: text(), likes: pnCounter() })
 type Recipe = (doc: Edit<typeof Doc>) => unknown
@@ -29,13 +29,13 @@ test.each<[string, boolean, Recipe]>([
   expect(removesOnly(writer => Doc.write(writer, deltaOf(recipe)))).toBe(expected)
 })
 
-test('collectIds finds the ids in writes, tombstones and keys, but not in values', () => {
+test('addWriters finds the ids in writes, tombstones and keys, but not in values', () => {
   const ids = new Set<ReplicaId>()
   const delta = deltaOf(doc => {
     doc.map.set('a', '1@dave')
     doc.map.set('1@carol', 2)
   })
-  collectIds(ids, writer => Doc.write(writer, delta))
+  addWriters(ids, Doc, delta)
   expect([...ids].sort()).toEqual(['alice', 'bob', 'carol'])
 })
 
@@ -90,12 +90,11 @@ test.each<[string, boolean, Write]>([
   expect(removesOnly(write)).toBe(expected)
 })
 
-test('collectIds ignores keys that name no writer', () => {
-  const ids = new Set<ReplicaId>()
-  collectIds(ids, to => {
-    for (const key of [1, 'plain', '1@a@b']) to.key(key, undefined)
-  })
-  expect([...ids]).toEqual(['a@b'])
+test('addWriters ignores keys that name no writer', () => {
+  const write: Parameters<typeof addWriters<(string | number)[]>>[1]['write'] = (to, keys) => {
+    for (const key of keys) to.key(key, undefined)
+  }
+  expect([...addWriters(new Set(), { write }, [1, 'plain', '1@a@b'])]).toEqual(['a@b'])
 })
 
 describe('an encoded value', () => {

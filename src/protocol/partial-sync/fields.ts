@@ -4,7 +4,7 @@ import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf, mapReplicas, replicaMapOf } from '../../clocks/replica-map'
 import { hashOfState, hashWriter } from '../../codec/hash-writer'
-import { collectIds } from '../../codec/size-writer'
+import { addWriters } from '../../codec/size-writer'
 import { memoByIdentity } from '../../core/base/memo'
 import { champEach, champEntries, champOf, emptyChamp } from '../../core/collections/champ'
 import { hashKey } from '../../core/collections/key'
@@ -101,10 +101,6 @@ export const stateOf = (type: AnyCrdt, table: Table): unknown =>
     [],
   )
 
-/** Adds the writers that a state names. */
-export const addWriters = (writers: Set<ReplicaId>, type: AnyCrdt, state: unknown): void =>
-  collectIds(writers, writer => type.write(writer, state))
-
 /** Returns those of some dots (change ids) that belong to some writers. */
 export function dotsBy(dots: CausalContext, writers: Iterable<ReplicaId>): CausalContext {
   return replicaMapOf(
@@ -123,9 +119,7 @@ export function versionOfCells(
   more: Iterable<ReplicaId> = [],
 ): Delta<AnyCrdt> {
   const state = stateOf(type, table)
-  const writers = new Set(more)
-  addWriters(writers, type, state)
-  const seen = dotsBy(version.seen, writers)
+  const seen = dotsBy(version.seen, addWriters(new Set(more), type, state))
   const chains = mapReplicas(seen, (runs, id) =>
     getOf(version.chains, id)?.filter(({ counter }) => runs.some((end, at) => at % 2 === 1 && end === counter)),
   )

@@ -10,6 +10,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
+import { addWriters } from '../../codec/size-writer'
 import { memoByIdentity, once } from '../../core/base/memo'
 import { champOf } from '../../core/collections/champ'
 import { encode } from '../../replica/encode'
@@ -31,7 +32,6 @@ import type { PatchEnd, RowsMessage } from '../wire/row-messages'
 import { comparisonFor } from './compare'
 import { extraWriters } from './extra-writers'
 import {
-  addWriters,
   cellsIn,
   dotsBy,
   hasMap,

@@ -1,6 +1,7 @@
 /** Computes the row updates that a follower needs. `../selection/` decides which rows it holds. */
 
 import type { ReplicaId } from '../../clocks/replica-id'
+import { addWriters } from '../../codec/size-writer'
 import { memoByIdentity } from '../../core/base/memo'
 import { champEntries, champGet } from '../../core/collections/champ'
 import type { Delta } from '../../replica/replica'
@@ -14,7 +15,7 @@ import { eachMoved, eachRow, has, type Selection } from '../selection/selection'
 import type { Selector } from '../selection/selector'
 import type { Cells, Change } from '../selection/version'
 import type { Digests, PatchEnd, RowHashes } from '../wire/row-messages'
-import { addWriters, bucketOf, cellsIn, digestsOf, type RowMap, rowBuckets, withoutPast } from './fields'
+import { bucketOf, cellsIn, digestsOf, type RowMap, rowBuckets, withoutPast } from './fields'
 
 /** One follower's view of one map. */
 export interface Reader {

@@ -13,6 +13,7 @@ import {
   mapDifferentReplicas,
   replicaMapOf,
 } from '../../clocks/replica-map'
+import { addWriters } from '../../codec/size-writer'
 import { sameItems } from '../../core/collections/arrays'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -32,7 +33,7 @@ import {
 } from '../replicated/kept-writers'
 import { partialWith, type WriterList } from '../state/partial-state'
 import { namesHeld } from '../sync/core/leaf-fields'
-import { addWriters, type RowsSettings } from './fields'
+import type { RowsSettings } from './fields'
 import type { RowsContext } from './state'
 
 /** Followers with yet other whole fields get all writers. */

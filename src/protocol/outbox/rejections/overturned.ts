@@ -12,7 +12,7 @@ import {
   subtractContexts,
 } from '../../../clocks/causal-context'
 import type { ReplicaId } from '../../../clocks/replica-id'
-import { collectIds } from '../../../codec/size-writer'
+import { addWriters } from '../../../codec/size-writer'
 import { merge } from '../../../replica/merge'
 import { type Delta, makeDelta } from '../../../replica/replica'
 import { authorOf, hasTotals, rebaseDelta } from '../../../replica/settle'
@@ -99,8 +99,7 @@ export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly
 
 /** Returns true if the state of a field refers to one of these writers. */
 export function namesWriter({ type, states }: FieldStates, writers: readonly ReplicaId[]): boolean {
-  const named = new Set<ReplicaId>()
-  collectIds(named, writer => type.write(writer, states[0]))
+  const named = addWriters(new Set(), type, states[0])
   return writers.some(id => named.has(id))
 }
 

@@ -1,8 +1,7 @@
 /** Encodes a version without the past writers that its receiver has too (docs/internals/past-writers.md). */
 
-import type { ReplicaId } from '../../../clocks/replica-id'
 import { entriesFor, joinReplicaMaps, type ReplicaMap, replicaMapOf } from '../../../clocks/replica-map'
-import { collectIds } from '../../../codec/size-writer'
+import { addWriters } from '../../../codec/size-writer'
 import { sameItems } from '../../../core/collections/arrays'
 import { encode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
@@ -14,9 +13,7 @@ import { type PastWriters, withoutPastEntries } from '../core/past-writers'
  * undefined if the version no longer has those past writers, such as during a reset.
  */
 export function encodeShort(type: AnyCrdt, version: Delta<AnyCrdt>, past: PastWriters): Uint8Array | undefined {
-  const ids = new Set<ReplicaId>()
-  collectIds(ids, writer => type.write(writer, version.state))
-  const named = replicaMapOf([...ids].map(id => [id, true] as const))
+  const named = replicaMapOf(Array.from(addWriters(new Set(), type, version.state), id => [id, true] as const))
   const listed = <Value>(map: ReplicaMap<Value>, all: ReplicaMap<Value>): ReplicaMap<Value> | undefined => {
     const rest = withoutPastEntries(map, all, past.recent)
     return rest && joinReplicaMaps(rest, entriesFor(map, named), value => value)
