@@ -1,6 +1,6 @@
-/** Tests for the row messages that earlier releases lack. All came with handshake level 6, as transfers did. */
+/** Tests for the row messages that earlier releases lack. Most came with handshake level 6, as transfers did. */
 
-import { knowsTransfers } from '../base/traffic'
+import { knowsPastWriters, knowsTransfers } from '../base/traffic'
 import { findContact } from '../kernel/outbox-context'
 import type { StepContext } from '../kernel/part'
 
@@ -14,3 +14,7 @@ export const knowsSeries = (context: StepContext, peer: string): boolean => hasL
 
 /** Returns true if a peer knows the rows that accompany a repair. */
 export const knowsRepairRows = (context: StepContext, peer: string): boolean => hasLevel6(context, peer)
+
+/** Returns true if a peer knows the message `parents`, which came with level 7. */
+export const knowsParents = (context: StepContext, peer: string): boolean =>
+  knowsPastWriters(findContact(context, peer)?.event)

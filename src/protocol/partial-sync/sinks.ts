@@ -24,6 +24,7 @@ import { withoutStaleProgress } from '../sync/sending/parking'
 import type { Follow } from '../wire/outbox-messages'
 import type { FilterChange, Resume, Want } from '../wire/row-messages'
 import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
+import { sendParents } from './parents'
 import { canResume, park, resume } from './series'
 import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
@@ -122,6 +123,7 @@ export function serve(
     for (const item of resumed?.queue ?? []) queue.push(item)
     return resumed?.stream ?? stream
   })
+  if (classes.some(of => streams[of])) sendParents(context, peer)
   // The hashes in a request from an earlier handshake are outdated.
   const current = want?.round === follow.round ? want : want && { ...want, held: [] }
   setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {}, restartSync })

@@ -146,6 +146,20 @@ export interface Returning {
   readonly stale: StaleRows | undefined
 }
 
+/** A map whose rows are readable only while their parents are. */
+export interface ParentMap {
+  readonly map: string
+  readonly parent: string
+  /** The path to the parent's key in a row. Empty if both rows have the same key. */
+  readonly by: readonly string[]
+}
+
+/** Precedes the first patch of a handshake, from level 7. It lists all maps with the rule `parent`. */
+export interface Parents {
+  readonly kind: 'parents'
+  readonly parents: readonly ParentMap[]
+}
+
 export type RowsBody =
   | Want
   | FilterChange
@@ -159,6 +173,7 @@ export type RowsBody =
   | Refused
   | Compare
   | Compared
+  | Parents
 
 export interface RowsMessage extends InTransfer {
   readonly to: 'rows'
@@ -205,6 +220,10 @@ const hashes: Format<readonly number[]> = {
 
 export const staleRows: Format<StaleRows> = /* @__PURE__ */ recordOf<StaleRows>({ dots, keyHashes: listOf(number) })
 
+export const parentMaps: Format<readonly ParentMap[]> = /* @__PURE__ */ listOf(
+  recordOf<ParentMap>({ map: text, parent: text, by: listOf(text) }),
+)
+
 const bucketLists = /* @__PURE__ */ listOf(recordOf({ map: text, count: number, buckets: listOf(number) }))
 
 const position = { of: /* @__PURE__ */ oneOf(classes), round: number, id: number, count: number }
@@ -250,6 +269,7 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
       recordOf({ map: text, buckets: listOf(number), hashes: listOf(recordOf({ bucket: number, hash: number })) }),
     ),
   },
+  parents: { parents: parentMaps },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

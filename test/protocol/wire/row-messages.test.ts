@@ -47,6 +47,7 @@ const bodies: readonly RowsBody[] = [
     round: 2,
     maps: [{ map: 'cards', buckets: [3], hashes: [{ bucket: 7, hash: 9 }] }],
   },
+  { kind: 'parents', parents: [{ map: 'notes', parent: 'cards', by: ['on', 'card'] }] },
   { kind: 'interest', loaded: filters, loading: [] },
   { kind: 'patch', of: 'causal', round: 1, rows: bytes, end: undefined },
   {
