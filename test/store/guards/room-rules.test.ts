@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as rights from '../../../src/protocol/selection/rights'
 import { slow } from '../../support/depth'
+import { withThresholds } from '../../support/thresholds'
 import { fill, guarantees, type Recipe, type Rules, tracker, trackerRules } from './tracker'
 
 const hidden = /no permission to change this row/
@@ -225,6 +226,22 @@ describe('records', () => {
     await app.online(ann)
     expect(await keys(room)).toBe('h | h1,x1 | ')
     expect(rejections.map(({ reason }) => reason)).toEqual(Array(2).fill(expect.stringMatching(/deleted and edited/)))
+  })
+
+  test('a late edit of a cleared row does not join that of another user, who could then read it', slow, async () => {
+    const { app, room, ann, client, edit, change, rejections } = await withThresholds({ compactDots: 1 }, () =>
+      records(kept),
+    )
+    await change(room, ({ teams }) => [teams.set('ann', ['ENG', 'ANN']), teams.set('bob', ['ENG'])])
+    const bob = await client('bob')
+    for (const store of [ann, bob]) await app.offline(store)
+    edit(ann, ({ issues }) => at(issues, 'e').team.set('ANN'))
+    edit(bob, ({ issues }) => at(issues, 'e').title.set('secret'))
+    await change(room, ({ issues, comments }) => [issues.delete('e'), comments.delete('e1')])
+    await app.advance('40d')
+    for (const store of [ann, bob]) await app.online(store).then(() => app.advance('1s'))
+    expect(room.issues.value.has('e')).toBe(false)
+    expect(rejections).toMatchObject([{ reason: expect.stringMatching(hidden), data: ['issues'] }])
   })
 
   test('the defaults of a remnant match no filter and name no parent', slow, async () => {

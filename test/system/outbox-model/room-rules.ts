@@ -1,6 +1,10 @@
 // The rules of the model that read the room, and a naive account of what they allow.
 
+import { champGet } from '../../../src/core/collections/champ'
+import { behindView } from '../../../src/types/champ-view'
+import { isCreated, isMarked, type Row } from '../../../src/types/row-marks'
 import { type Change, changeText, type History, keyOf, type RoomVersion, rolesOf } from './history'
+import { kinds } from './kinds'
 import type { Rows } from './queries'
 import { mayReadOwner, mayReadRow, type RowUser, rowRulesOf } from './row-rules'
 import type { Field, Role } from './schedule'
@@ -77,6 +81,12 @@ export function canRead(from: Viewpoint, field: Field, key: string, row = from.m
 export const readableRows = (from: Viewpoint, field: Field): Rows =>
   new Map([...from.maps[field.name]!].filter(([key]) => canRead(from, field, key)))
 
+/** Returns true for a row that was edited after a compaction had cleared it. It has no owner, so nobody may read it. */
+function hasOnlyLateEdits(rows: Rows, key: string): boolean {
+  const cell = champGet(behindView(rows)!.map, key) as Row | undefined
+  return cell !== undefined && isMarked(cell) && !isCreated(cell)
+}
+
 /** Returns true if these rules may have refused a change from a user, between the change and `toMs`. */
 export function mayBeRefused(history: History, fields: readonly Field[], change: Change, user: string, toMs: number) {
   const effects = [change, ...(change.reverts ?? [])].flatMap(each => each.effects)
@@ -88,6 +98,7 @@ export function mayBeRefused(history: History, fields: readonly Field[], change:
       return true
     if (field.name === 'comments' && memberIn(from.maps, user)?.isMuted) return true
     if (field.parent) return tokens.some(token => !canRead(from, field, key, history.childRows.get(token)))
+    if (kinds[field.kind]!.hasWholeRows && hasOnlyLateEdits(from.maps[field.name]!, key)) return true
     // A deleted row keeps its last readers.
     const owners = exists ? [] : [...(history.owners.get(keyOf(field.name, titleOf(key))) ?? [])]
     return owners.some(owner => !mayReadOwner(roleFor(from, field), field, owner))
