@@ -27,8 +27,8 @@ export interface RowsHooks {
   completeHello(context: StepContext, from: string, of: DataClass, hello: MessageOf<'hello'>): MessageOf<'hello'>
   /** Returns the writers that a hash can stand for. Undefined if this store and the peer both have all. */
   sharedWriters(context: StepContext, peer: string, of: DataClass): SharedWriters | undefined
-  /** Updates the lists of writers. With `canStart`, it also starts the one for followers with these hidden fields. */
-  listWriters(context: StepContext, of: DataClass, hidden: FieldSet, canStart: boolean): void
+  /** Updates the lists of writers. With `canStart`, it also starts or reviews the one that a follower needs. */
+  listWriters(context: StepContext, peer: string, of: DataClass, hidden: FieldSet, canStart: boolean): void
   /** May remove past writers from confirmed state. Call it before a handshake with the upstream. */
   forgetWriters(context: StepContext, of: DataClass): void
   /** Starts to send rows to a peer whose `follow` was accepted. */

@@ -31,7 +31,7 @@ import { dots } from '../wire/sync-codec'
 import { latestWriter, latestWritersOf } from './extra-writers'
 import type { RowsSettings } from './fields'
 import { isCurrent } from './progress'
-import { type Review, type RowsContext, setCache, setRows } from './state'
+import { isOlder, type Review, type RowsContext, setCache, setRows, wallMsOf } from './state'
 
 /** Forgetting costs a snapshot, so it waits for this many needless writers. */
 const fewNeedless = (settings: RowsSettings): number => Math.ceil(fewPastWriters(settings) / 4)
@@ -66,10 +66,8 @@ export function completeHello(
   return { ...hello, seen: joinContexts(own, hello.seen) }
 }
 
-/** Returns true if there is no review yet, or it is `pastAfterMs` old. A later date comes from a wrong clock. */
-function isDue({ moment }: RowsContext, { pastAfterMs }: RowsSettings, review: Review | undefined): boolean {
-  return review === undefined || Math.abs(moment.wallMs - review.wallMs) >= pastAfterMs
-}
+const isDue = (context: RowsContext, { pastAfterMs }: RowsSettings, review: Review | undefined): boolean =>
+  review === undefined || isOlder(context, review, pastAfterMs)
 
 export function setReview(context: RowsContext, settings: RowsSettings, of: DataClass, review?: Review): void {
   if (review === context.rows[of].review) return
@@ -98,8 +96,7 @@ export function reviewWriters(context: RowsContext, settings: RowsSettings, of: 
   // A follower of this store would take forgotten dots for lost ones, and return them.
   const isSource = context.outbox.decides || hasSinks(context)
   const needless = isSource ? emptyContext() : withoutNeeded(context, settings, of, replica.seen, listed)
-  const wallMs = Math.max(0, Math.floor(context.moment.wallMs))
-  setReview(context, settings, of, { wallMs, stamp: replica.stamp, shared, needless })
+  setReview(context, settings, of, { wallMs: wallMsOf(context), stamp: replica.stamp, shared, needless })
 }
 
 /**
@@ -147,6 +144,5 @@ function neededWriters(context: RowsContext, settings: RowsSettings, of: DataCla
     ...(hasUndo ? latestWritersOf(version, context.self) : []),
     ...latestWriter(version),
   ])
-  addWriters(writers, settings[of].type, version.state)
-  return writers
+  return addWriters(writers, settings[of].type, version.state)
 }

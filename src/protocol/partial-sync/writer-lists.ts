@@ -14,7 +14,7 @@ import {
   replicaMapOf,
 } from '../../clocks/replica-map'
 import { addWriters } from '../../codec/size-writer'
-import { sameItems } from '../../core/collections/arrays'
+import { sameItems, withItem } from '../../core/collections/arrays'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { cutoffOf } from '../base/cutoff'
@@ -32,9 +32,12 @@ import {
   writersOf,
 } from '../replicated/kept-writers'
 import { partialWith, type WriterList } from '../state/partial-state'
+import { bytesOf } from '../sync/core/item-size'
 import { namesHeld } from '../sync/core/leaf-fields'
-import type { RowsSettings } from './fields'
-import type { RowsContext } from './state'
+import type { Want } from '../wire/row-messages'
+import { rowsPerBucket } from './compare'
+import { hasMap, mapsOf, type RowsSettings } from './fields'
+import { isOlder, type RowsContext, wallMsOf } from './state'
 
 /** Followers with yet other whole fields get all writers. */
 const listsMax = 8
@@ -48,7 +51,17 @@ const factors = {
   flood: 4,
   /** A list ends once the room has gained this many while no follower has used it. */
   unused: 16,
+  /** A list gets a successor if that has this many fewer. */
+  needless: 1 / 4,
+  /** The same for each byte that the largest follower would fetch again. They are then about an eighth of its load. */
+  needlessPerByte: 1 / 65_536,
 }
+
+/** The time between two reviews of a list, as a multiple of `pastAfterMs`. */
+const reviewWeeks = 4
+
+/** The assumed size of a row. */
+const rowBytes = 100
 
 /** Returns the properties of a list that accounts for all of confirmed state. */
 export function upToNow(context: RowsContext, of: DataClass): Pick<WriterList, 'version' | 'session' | 'ledger'> {
@@ -57,11 +70,8 @@ export function upToNow(context: RowsContext, of: DataClass): Pick<WriterList, '
 }
 
 /** Returns the writers that the whole fields of a version name. */
-function namedIn(type: AnyCrdt, version: Delta<AnyCrdt>, omitted: FieldSet): Set<ReplicaId> {
-  const writers = new Set<ReplicaId>()
-  addWriters(writers, type, withoutFields(type, version, omitted).state)
-  return writers
-}
+const namedIn = (type: AnyCrdt, version: Delta<AnyCrdt>, omitted: FieldSet): Set<ReplicaId> =>
+  addWriters(new Set(), type, withoutFields(type, version, omitted).state)
 
 function withMore(writers: WriterList['writers'], ids: Iterable<ReplicaId>): WriterList['writers'] {
   const added = [...new Set(ids)].filter(id => getOf(writers, id) === undefined)
@@ -69,28 +79,43 @@ function withMore(writers: WriterList['writers'], ids: Iterable<ReplicaId>): Wri
   return joinReplicaMaps(writers, replicaMapOf(added.map((id, at) => [id, pageOf(at)])), page => page)
 }
 
-/** Starts the list for the followers with some hidden fields, if they need one. */
-export function ensureList(context: RowsContext, settings: RowsSettings, of: DataClass, hidden: FieldSet): void {
-  const { type } = settings[of]
+/** Starts or reviews the list for a follower with some hidden fields, if it needs one. */
+export function ensureList(
+  context: RowsContext,
+  settings: RowsSettings,
+  of: DataClass,
+  hidden: FieldSet,
+  want?: Want,
+): void {
   const { lists } = context.partial
-  const { replica } = context[of].sync
-  const count = countReplicas(replica.seen)
+  const count = countReplicas(context[of].sync.replica.seen)
   const known = listFor(context, of, hidden)
-  if (known !== undefined) {
-    setLists(
-      context,
-      lists.map(list => (list === known ? used(list, settings) : list)),
-    )
+  const omitted = omittedFor(hidden, of)
+  if (known === undefined) {
+    const isFull = lists.filter(list => !successorOf(lists, list)).length >= listsMax
+    if (count >= fewPastWriters(settings) && !isFull && hasWholeFields(context, settings[of].type, of, hidden))
+      addList(context, newList(context, settings, of, omitted))
     return
   }
-  if (count < fewPastWriters(settings) || lists.length >= listsMax) return
-  if (!hasWholeFields(context, type, of, hidden)) return
-  const omitted = omittedFor(hidden, of)
+  const rows = rowsHeld(settings, of, want)
+  const list = used(rows > known.rowsMax ? { ...known, rowsMax: rows } : known, settings)
+  const isDue = count >= settings.pastWritersMin && isOlder(context, list, reviewWeeks * settings.pastAfterMs)
+  const next = isDue ? { ...list, wallMs: wallMsOf(context), rowsMax: rows } : list
+  setLists(context, withItem(lists, lists.indexOf(known), next))
+  if (!isDue || successorOf(lists, known)) return
+  const successor = newList(context, settings, of, omitted)
+  if (isWorthReset(settings, list, successor)) addList(context, successor)
+}
+
+function newList(context: RowsContext, settings: RowsSettings, of: DataClass, omitted: FieldSet): WriterList {
+  const { replica } = context[of].sync
+  const count = countReplicas(replica.seen)
   // A few unknown writers are all listed, so that no follower has to reset.
   const isCutOff = count >= settings.pastWritersMin
-  const number = lists.reduce((last, list) => Math.max(last, list.number), 0) + 1
-  const writers = withMore(emptyReplicaMap(), isCutOff ? namedIn(type, replica, omitted) : replica.seen.ids)
-  const list: WriterList = {
+  const number = context.partial.lists.reduce((last, list) => Math.max(last, list.number), 0) + 1
+  const ids = isCutOff ? namedIn(settings[of].type, replica, omitted) : replica.seen.ids
+  const writers = withMore(emptyReplicaMap(), ids)
+  return {
     number,
     of,
     omitted,
@@ -99,10 +124,38 @@ export function ensureList(context: RowsContext, settings: RowsSettings, of: Dat
     cutoff: isCutOff ? cutoffOf(newInstanceId(context.moment) + 2 * number) : emptyContext(),
     firstDots: countDots(replica.seen),
     usedAt: count,
+    wallMs: wallMsOf(context),
+    rowsMax: 0,
     ...upToNow(context, of),
   }
-  note(context, isCutOff ? 'cutoff' : 'writers listed')
-  setLists(context, [...lists, list])
+}
+
+function addList(context: RowsContext, list: WriterList): void {
+  note(context, hasDots(list.cutoff) ? 'cutoff' : 'writers listed')
+  setLists(context, [...context.partial.lists, list])
+}
+
+/**
+ * Returns the later list for the same fields, which replaces this one after a week. By then, recent backups know its
+ * cutoff, so that its followers can still return a lost removal.
+ */
+const successorOf = (lists: readonly WriterList[], { number, of, omitted }: WriterList): WriterList | undefined =>
+  lists.find(other => other.number > number && other.of === of && sameFields(other.omitted, omitted))
+
+/** Estimates the rows that a follower holds from the number of their hashes. */
+const rowsHeld = (settings: RowsSettings, of: DataClass, want: Want | undefined): number =>
+  (want?.held ?? []).reduce(
+    (sum, { map, hashes }) => sum + (hasMap(mapsOf(settings, of), map) ? (hashes.length * rowsPerBucket) / 2 : 0),
+    0,
+  )
+
+/** Returns true if a successor leaves out enough writers for all followers to fetch their data again. */
+function isWorthReset(settings: RowsSettings, list: WriterList, successor: WriterList): boolean {
+  const { of, omitted, version, rowsMax } = list
+  const { type } = settings[of]
+  const resetBytes = bytesOf(type, withoutFields(type, version, omitted).state) + rowBytes * rowsMax
+  const needless = countReplicas(list.writers) - countReplicas(successor.writers)
+  return needless >= settings.pastWritersMin * Math.max(factors.needless, factors.needlessPerByte * resetBytes)
 }
 
 /** Moves `usedAt` only in long steps, since each costs a write. */
@@ -132,6 +185,8 @@ export function updateLists(context: RowsContext, settings: RowsSettings): void 
 function withNewWriters(context: RowsContext, settings: RowsSettings, list: WriterList): WriterList | undefined {
   const { of, version } = list
   const { replica, session } = context[of].sync
+  const successor = successorOf(context.partial.lists, list)
+  if (successor && isOlder(context, successor, settings.pastAfterMs)) return undefined
   if (replica === version && session === list.session) return list
   if (!contextLeq(version.seen, replica.seen)) return undefined
   const writers = withMore(list.writers, possibleWriters(context, settings[of].type, list))

@@ -42,7 +42,7 @@ const writersPrefix = 'rows/writers/'
 const listsKey = `${writersPrefix}lists`
 const pagePrefix = (list: Pick<WriterList, 'number'>): string => `${writersPrefix}${list.number}/`
 
-type Head = Pick<WriterList, 'number' | 'of' | 'omitted' | 'cutoff' | 'firstDots' | 'usedAt'> & {
+type Head = Pick<WriterList, 'number' | 'of' | 'omitted' | 'cutoff' | 'firstDots' | 'usedAt' | 'wallMs' | 'rowsMax'> & {
   readonly count: number
 }
 
@@ -54,6 +54,8 @@ const heads: Format<readonly Head[]> = /* @__PURE__ */ listOf(
     cutoff: dots,
     firstDots: number,
     usedAt: number,
+    wallMs: number,
+    rowsMax: number,
     count: number,
   }),
 )
@@ -72,8 +74,11 @@ const pagesOf = (writers: WriterList['writers']): Set<number> => new Set(writers
 /** A list keeps its `omitted` object, whereas its number can be used again. */
 const isSameList = (a: WriterList, b: WriterList): boolean => a.omitted === b.omitted
 
+/** The saved properties that can change. */
+const changing = ['writers', 'usedAt', 'wallMs', 'rowsMax'] as const
+
 const isSaved = (list: WriterList, saved: WriterList | undefined): boolean =>
-  saved !== undefined && list.writers === saved.writers && list.usedAt === saved.usedAt && isSameList(list, saved)
+  saved !== undefined && changing.every(name => list[name] === saved[name]) && isSameList(list, saved)
 
 /** Returns the records that turn one state of the disk into another. */
 function changedRecords(before: SavedLists, now: SavedLists): Records {

@@ -37,6 +37,7 @@ export const isQuietFor = (hidden: FieldSet, of: DataClass): boolean =>
 export const omittedFor = (hidden: FieldSet, of: DataClass): FieldSet =>
   withoutPseudoFields(withPartialMaps(hidden, of))
 
+/** Returns the list in use. It precedes its successor. */
 export function listFor({ partial }: StepContext, of: DataClass, hidden: FieldSet): WriterList | undefined {
   const omitted = omittedFor(hidden, of)
   return partial.lists.find(list => list.of === of && sameFields(list.omitted, omitted))

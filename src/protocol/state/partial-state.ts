@@ -33,7 +33,7 @@ export interface PartialState {
 
 /**
  * The writers that have affected the fields which some followers hold whole. It ends if it cannot account for a change,
- * or stays unused (`partial-sync/writer-lists.ts`).
+ * stays unused, or has a shorter successor (`partial-sync/writer-lists.ts`).
  */
 export interface WriterList {
   /** Names its records. */
@@ -56,6 +56,9 @@ export interface WriterList {
   readonly firstDots: number
   /** The number of all writers when a follower last used it, roughly. */
   readonly usedAt: number
+  /** The time of its start or last review, and the most rows that a follower has held since, roughly. */
+  readonly wallMs: number
+  readonly rowsMax: number
   /** The confirmed state that it accounts for, with the session of its sync machine and its ledger. */
   readonly version: Delta<AnyCrdt>
   readonly session: number

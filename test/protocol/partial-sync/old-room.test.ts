@@ -86,6 +86,29 @@ const cases: readonly Case[] = [
     mutants: [[reviews, 'countReplicas(theirs) < fewPastWriters(settings)', 'true']],
   },
   {
+    title: 'a first load does not grow with the past writers of a field that is held whole',
+    async check(run) {
+      const { early, late, tags, errors } = await run.busyTags(1)
+      expect({ tags, errors }).toEqual({ tags: ['17'], errors: [] })
+      expect(late).toBeLessThan(1.05 * early)
+    },
+    mutants: [[lists, 'isWorthReset(settings, list, successor)', 'false']],
+  },
+  {
+    title: 'a client does not fetch long notes again to be rid of a few writers',
+    async check(run) {
+      const { early, visit, errors } = await run.busyTags(50_000)
+      expect(errors).toEqual([])
+      expect(visit).toBeLessThan(early / 4)
+    },
+    mutants: [[lists, 'factors.needlessPerByte * resetBytes', '0']],
+  },
+  {
+    title: 'a client with some rows restores a removal to a backup from the week before its cutoff was used',
+    check: async run => expect(await run.restoredBeforeSuccessor()).toEqual({ lists: [2, 1], tags: [], errors: [] }),
+    mutants: [[lists, 'isOlder(context, successor, settings.pastAfterMs)', 'true']],
+  },
+  {
     title: 'a first load and a reconnect do not grow with rejected changes, and those cause no handshake',
     async check(run) {
       const { loads, reconnects, visits, errors } = await run.manyRejections(false)

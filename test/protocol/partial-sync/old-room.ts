@@ -37,6 +37,10 @@ export const layouts = {
 const onDemand = { onDemand: ['tasks'] }
 const tagsOf = ({ tags }: Client): string[] => [...tags.value].sort()
 
+/** Returns about six characters for each word, which do not compress. */
+const noise = (words: number): string =>
+  Array.from({ length: words }, (_, at) => (Math.imul(at + 1, 0x9e3779b1) >>> 0).toString(36)).join('')
+
 const canApply = ({ value }: { value: { tags?: Client['tags']['value'] } }): boolean => !value.tags?.has('spam')
 const addSpam = ({ tags }: Client) => tags.change(all => all.add('spam'))
 
@@ -193,6 +197,75 @@ export const dailyVisits = (alsoTags: boolean) =>
         await world.pass(dayMs)
       }
       return { early: Math.max(...bytes.slice(21, 42)), late: Math.max(...bytes.slice(63)), errors: world.errors }
+    }),
+  )
+
+/**
+ * Each week, two new writers replace the tag. Returns the most bytes of a first load early and late, and those of a
+ * device's weekly visits. Also returns the tags of a device that was away all the time.
+ */
+export const busyTags = (words: number) =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = roomIn(world)
+      const [away, weekly] = [world.disk(), world.disk()]
+      const bytesOfVisit = async (name: string, options: OpenOptions = {}) => {
+        const line = counted(room.at.line())
+        await world.close(await room.open(name, { ...onDemand, peers: [line], ...options }))
+        return line.bytes
+      }
+      await room.start()
+      await room.visit(({ notes }) => notes.change(all => all.insert(0, noise(words))))
+      await room.addTag()
+      await bytesOfVisit('away', { disk: away })
+      const [loads, visits]: [number[], number[]] = [[], []]
+      for (let week = 0; week < 18; week++) {
+        for (let i = 0; i < 2; i++)
+          await room.visit(({ tags }) => tags.change(all => [all.clear(), all.add(`${week}`)]))
+        if (week % 2 === 0) await room.start()
+        loads.push(await bytesOfVisit(`reader ${week}`))
+        visits.push(await bytesOfVisit('weekly', { disk: weekly }))
+        await world.pass(7 * dayMs)
+      }
+      return {
+        early: Math.max(...loads.slice(0, 9)),
+        late: Math.max(...loads.slice(9)),
+        visit: Math.max(...visits.slice(1)),
+        tags: tagsOf(await room.open('away', { ...onDemand, disk: away })),
+        errors: world.errors,
+      }
+    }),
+  )
+
+/**
+ * A list gets a successor, and a backup follows. A tag is removed once that successor is in use, and the backup is
+ * restored. Returns the server's tags after a client with some tasks is back.
+ */
+export const restoredBeforeSuccessor = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = roomIn(world)
+      await room.start()
+      await room.visit()
+      await world.close(await room.open('early'))
+      for (let i = 0; i < 6; i++) await room.addTag().then(room.removeTag)
+      await room.addTag()
+      await world.pass(29 * dayMs)
+      await world.close(await room.open('reviewed'))
+      await world.pass(3 * dayMs)
+      const backup = room.disk.copy()
+      await world.pass(5 * dayMs)
+      const line = room.at.line()
+      await room.open('client', { ...onDemand, peers: [line] })
+      await room.removeTag()
+      const lists = [backup, room.disk].map(disk => listRecords(disk).filter(([key]) => /\d\/1$/.test(key)).length)
+      line.cut()
+      await room.stop()
+      room.disk = backup
+      await room.start()
+      line.heal()
+      await world.pass(60_000)
+      return { lists, tags: tagsOf(await room.open('new', {})), errors: world.errors }
     }),
   )
 
@@ -420,9 +493,8 @@ export const lastingTab = () =>
 /** Opens a watched room with long notes, so that a reset shows in the bytes. */
 async function roomWithNotes(world: World) {
   const room = roomIn(world)
-  const noise = Array.from({ length: 1500 }, (_, at) => (Math.imul(at + 1, 0x9e3779b1) >>> 0).toString(36)).join('')
   await room.start()
-  await room.visit(({ notes }) => notes.change(all => all.insert(0, noise)))
+  await room.visit(({ notes }) => notes.change(all => all.insert(0, noise(1500))))
   await world.close(await room.open('early'))
   await room.visitors(8)
   return room

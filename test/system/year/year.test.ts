@@ -8,7 +8,7 @@ import { byDepth, slow } from '../../support/depth'
 import { allowances, exceeded, type Figure, type Month, type Report, tableOf } from './figures'
 
 const cwd = fileURLToPath(new URL('../../../', import.meta.url))
-const timeout = 1_800_000
+const timeout = byDepth(1, 1, 4) * 1_800_000
 
 /** Also resolves if a figure exceeds its bound. Rejects if a value is wrong. */
 const simulate = (...args: string[]): Promise<Report> =>

@@ -97,7 +97,13 @@ function prepareWriters(context: StepContext, settings: OutboxSettings, from: st
   const hidden = hiddenFrom(context, settings[of], from)
   if (!isQuietFor(hidden, of)) return
   partFor(context, 'rows')
-  rowsHooks(context)?.listWriters(context, of, hidden, isAuthority(context) && !hasEqualServers(context, settings))
+  rowsHooks(context)?.listWriters(
+    context,
+    from,
+    of,
+    hidden,
+    isAuthority(context) && !hasEqualServers(context, settings),
+  )
 }
 
 function warnOfOtherHistory(context: StepContext, from: string): void {
