@@ -56,9 +56,9 @@ const tabsAgree = (isWatched: boolean, serverSchema?: object): Case['check'] => 
 }
 
 const keepsState =
-  (where: Parameters<Stories['meetsRejectedWriter']>[0]): Case['check'] =>
+  (...setting: Parameters<Stories['meetsVoidedWriter']>): Case['check'] =>
   async run => {
-    const { bytes, ...rest } = await run.meetsRejectedWriter(where)
+    const { bytes, ...rest } = await run.meetsVoidedWriter(...setting)
     expect(rest).toEqual({ hasMet: true, errors: [] })
     expect(bytes).toBeLessThan(4000)
   }
@@ -111,35 +111,60 @@ const cases: readonly Case[] = [
   {
     title: 'a first load and a reconnect do not grow with rejected changes, and those cause no handshake',
     async check(run) {
-      const { loads, reconnects, visits, errors } = await run.manyRejections(false)
+      const { loads, reconnects, visits, errors } = await run.manyVoids('a rejected change', false)
       expect(errors).toEqual([])
       expect(loads[1]).toBeLessThan(loads[0]! + 200)
       expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
       expect(visits[1]).toBeLessThan(reconnects[1]! / 2)
     },
     mutants: [
-      ['protocol/outbox/server/follow-verdict.ts', 'voidsOf(ledger.voids, isNeedless)', 'emptyContext()'],
+      [
+        'protocol/outbox/server/follow-verdict.ts',
+        'voidsOf(ledger.voids, syncedOf(context, of).seen, isNeedless)',
+        'emptyContext()',
+      ],
       [kept, 'contextLeq(seen, ledgerIn(context, of).voids)', 'false'],
     ],
   },
   {
     title: 'a reconnect does not grow with the rejected changes of listed writers',
     async check(run) {
-      const { reconnects, errors } = await run.manyRejections(true)
+      const { reconnects, errors } = await run.manyVoids('a rejected change', true)
       expect(errors).toEqual([])
       expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
     },
-    mutants: [['protocol/outbox/common/shared-past.ts', 'getOf(seen, id) !== undefined', 'false']],
+    mutants: [['protocol/outbox/common/shared-past.ts', 'voidsOf(voids, seen)', 'voidsOf(voids, seen, () => false)']],
   },
+  ...[false, true].map(
+    (areListed): Case => ({
+      title: `a reconnect does not grow with the fast clocks of ${areListed ? 'listed' : 'past'} writers`,
+      async check(run) {
+        const { loads, reconnects, errors } = await run.manyVoids('a fast clock', areListed)
+        expect(errors).toEqual([])
+        expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
+        if (!areListed) expect(loads[1]).toBeLessThan(loads[0]! + 200)
+      },
+      mutants: areListed ? [] : [['protocol/outbox/common/markers.ts', 'hashes.size === 0', 'true']],
+    }),
+  ),
   {
     title: 'a client learns of an old rejection before a row of its writer, and so does not reset',
-    check: keepsState('in a row'),
+    check: keepsState('a rejected change', 'in a row'),
     mutants: [['protocol/partial-sync/send.ts', 'revealVoids(context, peer, item.of, item.rows.seen)', 'undefined']],
   },
   {
     title: 'a client learns of an old rejection before a tag of its writer, and so does not reset',
-    check: keepsState('in a whole field'),
+    check: keepsState('a rejected change', 'in a whole field'),
     mutants: [[copies, 'hasDots(newWriters)', 'false']],
+  },
+  {
+    title: 'a client learns of a fast clock before a row of its writer, and so does not reset',
+    check: keepsState('a fast clock', 'in a row'),
+    mutants: [['protocol/outbox/common/post-voids.ts', 'hasDots(onlyMarkedIn(voids)(writers))', 'false']],
+  },
+  {
+    title: 'a client learns of a fast clock before a tag of its writer, and so does not reset',
+    check: keepsState('a fast clock', 'in a whole field'),
   },
   {
     title: 'a client learns of an old rejection when it submits that change',

@@ -34,6 +34,7 @@ export const layouts = {
   'a causal map beside other fields': schemaOf(causal as never),
 }
 
+const fastClock = { aheadMs: 3_600_000, onError() {} }
 const onDemand = { onDemand: ['tasks'] }
 const tagsOf = ({ tags }: Client): string[] => [...tags.value].sort()
 
@@ -97,6 +98,8 @@ function roomIn(world: World, schema: object = full, hasRule = false) {
         },
         { onRejected() {} },
       ),
+    /** The server lowers the stamps of a new writer. */
+    hurry: (edit?: (store: Client) => unknown) => room.visit(edit, fastClock),
     addTag: () => room.visit(({ tags }) => tags.change(all => all.add('urgent'))),
     removeTag: () => room.visit(({ tags }) => tags.change(all => all.delete('urgent'))),
   }
@@ -510,27 +513,30 @@ async function reconnectBytes(world: World, line: Line, meter: { bytes: number }
   return meter.bytes
 }
 
+type Cause = 'a rejected change' | 'a fast clock'
+
 /**
- * Each visitor has a rejected change. Returns the bytes of a first load and of a reconnect, after few visits and after
- * many. Also returns those that a connected client gets for one more visit.
+ * Each visitor leaves a void. Returns the bytes of a first load and of a reconnect, after few visits and after many.
+ * Also returns those that a connected client gets for one more visit.
  */
-export const manyRejections = (alsoTags: boolean) =>
+export const manyVoids = (cause: Cause, alsoTags: boolean) =>
   inWorld({}, world =>
     asOld(async () => {
       const room = await roomWithNotes(world)
       const tag = ({ tags }: Client) => alsoTags && tags.change(all => all.add('seen'))
+      const visit = cause === 'a fast clock' ? room.hurry : room.spam
       const [loads, reconnects, visits]: number[][] = [[], [], []]
       for (const count of [12, 48]) {
-        for (let i = 0; i < count; i++) await room.spam(tag)
+        for (let i = 0; i < count; i++) await visit(tag)
         await world.pass(8 * dayMs)
-        await room.spam(tag)
+        await visit(tag)
         const line = room.at.line()
         const meter = counted(line)
         const store = await room.open(`reader ${count}`, { ...onDemand, peers: [meter] })
         loads!.push(meter.bytes)
         reconnects!.push(await reconnectBytes(world, line, meter))
         meter.bytes = 0
-        await room.spam()
+        await visit()
         visits!.push(meter.bytes)
         await world.close(store)
       }
@@ -538,13 +544,14 @@ export const manyRejections = (alsoTags: boolean) =>
     }),
   )
 
-/** A client meets a writer whose change was rejected before it came. Returns the bytes of its next reconnect. */
-export const meetsRejectedWriter = (where: 'in a row' | 'in a whole field') =>
+/** A client meets a writer that got a void before it came. Returns the bytes of its next reconnect. */
+export const meetsVoidedWriter = (cause: Cause, where: 'in a row' | 'in a whole field') =>
   inWorld({}, world =>
     asOld(async () => {
       const room = await roomWithNotes(world)
-      const author = await room.open('author', { onRejected() {} })
-      addSpam(author)
+      const isFast = cause === 'a fast clock'
+      const author = await room.open('author', isFast ? fastClock : { onRejected() {} })
+      if (!isFast) addSpam(author)
       await world.pass(500)
       author.tasks.change(tasks => tasks.at('archived').at.set(-1))
       await room.visitors(4)

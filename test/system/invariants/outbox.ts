@@ -24,6 +24,7 @@ import {
   syncedOf,
   upstreamOf,
 } from '../../../src/protocol/kernel/outbox-context'
+import { hashOf, markersByWriter } from '../../../src/protocol/outbox/common/markers'
 import { dotsOf, dotsOfAll } from '../../../src/protocol/state/entry'
 import type { Link } from '../../../src/protocol/state/link'
 import type { NodeState } from '../../../src/protocol/state/node-state'
@@ -178,7 +179,12 @@ const ofPeers = {
   'Only a follower has sources.': ofContact(({ source }, node) => source === undefined || isFollower(node)),
   'The copy of a sink has no writer of a withheld void.': node =>
     [...node.outbox.contacts].every(([peer, { withheld }]) =>
-      classes.every(of => (withheld?.[of]?.ids ?? []).every(id => !getOf(syncWith(node, of, peer).replica.seen, id))),
+      classes.every(of => {
+        const voids = withheld?.[of]
+        if (voids === undefined) return true
+        const { seen } = syncWith(node, of, peer).replica
+        return voids.ids.every(id => !getOf(seen, id)) && seen.ids.every(id => !markersByWriter(voids).has(hashOf(id)))
+      }),
     ),
   '`next` is never past the end of the outbox.': ofLink(
     ({ sending }, { follower }) => sending.next <= (follower ? endOf(follower.outbox) : 0),

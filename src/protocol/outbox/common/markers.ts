@@ -1,8 +1,8 @@
 /** Finds the markers of a writer among the voids. `agreement.ts` makes and compares them. */
 
-import { type CausalContext, joinContexts, type Runs } from '../../../clocks/causal-context'
+import { type CausalContext, emptyContext, joinContexts, type Runs } from '../../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../../clocks/replica-id'
-import { eachReplica, replicaMapOf } from '../../../clocks/replica-map'
+import { eachReplica, getOf, mapReplicasOnce, replicaMapOf } from '../../../clocks/replica-map'
 import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
 import { filterWriters, rewriteName } from '../../base/ledger'
@@ -36,10 +36,27 @@ export const markersByWriter: (voids: CausalContext) => ReadonlyMap<number, Mark
   },
 )
 
-/** Returns the voids of some writers, and the markers of those that have one. O(voids). */
-export function voidsOf(voids: CausalContext, isChosen: (id: ReplicaId) => boolean): CausalContext {
+/**
+ * Returns a function that keeps the writers with markers but no other void, such as those with a fast clock. It walks
+ * only the writers that it has not seen before, and none if there is no such marker.
+ */
+export const onlyMarkedIn: (voids: CausalContext) => (writers: CausalContext) => CausalContext =
+  /* @__PURE__ */ memoByIdentity((voids: CausalContext) => {
+    const hashes = new Set(markersByWriter(voids).keys())
+    if (hashes.size > 0) for (const id of voids.ids) hashes.delete(hashOf(id))
+    if (hashes.size === 0) return emptyContext
+    return mapReplicasOnce((runs: Runs, id) => (hashes.has(hashOf(id)) ? runs : undefined))
+  })
+
+/** Returns the voids and markers of the chosen writers. Those with only markers must be in `writers`. O(voids). */
+export function voidsOf(
+  voids: CausalContext,
+  writers: CausalContext,
+  isChosen = (id: ReplicaId): boolean => getOf(writers, id) !== undefined,
+): CausalContext {
   const markers = markersByWriter(voids)
   const chosen = filterWriters(voids, isChosen)
   if (markers.size === 0) return chosen
-  return joinContexts(chosen, replicaMapOf(chosen.ids.flatMap(id => markers.get(hashOf(id)) ?? [])))
+  const ids = [...chosen.ids, ...onlyMarkedIn(voids)(writers).ids.filter(isChosen)]
+  return joinContexts(chosen, replicaMapOf(ids.flatMap(id => markers.get(hashOf(id)) ?? [])))
 }

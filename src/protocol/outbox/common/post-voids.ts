@@ -8,7 +8,7 @@ import { note } from '../../kernel/effects'
 import { contactOf, findContact, isEqualServer, isVoter, ownerOf, post, setContact } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import type { Reason } from '../../wire/outbox-messages'
-import { voidsOf } from './markers'
+import { onlyMarkedIn, voidsOf } from './markers'
 
 /** Only the sender, the author and equal servers learn why a change was rejected. */
 export function reasonsFor(context: StepContext, of: DataClass, name: string, voids: CausalContext): readonly Reason[] {
@@ -32,8 +32,9 @@ export function postVoids(context: StepContext, to: string, of: DataClass, dots:
 export function revealVoids(context: StepContext, to: string, of: DataClass, writers: CausalContext): void {
   const withheld = findContact(context, to)?.withheld
   const voids = withheld?.[of]
-  if (voids === undefined || !hasDots(voids) || writers.ids.every(id => getOf(voids, id) === undefined)) return
-  const dots = voidsOf(voids, id => getOf(writers, id) !== undefined)
+  if (voids === undefined || !hasDots(voids)) return
+  if (writers.ids.every(id => getOf(voids, id) === undefined) && !hasDots(onlyMarkedIn(voids)(writers))) return
+  const dots = voidsOf(voids, writers)
   note(context, 'withheld voids sent')
   setContact(context, to, { withheld: { ...withheld, [of]: subtractContexts(voids, dots) } })
   postVoids(context, to, of, dots)

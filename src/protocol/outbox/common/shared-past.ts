@@ -35,7 +35,7 @@ export function writersAndVoidsOf(context: StepContext, peer: string, of: DataCl
   const some = rowsHooks(context)?.sharedWriters(context, peer, of)
   const { seen, chains, stamp } = some ?? syncedOf(context, of)
   const { voids } = publishedLedger(context, of)
-  const shared = some ? voidsOf(voids, id => getOf(seen, id) !== undefined) : voids
+  const shared = some ? voidsOf(voids, seen) : voids
   return { seen, chains, stamp, fewest: some?.fewest, voids: shared }
 }
 

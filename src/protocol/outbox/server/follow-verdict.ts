@@ -125,7 +125,7 @@ export function voidsToWithhold({ context, settings, from, of }: Inbound, { clai
     !id.startsWith(disputeName) &&
     !id.startsWith(rewriteName) &&
     ownerOf(id) !== owner
-  return voidsOf(ledger.voids, isNeedless)
+  return voidsOf(ledger.voids, syncedOf(context, of).seen, isNeedless)
 }
 
 /** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */
