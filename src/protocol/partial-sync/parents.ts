@@ -1,5 +1,5 @@
 /**
- * Tells followers which maps have the rule `parent`. A server withdraws the children of a removed row, but two caches
+ * Sends followers the maps with the rule `parent`. A server withdraws the children of a removed row, but two caches
  * that combine without it must find them by themselves.
  */
 

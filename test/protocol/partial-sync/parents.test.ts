@@ -1,4 +1,4 @@
-// Two tabs that meet without a server show no child whose parent one of them knows to be gone.
+// Two tabs that meet without a server show no child whose parent one of them knows to be removed.
 
 import { eventual, lwwMap } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
