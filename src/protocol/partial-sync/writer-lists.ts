@@ -53,15 +53,14 @@ const factors = {
   unused: 16,
   /** A list gets a successor if that has this many fewer. */
   needless: 1 / 4,
-  /** The same for each byte that the largest follower would fetch again. They are then about an eighth of its load. */
-  needlessPerByte: 1 / 65_536,
+  /** The same for each row of the largest follower. Those writers then take about a fifth of the bytes of its rows. */
+  needlessPerRow: 1 / 640,
+  /** And for each byte of the whole fields, which other visits do not fetch. The writers then take ten times that. */
+  needlessPerByte: 1 / 1280,
 }
 
 /** The time between two reviews of a list, as a multiple of `pastAfterMs`. */
 const reviewWeeks = 4
-
-/** The assumed size of a row. */
-const rowBytes = 100
 
 /** Returns the properties of a list that accounts for all of confirmed state. */
 export function upToNow(context: RowsContext, of: DataClass): Pick<WriterList, 'version' | 'session' | 'ledger'> {
@@ -153,9 +152,10 @@ const rowsHeld = (settings: RowsSettings, of: DataClass, want: Want | undefined)
 function isWorthReset(settings: RowsSettings, list: WriterList, successor: WriterList): boolean {
   const { of, omitted, version, rowsMax } = list
   const { type } = settings[of]
-  const resetBytes = bytesOf(type, withoutFields(type, version, omitted).state) + rowBytes * rowsMax
+  const wholeBytes = bytesOf(type, withoutFields(type, version, omitted).state)
+  const cost = factors.needlessPerRow * rowsMax + factors.needlessPerByte * wholeBytes
   const needless = countReplicas(list.writers) - countReplicas(successor.writers)
-  return needless >= settings.pastWritersMin * Math.max(factors.needless, factors.needlessPerByte * resetBytes)
+  return needless >= settings.pastWritersMin * Math.max(factors.needless, cost)
 }
 
 /** Moves `usedAt` only in long steps, since each costs a write. */

@@ -101,7 +101,7 @@ const cases: readonly Case[] = [
       expect(errors).toEqual([])
       expect(visit).toBeLessThan(early / 4)
     },
-    mutants: [[lists, 'factors.needlessPerByte * resetBytes', '0']],
+    mutants: [[lists, 'factors.needlessPerByte * wholeBytes', '0']],
   },
   {
     title: 'a client with some rows restores a removal to a backup from the week before its cutoff was used',
