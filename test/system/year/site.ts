@@ -36,8 +36,10 @@ export interface Line {
 export interface Site {
   readonly app: TestRooms<typeof schema>
   readonly disks: ReadonlyMap<string, Disk>
-  /** Returns seeded random bits. */
+  /** Returns seeded random bits for the stores. */
   readonly random: () => number
+  /** The same for the users. Each step of a store draws a number, which must not change what they do. */
+  readonly choice: () => number
   /** The rejections that clients have reported. */
   rejections: number
   /** True while nobody visits. */
@@ -74,11 +76,14 @@ export function newDisk(label: string): Disk {
 
 export async function newSite(seed: number): Promise<Site> {
   const disks = new Map<string, Disk>()
-  let draws = 0
-  const random = (): number => randomBits(seed, 0, draws++)
+  const streamOf = (key: number): (() => number) => {
+    let draws = 0
+    return () => randomBits(seed, key, draws++)
+  }
+  const random = streamOf(0)
   const storage = (name: string): Disk => disks.set(name, disks.get(name) ?? newDisk(name)).get(name)!
   const app = await testRooms(schema, { ...serverOptions, storage, random })
-  const site = { app, disks, random, rejections: 0, isQuiet: false }
+  const site = { app, disks, random, choice: streamOf(1), rejections: 0, isQuiet: false }
   const { after } = app.clock
   // A server with actions looks for due follow-ups every 10 s. Three million such polls would take a minute.
   const stretched: typeof after = (ms, ...rest) => after(site.isQuiet && ms === 10_000 ? 3_600_000 : ms, ...rest)

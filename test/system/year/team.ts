@@ -34,7 +34,7 @@ const sizes = { tasks: 100, comments: 30, labels: 20, seats: 10, kept: 10 }
 /** Returns text that does not compress. */
 function noise({ site }: Team, length: number): string {
   let text = ''
-  while (text.length < length) text += site.random().toString(36)
+  while (text.length < length) text += site.choice().toString(36)
   return text.slice(0, length)
 }
 
@@ -99,7 +99,7 @@ export const newestRows = ({ tasks }: Board) => tasks.rows({ sortBy: 'at', desce
 /** Loads the rows that the next edits need, and some windows. The filters differ each time. Returns their end. */
 export async function browse(team: Team, { store, device }: Tab): Promise<() => void> {
   const { site, expected, created } = team
-  const draws = [site.random(), site.random()] as const
+  const draws = [site.choice(), site.choice()] as const
   const filters = [
     ...rowMaps.map(map =>
       store[map].rows({ keys: [...ownKeys(team, map, device.user).slice(0, 3), draftKey(device.user)] }),
