@@ -32,10 +32,11 @@ test('a figure may grow by a quarter, and by its allowance for each new writer',
 
 describe('in the simulated year', slow, () => {
   test.each([
-    ['never closes', 'open'],
-    ['is only visited briefly', 'brief'],
-  ])('a room that %s stays within its bounds', { timeout }, async (_, setting) => {
-    const report = await simulate('--only', setting, '--visits', byDepth('1', '4', '30'))
+    ['never closes', 'open', '30'],
+    // Each of its visits opens the room, so 30 a day take more than 90 minutes.
+    ['is only visited briefly', 'brief', '10'],
+  ])('a room that %s stays within its bounds', { timeout }, async (_, setting, visitsMax) => {
+    const report = await simulate('--only', setting, '--visits', byDepth('1', '4', visitsMax))
     expect(exceeded(report), tableOf(report, true)).toEqual([])
     // Both classes have passed the threshold of 256 writers, and then kept gaining them.
     expect(report.early.writers).toBeGreaterThan(2 * 256)
