@@ -131,15 +131,21 @@ export function changeIn<Value>(root: Node<Value>, changes: Changes<Value>): Nod
 /** Applies at least one change to a node, and returns its replacements, which have the same height. */
 function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readonly Node<Value>[] {
   if (node.nodes === undefined) {
-    const ids: ReplicaId[] = []
-    const values: Value[] = []
-    everyPair(node, changes, (id, ours, next, isChanged) => {
-      const value = isChanged ? next : ours
-      if (value !== undefined) {
-        ids.push(id)
-        values.push(value)
+    const ids = node.ids.slice()
+    const values = node.values.slice()
+    // The changes ascend, so each moves only entries of the old leaf.
+    changes.ids.forEach((id, i) => {
+      const value = changes.values[i]
+      const at = findReplica(ids, id)
+      if (value === undefined) {
+        if (at < 0) return
+        ids.splice(at, 1)
+        values.splice(at, 1)
+      } else if (at >= 0) values[at] = value
+      else {
+        ids.splice(~at, 0, id)
+        values.splice(~at, 0, value)
       }
-      return true
     })
     return leavesOf({ ids, values })
   }
@@ -157,24 +163,6 @@ function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readon
 
 function partOf<Value>({ ids, values }: Leaf<Value>, from: number, to: number): Leaf<Value> {
   return { ids: ids.slice(from, to), values: values.slice(from, to) }
-}
-
-/** Pairs the entries of two leaves by id, in ascending order. Stops and returns false when `visit` does. */
-function everyPair<A, B>(
-  a: Leaf<A>,
-  b: Leaf<B>,
-  visit: (id: ReplicaId, a: A | undefined, b: B | undefined, isInB: boolean) => boolean,
-): boolean {
-  for (let i = 0, j = 0; i < a.ids.length || j < b.ids.length; ) {
-    const idA = a.ids[i]
-    const idB = b.ids[j]
-    const isInA = idA !== undefined && (idB === undefined || idA <= idB)
-    const isInB = !isInA || idA === idB
-    const ours = isInA ? a.values[i++] : undefined
-    const theirs = isInB ? b.values[j++] : undefined
-    if (!visit((isInA ? idA : idB) as ReplicaId, ours, theirs, isInB)) return false
-  }
-  return true
 }
 
 /** Calls `visit` with each leaf, ascending, until it returns false. Returns whether all were visited. O(w). */
@@ -226,9 +214,23 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
     left = ours.filter(node => !inB.has(node))
     right = theirs.filter(node => !inA.has(node))
   }
-  return everyPair(entriesOf(left), entriesOf(right), (id, ours, theirs) => {
-    return ours === (theirs as unknown) || visit(id, ours, theirs)
-  })
+  return everyUnequalPair(entriesOf(left), entriesOf(right), visit)
+}
+
+/** Pairs the entries of two leaves by id, and visits those that differ. */
+function everyUnequalPair<A, B>(a: Leaf<A>, b: Leaf<B>, visit: PairVisitor<A, B>): boolean {
+  for (let i = 0, j = 0; i < a.ids.length || j < b.ids.length; ) {
+    const idA = a.ids[i]
+    const idB = b.ids[j]
+    if (idA === idB) {
+      const ours = a.values[i++]
+      const theirs = b.values[j++]
+      if (ours !== (theirs as unknown) && !visit(idA as ReplicaId, ours, theirs)) return false
+    } else if (idB === undefined || (idA !== undefined && idA < idB)) {
+      if (!visit(idA as ReplicaId, a.values[i++], undefined)) return false
+    } else if (!visit(idB, undefined, b.values[j++])) return false
+  }
+  return true
 }
 
 /** Replaces the nodes of one height with their children. */
@@ -246,10 +248,8 @@ export function entriesOf<Value>(nodes: readonly Node<Value>[]): Leaf<Value> {
   const ids: ReplicaId[] = []
   const values: Value[] = []
   const add = (leaf: Leaf<Value>): boolean => {
-    for (let i = 0; i < leaf.ids.length; i++) {
-      ids.push(leaf.ids[i] as ReplicaId)
-      values.push(leaf.values[i] as Value)
-    }
+    ids.push(...leaf.ids)
+    values.push(...leaf.values)
     return true
   }
   for (const node of nodes) everyLeaf(node, add)
