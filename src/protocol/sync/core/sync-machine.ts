@@ -18,7 +18,7 @@ import type { EventOf, Settings, Step, SyncExtensions } from './extensions'
 import { quietMs, receiveAck, receiveHandshake, sendDueAcks, sendHandshake } from './handshake'
 import { messageBytesDefault } from './item-size'
 import { isReachable } from './queries'
-import { receiveChanges, record } from './receive-changes'
+import { receiveChanges, record, weekOf } from './receive-changes'
 import { editPeer, isMember, scheduleBatch, setRow } from './step'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { copyPeer, copyState, none, type Peer, type SyncState, sessionUnit } from './sync-state'
@@ -150,6 +150,7 @@ function onStart(step: Step, event: EventOf<'start'>): void {
   state.saved = versionOf(event.saved ?? held.seen)
   state.barred = event.barred ?? none
   state.copied = event.copied
+  state.week = weekOf(step)
   onMembers(step, event)
 }
 

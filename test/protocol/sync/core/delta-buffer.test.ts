@@ -76,6 +76,18 @@ test.each([true, false])('a quiet machine keeps the deltas of one or two weeks (
   }
 })
 
+test('a machine that starts in a later week keeps the log of its replica for at least a week', () => {
+  const machine = syncMachine({ type: Files, delivery: 'arrival' }, allExtensions)
+  const on = (day: number) => ({ ...now, monotonicMs: day * 86_400_000 })
+  const [logged] = change(Files, replica(Files, 'alice'), files => files.set('photo', 'first'))
+  let { state } = machine.step(machine.initial, { ...on(20), kind: 'start', replica: logged, members: [], epoch: 1 })
+  for (const day of [20, 21]) {
+    const [next, delta] = change(Files, state.replica, files => files.set('photo', `${day}`))
+    state = machine.step(state, { ...on(day), kind: 'made', replica: next, delta }).state
+  }
+  expect([...loggedDeltas(state.replica.log)]).toHaveLength(3)
+})
+
 test('a peer gets changes that have left the delta buffer after two weeks', () => {
   const net = network(Files, ['alice', 'bob'], 'causal')
   net.run()
