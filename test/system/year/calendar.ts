@@ -48,10 +48,12 @@ export interface Year {
   /** The devices that keep their storage all year, and take turns to visit. */
   readonly devices: readonly Device[]
   readonly lasting: Readonly<Record<Kind, LastingTab>>
+  /** The devices that read once a month. No log of changes reaches back that far. */
+  readonly sleepers: readonly Device[]
   /** For each device with offline edits, the function that notes their arrival. */
   readonly unsent: Map<Device, () => void>
-  /** The bytes of the last return of a device of each kind, until it was up to date. */
-  readonly returnBytes: Record<Kind, number>
+  /** The bytes of this month's returns of the devices of each kind, until they were up to date. */
+  readonly returnBytes: Record<Kind, number[]>
   readonly startMs: number
   visits: number
 }
@@ -86,12 +88,18 @@ export async function startYear(setting: Setting): Promise<Year> {
     'on demand': await lastingTab('on demand', 'fay'),
     guest: await lastingTab('guest', guests[0]!),
   }
-  const returnBytes = { whole: 0, 'on demand': 0, guest: 0 }
+  const sleepers = [
+    newDevice(site, 'whole', 'gil'),
+    newDevice(site, 'on demand', 'hal'),
+    newDevice(site, 'guest', guests[1]!),
+  ]
+  const returnBytes = { whole: [], 'on demand': [], guest: [] }
   const year = {
     setting,
     team,
     devices,
     lasting,
+    sleepers,
     unsent: new Map(),
     returnBytes,
     visits: 0,
@@ -127,6 +135,7 @@ export async function liveDay(year: Year, day: number, atNight: () => Promise<vo
     await app.advance('1s')
   }
   if (day % 2 === 0) await withLastingTabs(year, () => workInLastingTab(year, day / 2))
+  if (day % 30 === 29) for (const device of year.sleepers) await leave(team, await openAndRead(year, device, true))
   await pause(site, 3_600_000)
   if (day % 7 === 3) await replaceProject(year, Math.floor(day / 7))
   if (day % 7 === 5 && !setting.isAlwaysOpen) await app.restart()
@@ -142,15 +151,7 @@ async function visit(year: Year): Promise<void> {
   const known = devices[number % 7]
   if (known && number % 11 === 5 && !unsent.has(known)) return visitOffline(year, known)
   const device = known ?? newDevice(site, number % 3 === 0 ? 'whole' : 'on demand', `user-${1_000_000 + number}`)
-  const bytesBefore = device.lines[0].bytes
-  const tab = { device, store: await openTab(site, device) }
-  unsent.get(device)?.()
-  unsent.delete(device)
-  await browse(team, tab)
-  await site.app.advance('1s')
-  if (known)
-    year.returnBytes[device.kind] = Math.max(year.returnBytes[device.kind], device.lines[0].bytes - bytesBefore)
-  checkValues(team, tab)
+  const tab = await openAndRead(year, device, known !== undefined)
   tab.store.online.change(me => me.set({ name: device.user }))
   for (const map of rowMaps) replaceRow(team, tab, map)
   replaceLabels(team, tab)
@@ -160,6 +161,19 @@ async function visit(year: Year): Promise<void> {
   if (number % 5 < 2) await moveSeat(team, tab, number % 5 === 0)
   if (number % 17 === 4) await openSecondTab(team, device)
   await leave(team, tab)
+}
+
+/** Opens a tab, and checks its values once it is up to date. */
+async function openAndRead({ team, unsent, returnBytes }: Year, device: Device, isReturn: boolean): Promise<Tab> {
+  const bytesBefore = device.lines[0].bytes
+  const tab = { device, store: await openTab(team.site, device) }
+  unsent.get(device)?.()
+  unsent.delete(device)
+  await browse(team, tab)
+  await team.site.app.advance('1s')
+  if (isReturn) returnBytes[device.kind].push(device.lines[0].bytes - bytesBefore)
+  checkValues(team, tab)
+  return tab
 }
 
 async function leave({ site }: Team, { store }: Tab): Promise<void> {

@@ -24,12 +24,16 @@ async function stepsOf(work: () => Promise<void>): Promise<number> {
   return stepsSinceLastCount(isBundle)
 }
 
-const devicesOf = ({ devices, lasting }: Year) => [...devices, ...Object.values(lasting).map(({ device }) => device)]
+const devicesOf = ({ devices, sleepers, lasting }: Year) => [
+  ...devices,
+  ...sleepers,
+  ...Object.values(lasting).map(({ device }) => device),
+]
 const serverDisks = ({ team }: Year): Disk[] => [...team.site.disks.values()]
 
 export function startMonth(year: Year): void {
   for (const disk of [...serverDisks(year), ...devicesOf(year).map(({ disk }) => disk)]) disk.peakBytes = bytesIn(disk)
-  for (const kind of kinds) year.returnBytes[kind] = 0
+  for (const kind of kinds) year.returnBytes[kind] = []
 }
 
 /** A storage notes its size after each write, so these peaks are exact. */
@@ -42,7 +46,12 @@ export function endMonth(year: Year, month: Month): void {
     others.reduce((sum, other) => sum + bytesIn(other), disk.peakBytes),
   )
   for (const { kind, disk } of devicesOf(year)) note(month, `stored bytes, ${adjectives[kind]} device`, disk.peakBytes)
-  for (const kind of kinds) note(month, `reopen bytes, ${kind}`, year.returnBytes[kind])
+  for (const kind of kinds) {
+    const bytes = year.returnBytes[kind].sort((a, b) => a - b)
+    note(month, `reopen bytes, ${kind}`, bytes.at(-1)!)
+    // The peak is that of a sleeper, which would hide a growth of the others.
+    note(month, `median reopen, ${kind}`, bytes[(bytes.length - 1) >> 1]!)
+  }
 }
 
 export async function probe(year: Year, month: Month): Promise<void> {
