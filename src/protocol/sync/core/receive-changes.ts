@@ -114,16 +114,14 @@ function addSeen(
   step.sending?.addAuthors(step, peer.name, seen)
 }
 
-export const weekOf = ({ nowMs }: Step): number => Math.floor(nowMs / weekMs)
-
 /**
  * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
  * replica's log. Each week starts a new generation of that log, or a quiet store would take a year to fill it.
  */
 export function record(step: Step, next: Replica<AnyCrdt>, entry: BufferEntry<AnyCrdt>, sender?: PeerDraft): void {
   const { state, sending } = step
-  const week = weekOf(step)
-  const replica = week === state.week ? next : withAgedLog(next)
+  const week = Math.floor(step.nowMs / weekMs)
+  const replica = week === (state.week ?? week) ? next : withAgedLog(next)
   state.week = week
   if (sending !== undefined) {
     sending.record(step, replica, entry, sender)

@@ -18,7 +18,7 @@ import type { EventOf, Settings, Step, SyncExtensions } from './extensions'
 import { quietMs, receiveAck, receiveHandshake, sendDueAcks, sendHandshake } from './handshake'
 import { messageBytesDefault } from './item-size'
 import { isReachable } from './queries'
-import { receiveChanges, record, weekOf } from './receive-changes'
+import { receiveChanges, record } from './receive-changes'
 import { editPeer, isMember, scheduleBatch, setRow } from './step'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
 import { copyPeer, copyState, none, type Peer, type SyncState, sessionUnit } from './sync-state'
@@ -64,6 +64,8 @@ export function syncMachine<T extends AnyCrdt>(
         ((!isReliable || startsSending(event)) && extensions.isLoaded('sending'))
       const sending = isSending ? extensions.sending() : undefined
       const state = copyState(before)
+      // The log of the replica outlasts a session, and so must its age.
+      state.week = last.week
       const step: Step = { options, extensions, sending, event, nowMs: event.monotonicMs, before, state, effects: [] }
       if (sending !== undefined) sending.run(step, event, handle)
       else handle(step, event)
@@ -150,7 +152,6 @@ function onStart(step: Step, event: EventOf<'start'>): void {
   state.saved = versionOf(event.saved ?? held.seen)
   state.barred = event.barred ?? none
   state.copied = event.copied
-  state.week = weekOf(step)
   onMembers(step, event)
 }
 

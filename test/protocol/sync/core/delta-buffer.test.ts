@@ -88,6 +88,20 @@ test('a machine that starts in a later week keeps the log of its replica for at 
   expect([...loggedDeltas(state.replica.log)]).toHaveLength(3)
 })
 
+test('a machine that starts again before each delta still ages its log', () => {
+  const machine = syncMachine({ type: Files, delivery: 'arrival' }, allExtensions)
+  let state = machine.initial
+  let held = replica(Files, 'alice')
+  for (let day = 0; day < 40; day++) {
+    const moment = { ...now, monotonicMs: day * 86_400_000 }
+    state = machine.step(state, { ...moment, kind: 'start', replica: held, members: [], epoch: 1 }).state
+    const [next, delta] = change(Files, held, files => files.set('photo', `${day}`))
+    state = machine.step(state, { ...moment, kind: 'made', replica: next, delta }).state
+    held = state.replica
+  }
+  expect([...loggedDeltas(held.log)].length).toBeLessThanOrEqual(14)
+})
+
 test('a peer gets changes that have left the delta buffer after two weeks', () => {
   const net = network(Files, ['alice', 'bob'], 'causal')
   net.run()
