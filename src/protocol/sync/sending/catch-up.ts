@@ -73,10 +73,7 @@ function hasManyPast({ options, state }: Step, { past }: Peer): boolean {
 /** The approximate bytes that a comparison spends on each entry that differs. */
 const differenceBytes = 128
 
-/**
- * Returns a state without its past writers, unless a comparison would cost less. It must be too short for a download,
- * whose bytes outlast the connection.
- */
+/** Returns a state without its past writers, unless a comparison would cost less. */
 function shortState(
   { options }: Step,
   { past, seen, download }: Peer,
@@ -86,7 +83,7 @@ function shortState(
   if (past === undefined || download || bytesOf(type, version.state) > clientStateBytes) return undefined
   const bytes = encodeShort(type, version, past)
   const comparisonBytes = differenceBytes * countDots(subtractContexts(version.seen, seen))
-  return bytes && bytes.length < Math.min(comparisonBytes, downloadBytesMin, messageBytes) ? bytes : undefined
+  return bytes && bytes.length < Math.min(comparisonBytes, messageBytes) ? bytes : undefined
 }
 
 /** Up to this many changes are sent instead of a snapshot. */
@@ -184,15 +181,13 @@ function sendWhole(
   const { seen } = lacking.delta
   if (countReplicas(seen) === 0) out.next = upTo
   else {
-    if (peer.download || bytes.length >= downloadBytesMin) pin(step, peer, lacking, bytes)
+    // A download outlasts the connection, and its agreement about past writers. So it continues with all of them.
+    if (peer.download || bytes.length >= downloadBytesMin) pin(step, peer, lacking, form?.past ? undefined : bytes)
     addFlight(out, flightOf(upTo, bytes.length, seen), step.nowMs)
     note(step, isState ? 'full-state fallback' : 'changes since')
     const message = { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes } as const
-    send(
-      step,
-      name,
-      peer.download ? { ...message, bytesAfter: bytesAfterStage(step, peer, upTo) } : { ...message, ...form },
-    )
+    const rest = peer.download ? { bytesAfter: bytesAfterStage(step, peer, upTo), ...(form?.past && form) } : form
+    send(step, name, { ...message, ...rest })
   }
 }
 

@@ -100,6 +100,13 @@ export const mutants: readonly (SourceMutant & { readonly scenario: Scenario })[
     scenario: 'a client that lacks many changes of a short state gets it at once, without them',
   },
   {
+    name: 'a download continues without its past writers',
+    path: 'protocol/sync/sending/catch-up.ts',
+    original: 'form?.past ? undefined : bytes',
+    mutated: 'bytes',
+    scenario: 'that download ends on a line that keeps breaking',
+  },
+  {
     name: 'a short state is always sent whole',
     path: 'protocol/sync/sending/catch-up.ts',
     original: 'hasManyPast(step, peer)',

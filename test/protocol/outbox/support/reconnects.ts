@@ -68,6 +68,22 @@ const restartFor = (name: string) => () =>
     agree(['missed'], server, store)
   })
 
+/** A client misses 4,000 new cells of about 50 KB, and then a restart of its server. */
+async function longAbsence(w: OldRoom): Promise<readonly [Room, Client]> {
+  const disk = w.oldDisk()
+  const early = await w.serve({ disk })
+  const client = await w.client('ann')
+  write(early, 'recent')
+  await w.pass(1000)
+  client.line.cut()
+  early.cells.change(cells => {
+    cells.set('old0', -1)
+    for (let i = 0; i < 4000; i++) cells.set((Math.imul(i + 1, 0x9e3779b1) >>> 0).toString(36), i)
+  })
+  await w.close(early)
+  return [await w.serve({ disk }), client]
+}
+
 /** Connects two stores that start with the old data, lets both write while they are apart, and reconnects them. */
 const pairOf =
   (options: (name: string) => object, isLate = false) =>
@@ -143,6 +159,32 @@ export const scenarios = {
       await w.close(client.store)
       client.line.cut()
       agree(['missed'], server, (await w.client('ann', { disk: client.disk }, client.line)).store)
+    }),
+  'it also gets a state that is long enough for a download': () =>
+    inOldRoom(twoYears, async w => {
+      const [server, { store, line }] = await longAbsence(w)
+      const traffic = await w.trafficOf(line.heal)
+      ok(traffic.rounds === 0 && traffic.longest > 20_000, JSON.stringify(traffic))
+      isShort(traffic, 0, store.export().length - 40_000)
+      agree([], server, store)
+    }),
+  'that download ends on a line that keeps breaking': () =>
+    inOldRoom({ ...twoYears, idleMs: 30 * dayMs }, async w => {
+      const [server, { store, line }] = await longAbsence(w)
+      let breaks = 0
+      line.capacity = { up: 8000, down: 8000, hiddenBytes: 0, breakMs: 2000 }
+      line.onBreak = () => {
+        breaks++
+        write(server, 'meanwhile')
+      }
+      line.heal()
+      ok(await w.until(() => store.cells.value.size > 4000, 60_000))
+      ok(breaks > 1 && breaks < 20, `${breaks} breaks`)
+      line.capacity = undefined
+      await w.pass(10_000)
+      agree(['meanwhile'], server, store)
+      // Only the dots of its past writer show that the old value was replaced.
+      same(store.cells.why(['old0']), server.cells.why(['old0']))
     }),
   'members reconnect without listing them': pairOf(asMember),
   'an edge does too': pairOf(() => ({ authorize: () => true })),
