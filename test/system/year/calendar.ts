@@ -191,10 +191,12 @@ async function visitOffline({ team, unsent, setting }: Year, device: Device): Pr
   await site.app.online(device.lines[0].transport)
 }
 
+/** Replaces a row of each map. So each row has a writer of its own in month 2, as it has in month 12. */
 async function launchVisit({ team }: Year): Promise<void> {
   const device = newDevice(team.site, 'on demand', 'visitor')
   const tab = { device, store: await openTab(team.site, device) }
-  for (const map of rowMaps) editRow(team, tab, map).arrive()
+  await browse(team, tab)
+  for (const map of rowMaps) replaceRow(team, tab, map)
   await leave(team, tab)
 }
 
