@@ -176,8 +176,13 @@ export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: Buffe
 export function bufferPosition(buffer: DeltaBuffer<AnyCrdt>, from: number, seen: CausalContext): number {
   const { entries, milestones } = buffer
   const first = bufferFirst(buffer)
-  if (from < first && !contextLeq((milestones[0] as Milestone).before, seen)) return from
-  let at = Math.max(0, from - first)
+  let at = from - first
+  if (at < 0) {
+    const isReached = ({ before }: Milestone): boolean => contextLeq(before, seen)
+    if (!isReached(milestones[0] as Milestone)) return from
+    // A returning peer usually has nearly all deltas.
+    at = (milestones.slice(1).reverse().find(isReached)?.number ?? first) - first
+  }
   for (let entry = logGet(entries, at); entry && contextLeq(entry.delta.seen, seen); entry = logGet(entries, at)) at++
   return first + at
 }
