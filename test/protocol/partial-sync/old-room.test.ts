@@ -33,9 +33,9 @@ const loads = (loading: stories.Loading, how: string, mutants: Case['mutants'] =
 })
 
 const staysCheap =
-  (alsoTags: boolean): Case['check'] =>
+  (...setting: Parameters<Stories['dailyVisits']>): Case['check'] =>
   async run => {
-    const { early, late, errors } = await run.dailyVisits(alsoTags)
+    const { early, late, errors } = await run.dailyVisits(...setting)
     expect(errors).toEqual([])
     expect(late).toBeLessThan(1.15 * early)
   }
@@ -83,6 +83,10 @@ const cases: readonly Case[] = [
   {
     title: 'the visit of a device does not grow with the writers of a field that it holds whole',
     check: staysCheap(true),
+  },
+  {
+    title: 'neither does it if the server keeps all those writers',
+    check: staysCheap(true, true),
     mutants: [[reviews, 'countReplicas(theirs) < fewPastWriters(settings)', 'true']],
   },
   {

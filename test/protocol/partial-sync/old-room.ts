@@ -183,17 +183,21 @@ function counted(line: Line): Peer & { bytes: number } {
   return peer
 }
 
-/** Returns the most bytes of a device's daily visit, early and late. Each day, a new writer changes the tasks. */
-export const dailyVisits = (alsoTags: boolean) =>
+/**
+ * Returns the most bytes of a device's daily visit, early and late. Each day, a new writer changes the tasks. Beside
+ * long notes, the list of writers gets no successor. The server then keeps running, or it would send those notes again.
+ */
+export const dailyVisits = (alsoTags: boolean, hasNotes = false) =>
   inWorld({}, world =>
     asOld(async () => {
       const room = roomIn(world)
       const disk = world.disk()
       await room.start()
+      if (hasNotes) await room.visit(({ notes }) => notes.change(all => all.insert(0, noise(3000))))
       const bytes: number[] = []
       for (let day = 0; day < 84; day++) {
         await room.visit(({ tags }) => alsoTags && tags.change(all => all.add('seen')))
-        if (day % 5 === 0) await room.start()
+        if (day % 5 === 0 && !hasNotes) await room.start()
         const line = counted(room.at.line())
         await world.close(await room.open('device', { ...onDemand, disk, peers: [line] }))
         bytes.push(line.bytes)
