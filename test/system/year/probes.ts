@@ -49,7 +49,7 @@ export function endMonth(year: Year, month: Month): void {
   for (const kind of kinds) {
     const bytes = year.returnBytes[kind].sort((a, b) => a - b)
     note(month, `reopen bytes, ${kind}`, bytes.at(-1)!)
-    // The peak is that of a sleeper, which would hide a growth of the others.
+    // The peak is that of a sleeper, which would hide a growth of the usual returns.
     note(month, `median reopen, ${kind}`, bytes[(bytes.length - 1) >> 1]!)
   }
 }
