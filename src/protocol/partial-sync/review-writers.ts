@@ -31,7 +31,8 @@ import { dots } from '../wire/sync-codec'
 import { latestWriter, latestWritersOf } from './extra-writers'
 import type { RowsSettings } from './fields'
 import { isCurrent } from './progress'
-import { isOlder, type Review, type RowsContext, setCache, setRows, wallMsOf } from './state'
+import { isOlder, wallMsOf } from './record-dates'
+import { type Review, type RowsContext, setCache, setRows } from './state'
 
 /** Forgetting costs a snapshot, so it waits for this many needless writers. */
 const fewNeedless = (settings: RowsSettings): number => Math.ceil(fewPastWriters(settings) / 4)

@@ -37,7 +37,8 @@ import { namesHeld } from '../sync/core/leaf-fields'
 import type { Want } from '../wire/row-messages'
 import { rowsPerBucket } from './compare'
 import { hasMap, mapsOf, type RowsSettings } from './fields'
-import { isOlder, type RowsContext, wallMsOf } from './state'
+import { isOlder, wallMsOf } from './record-dates'
+import type { RowsContext } from './state'
 
 /** Followers with yet other whole fields get all writers. */
 const listsMax = 8
