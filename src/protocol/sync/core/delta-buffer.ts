@@ -10,6 +10,7 @@ import { countReplicas } from '../../../clocks/replica-map'
 import { valuesEqual } from '../../../codec/value'
 import { heapSize } from '../../../core/base/heap-size'
 import { memoByIdentity } from '../../../core/base/memo'
+import { findLast } from '../../../core/collections/arrays'
 import { emptyLog, type Log, logDropFirst, logGet, logItems, logPush, logRelease } from '../../../core/collections/log'
 import { encode } from '../../../replica/encode'
 import { merge } from '../../../replica/merge'
@@ -181,7 +182,7 @@ export function bufferPosition(buffer: DeltaBuffer<AnyCrdt>, from: number, seen:
     const isReached = ({ before }: Milestone): boolean => contextLeq(before, seen)
     if (!isReached(milestones[0] as Milestone)) return from
     // A returning peer usually has nearly all deltas.
-    at = (milestones.slice(1).reverse().find(isReached)?.number ?? first) - first
+    at = (findLast(milestones.slice(1), isReached)?.number ?? first) - first
   }
   for (let entry = logGet(entries, at); entry && contextLeq(entry.delta.seen, seen); entry = logGet(entries, at)) at++
   return first + at
