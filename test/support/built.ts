@@ -19,8 +19,13 @@ const included = [
   'system/overload-model/',
 ]
 
-/** Exceptions, whose helpers build nodes from src/. Those refuse the types of dist/. */
-const excluded = ['guarantees/planner/explain-simulated.test.ts', 'guarantees/strong/clients/client-queue.test.ts']
+const excluded = [
+  // Their helpers build nodes from src/, which refuse the types of dist/.
+  'guarantees/planner/explain-simulated.test.ts',
+  'guarantees/strong/clients/client-queue.test.ts',
+  // Its stories lower thresholds, which only stores of src/ follow.
+  'protocol/partial-sync/old-room.test.ts',
+]
 
 const startsWithAny = (path: string, starts: readonly string[]) => starts.some(each => path.startsWith(`test/${each}`))
 
@@ -33,11 +38,16 @@ function isPublic(path: string): boolean {
   return !internalImport.test(code) || /^ *internal,$/m.test(code)
 }
 
-/** A test that opened a store of src/ would pass without testing dist/. */
+/**
+ * A test that opened a store of src/ would pass without testing dist/. One that lowers thresholds would run with the
+ * usual ones. Both fail when they load, and so in every turn.
+ */
 const withoutSourceStores = {
   name: 'without-source-stores',
   load(id: string) {
     if (id.endsWith('/src/store/open.ts')) throw new Error("Import `open` from 'meldkit/store', not from src/.")
+    if (id.endsWith('/test/support/thresholds.ts'))
+      throw new Error('Stores of dist/ keep their thresholds. Exclude this test in test/support/built.ts.')
   },
 }
 
