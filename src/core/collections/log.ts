@@ -74,8 +74,9 @@ export function logFrom<Entry>(entries: Iterable<Entry>): Log<Entry> {
 export function logPush<Entry>(log: Log<Entry>, entry: Entry): Log<Entry> {
   const used = (log.dropped % chunkSize) + log.length - log.full.length * chunkSize
   if (used === chunkSize) return logOf([...log.full, log.tail], [entry], log.dropped, log.length + 1)
-  // Copy the chunk if another version has appended to it, or if it is frozen.
-  const isOurs = log.tail.length === used && !Object.isFrozen(log.tail)
+  // Copy the chunk if another version has appended to it, or if it is frozen. An empty log may be a constant, which
+  // would keep the entries forever.
+  const isOurs = used > 0 && log.tail.length === used && !Object.isFrozen(log.tail)
   const tail = isOurs ? (log.tail as Entry[]) : log.tail.slice(0, used)
   tail.push(entry)
   return logOf(log.full, tail, log.dropped, log.length + 1)

@@ -151,3 +151,9 @@ test.each([5, 1100])('releasing a log of %i entries frees the dropped ones, and 
   expect((log.full[0] ?? log.tail).slice(0, 3)).toEqual([undefined, undefined, 2])
   expect([...logItems(logPush(log, -1))]).toEqual([...entries.slice(2), -1])
 })
+
+test('an empty log does not keep the entries of its later versions', () => {
+  const empty = emptyLog<string>()
+  expect([...logItems(logPush(logPush(empty, 'a'), 'b'))]).toEqual(['a', 'b'])
+  expect(empty).toEqual(emptyLog())
+})
