@@ -16,4 +16,5 @@ if (!programs.has(name)) {
   console.error(`Usage: npm run simulate -- ${[...programs.keys()].join('|')} [--minutes N]`)
   process.exit(2)
 }
-process.exitCode = await runTs(programs.get(name), args)
+// Immutable data makes many short-lived objects, so a larger semi-space saves time.
+process.exitCode = await runTs(programs.get(name), args, undefined, ['--max-semi-space-size=64'])
