@@ -19,6 +19,7 @@ import {
   firstIn,
   getIn,
   type Leaf,
+  leavesWithPrefix,
   mapLeaves,
   type Node,
   replaceIn,
@@ -335,6 +336,12 @@ export function mapReplicas<Value, Next>(
 /** Returns the entries of a map for the ids of another. O(ids × log w). */
 export function entriesFor<Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknown>): ReplicaMap<Value> {
   return mapReplicas(ids, (_, id) => getOf(map, id))
+}
+
+/** Returns the k entries whose ids have a prefix. O(k + log w). */
+export function entriesWithPrefix<Value>(map: ReplicaMap<Value>, prefix: string): ReplicaMap<Value> {
+  const { ids, values } = entriesOf(leavesWithPrefix(rootOf(map), prefix))
+  return mapReplicas(sortedReplicaMap(ids, values), (value, id) => (id.startsWith(prefix) ? value : undefined))
 }
 
 /**

@@ -70,6 +70,15 @@ export function firstIn(node: Node<unknown>, id: ReplicaId): ReplicaId | undefin
   return firstIn(node.nodes[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
 }
 
+/** Returns the leaves that can contain an id with a prefix. O(log w + leaves). */
+export function leavesWithPrefix<Value>(node: Node<Value>, prefix: string): Leaf<Value>[] {
+  if (node.nodes === undefined) return [node]
+  const first = childIndex(node, prefix as ReplicaId)
+  return node.nodes
+    .filter((_, i) => i === first || node.starts[i]?.startsWith(prefix))
+    .flatMap(child => leavesWithPrefix(child, prefix))
+}
+
 /** Returns the index of the only child that can contain `id`. */
 function childIndex({ starts }: Branch<unknown>, id: ReplicaId): number {
   const at = findReplica(starts, id)

@@ -6,6 +6,7 @@ import {
   copyReplicaMap,
   countReplicas,
   emptyReplicaMap,
+  entriesWithPrefix,
   everyDifferentReplica,
   everyReplica,
   getOf,
@@ -176,4 +177,14 @@ test('a map uses a tree only above 256 entries', () => {
   const shrunk = mapReplicas(large, value => (value === 2 ? undefined : value))
   const copies = [full, large].map(({ ids, values }) => mapReplicas({ ids, values }, value => value + 1))
   expect([full, large, shrunk, ...copies].map(isLargeMap)).toEqual([false, true, false, false, true])
+})
+
+test.each([0, 40, 3000])('a map of %i entries finds those with a prefix, also after removals', count => {
+  const all = replicaMapOf(Array.from({ length: count }, (_, at) => [replicaId(`w${at}`), at]))
+  for (const map of [all, mapReplicas(all, at => (at % 100 < 60 ? undefined : at))])
+    for (const prefix of ['', 'a', 'w', 'w1', 'w2', 'w25', 'w29', 'w999', 'w9999', 'x']) {
+      const { ids, values } = entriesWithPrefix(map, prefix)
+      expect(ids).toEqual(map.ids.filter(id => id.startsWith(prefix)))
+      expect(values).toEqual(ids.map(id => getOf(map, id)))
+    }
 })

@@ -5,7 +5,7 @@
 
 import { type CausalContext, hasSeen, rangeContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
-import { disputeName, filterWriters } from './ledger'
+import { disputeName, disputeVoids, filterWriters } from './ledger'
 
 /** The void of a real dispute has the counter 1. */
 const counter = 2
@@ -17,7 +17,7 @@ const counter = 2
 export const cutoffOf = (id: number): CausalContext => rangeContext(replicaId(disputeName, id), counter, counter)
 
 export const cutoffsIn = (voids: CausalContext): CausalContext =>
-  filterWriters(voids, id => id.startsWith(`${disputeName}#`) && hasSeen(voids, id, counter))
+  filterWriters(disputeVoids(voids), id => hasSeen(voids, id, counter))
 
 /** The cutoff of all versions without whole fields. They have no content to disagree about. */
 export const emptyCutoff = (): CausalContext => cutoffOf(1)

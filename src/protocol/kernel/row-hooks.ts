@@ -18,6 +18,8 @@ export type RestartSync = (context: StepContext, of: DataClass) => void
 
 /** Some writers of a version, and the stamp up to which they are complete. */
 export type SharedWriters = Pick<Delta<AnyCrdt>, 'seen' | 'chains' | 'stamp'> & {
+  /** Their published voids, and the markers that name them. */
+  readonly voids: CausalContext
   /** The fewest that are worth a hash, if that is not `pastWritersMin`. */
   readonly fewest?: number | undefined
 }

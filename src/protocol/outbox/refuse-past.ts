@@ -5,7 +5,6 @@ import { contactOf, isEqualServer, isFollower, moveLink, post } from '../kernel/
 import type { StepContext } from '../kernel/part'
 import type { SharedWriters } from '../kernel/row-hooks'
 import { asked } from '../state/link'
-import type { WritersAndVoids } from '../state/past-state'
 import { stampLeaving } from '../sync/core/past-writers'
 import type { Digest, Omission } from '../wire/node-message'
 import { followAgain } from './client/receive'
@@ -66,11 +65,7 @@ function isAskedFor(context: StepContext, from: string, message: Message, omissi
 }
 
 /** Returns hashes for earlier stamps, latest first. Each leaves twice as many writers recent as the one before. */
-function hashesBefore(
-  { pastWritersMin }: OutboxSettings,
-  version: WritersAndVoids & SharedWriters,
-  refused: number,
-): Digest[] {
+function hashesBefore({ pastWritersMin }: OutboxSettings, version: SharedWriters, refused: number): Digest[] {
   const digests: Digest[] = []
   const { chains } = version
   for (

@@ -10,10 +10,14 @@ import { memoByIdentity } from '../../core/base/memo'
 import { emptyChains } from '../../replica/chain'
 import type { DataClass } from '../base/data-class'
 import { sameFields } from '../base/field-set'
+import { hasDots } from '../base/ledger'
+import { publishedLedger } from '../kernel/outbox-context'
 import type { SharedWriters } from '../kernel/row-hooks'
 import { hiddenFrom } from '../outbox/common/hidden-fields'
-import { fewPastWriters, hasSameStart, isQuietFor, keptWritersFor } from '../replicated/kept-writers'
+import { voidsOf } from '../outbox/common/markers'
+import { fewPastWriters, hasSameStart, isQuietFor, keptWritersFor, listFor } from '../replicated/kept-writers'
 import { lacksOf } from '../state/partial-state'
+import { cachedVoidsOf } from './cached-voids'
 import type { RowsSettings } from './fields'
 import type { Review, RowsContext } from './state'
 
@@ -25,7 +29,15 @@ export function sharedWriters(
   of: DataClass,
 ): SharedWriters | undefined {
   const fewest = fewPastWriters(settings)
-  if (isQuietFor(lacksOf(context, settings[of]), of)) return { ...reviewed(context, of), fewest }
+  const { voids } = publishedLedger(context, of)
+  const withVoids = ({ seen, chains, stamp }: Dated, cacheKey?: object): SharedWriters => ({
+    seen,
+    chains,
+    stamp,
+    fewest,
+    voids: cacheKey && hasDots(voids) ? cachedVoidsOf(voids, seen, cacheKey) : voidsOf(voids, seen),
+  })
+  if (isQuietFor(lacksOf(context, settings[of]), of)) return withVoids(reviewed(context, of), context.rows[of].review)
   const hidden = hiddenFrom(context, settings[of], peer)
   if (!isQuietFor(hidden, of)) return undefined
   const kept = keptWritersFor(context, settings, of, hidden)
@@ -33,17 +45,18 @@ export function sharedWriters(
   const copy = [...context.partial.copies.values()].find(
     each => each.of === of && each.peers.size > 0 && sameFields(each.hidden, hidden) && hasSameStart(each, kept),
   )
-  const { seen, chains, stamp } = copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica
-  return { seen, chains, stamp, fewest }
+  const cacheKey = kept ? listFor(context, of, hidden)?.cacheKey : voids
+  return withVoids(copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica, cacheKey)
 }
 
 type Writers = Pick<SharedWriters, 'seen' | 'chains'>
+type Dated = Writers & Pick<SharedWriters, 'stamp'>
 
 /** The last result for a review, and the version that it comes from. Both end with the review. */
 const known = /* @__PURE__ */ memoByIdentity((_: Review): { last?: readonly [shared: Writers, all: Writers] } => ({}))
 
 /** Returns the writers of the last review as they are now. Only the first call walks all writers. */
-function reviewed(context: RowsContext, of: DataClass): SharedWriters {
+function reviewed(context: RowsContext, of: DataClass): Dated {
   const { review } = context.rows[of]
   if (review === undefined) return { seen: emptyContext(), chains: emptyChains(), stamp: 0 }
   const { seen, chains } = context[of].sync.replica

@@ -117,6 +117,7 @@ function newList(context: RowsContext, settings: RowsSettings, of: DataClass, om
   const writers = withMore(emptyReplicaMap(), ids)
   return {
     number,
+    cacheKey: {},
     of,
     omitted,
     writers,

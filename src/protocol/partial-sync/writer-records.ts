@@ -149,7 +149,7 @@ export function loadLists(context: RowsContext, { records, damaged }: NodeStart)
     const isCurrent = read(writersPrefix + head.of, number) === dotsOf(head.of) && head.firstDots <= dotsOf(head.of)
     const now = upToNow(context, head.of)
     return isCurrent && countReplicas(writers) === count
-      ? { ...head, ...now, writers, dots: writersOf(now.version, writers) }
+      ? { ...head, ...now, cacheKey: {}, writers, dots: writersOf(now.version, writers) }
       : []
   })
   context.partial = partialWith(context.partial, { lists })

@@ -38,6 +38,8 @@ export interface PartialState {
 export interface WriterList {
   /** Names its records. */
   readonly number: number
+  /** The same object in all versions of this list. A cache with this key ends with the list. */
+  readonly cacheKey: object
   readonly of: DataClass
   /** The fields that it is not about. */
   readonly omitted: FieldSet

@@ -1,15 +1,16 @@
 // The work of a reconnect does not follow the number of past writers, whatever hashes a peer sends.
 // @module-tag slow
 
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { emptyContext } from '../../../src/clocks/causal-context'
 import { noFields } from '../../../src/protocol/base/field-set'
 import { emptyLedger } from '../../../src/protocol/base/ledger'
 import { sharedPastOf } from '../../../src/protocol/outbox/common/shared-past'
 import { stampLeaving } from '../../../src/protocol/sync/core/past-writers'
 import { stepsOf, stepsOfAsync } from '../../support/steps'
+import { withThresholds } from '../../support/thresholds'
 import { withWrappedNodes } from '../../support/wrapped-nodes'
-import { dayMs, inOldRoom, type OldRoom, type Room, schema } from './support/old-room'
+import { type Age, dayMs, inOldRoom, type OldRoom, type Room, schema } from './support/old-room'
 
 type Pair = readonly [writer: Room, reader: Room, line: { cut(): void; heal(): void }]
 
@@ -28,12 +29,34 @@ async function members(w: OldRoom): Promise<Pair> {
   return [a, await w.open(schema, { ...options, replica: 'b', peers: [line], disk: w.oldDisk() }), line]
 }
 
+/** With `areListed`, the server has watched the room from its start, and so sends this client all writers. */
+const withSomeRows =
+  (areListed: boolean) =>
+  async (w: OldRoom): Promise<Pair> => {
+    const [disk, options] = [w.oldDisk(), { onDemand: ['cells'] }]
+    if (areListed)
+      await withThresholds({ pastWritersMin: 16_000 }, async () => {
+        const server = await w.serve({ disk })
+        await w.close((await w.client('early', options)).store)
+        await w.close(server)
+      })
+    const server = await w.serve({ disk })
+    const { store, line } = await w.client('ann', options)
+    store.cells.rows({ keys: ['missed'] }).subscribe(() => {})
+    return [server, store, line]
+  }
+
 /** Counts the steps of both peers. The first reconnect is left out, because it hashes each writer once. */
-const stepsOfReconnect = (writers: number, everyMs: number, open: (w: OldRoom) => Promise<Pair>): Promise<number> =>
-  inOldRoom({ writers, everyMs }, async w => {
+const stepsOfReconnect = (
+  age: Omit<Age, 'everyMs'>,
+  open: (w: OldRoom) => Promise<Pair>,
+  before?: (w: OldRoom) => Promise<void>,
+): Promise<number> =>
+  inOldRoom({ ...age, everyMs: dayMs / 3 }, async w => {
     const [writer, reader, line] = await open(w)
     let steps = 0
     for (const value of [1, 2]) {
+      await before?.(w)
       await w.pass(2000)
       line.cut()
       writer.cells.change(cells => cells.set('missed', value))
@@ -53,8 +76,39 @@ test.for([
   ['a client without history', withClient('viewer')],
   ['a member', members],
 ] as const)('%s reconnects in about as many steps with ten times the writers', async ([, open]) => {
-  const few = await stepsOfReconnect(400, dayMs / 3, open)
-  expect((await stepsOfReconnect(4000, dayMs / 3, open)) / few).toBeLessThan(1.3)
+  const few = await stepsOfReconnect({ writers: 400 }, open)
+  expect((await stepsOfReconnect({ writers: 4000 }, open)) / few).toBeLessThan(1.3)
+})
+
+/** A new writer changes a whole field, and then makes a change that is rejected. */
+async function rejectOne(w: OldRoom): Promise<void> {
+  let rejections = 0
+  const { store } = await w.client('visitor', { onRejected: () => void rejections++ })
+  store.secret.change(text => text.insert(0, 'x'))
+  await w.pass(1000)
+  store.cells.change(cells => cells.set('bad', 1))
+  await w.pass(1000)
+  expect(rejections).toBe(1)
+  await w.close(store)
+}
+
+describe.each([
+  ['a client', withClient('ann')],
+  ['a client with some rows', withSomeRows(false)],
+  ['a client with some rows and all writers', withSomeRows(true)],
+] as const)('%s', (_, open) => {
+  test.each(['rejected', 'restamped'])(
+    'reconnects in about as many steps with ten times the %s changes',
+    async kind => {
+      const few = await stepsOfReconnect({ writers: 4000, [kind]: 300 }, open)
+      expect((await stepsOfReconnect({ writers: 4000, [kind]: 3000 }, open)) / few).toBeLessThan(1.1)
+    },
+  )
+
+  test('does not walk the earlier rejections after a new one', async () => {
+    const few = await stepsOfReconnect({ writers: 4000, rejected: 300 }, open, rejectOne)
+    expect((await stepsOfReconnect({ writers: 4000, rejected: 3000 }, open, rejectOne)) / few).toBeLessThan(1.1)
+  })
 })
 
 type Node = Parameters<Parameters<typeof withWrappedNodes>[0]>[0]

@@ -122,11 +122,7 @@ const cases: readonly Case[] = [
       expect(visits[1]).toBeLessThan(reconnects[1]! / 2)
     },
     mutants: [
-      [
-        'protocol/outbox/server/follow-verdict.ts',
-        'voidsOf(ledger.voids, syncedOf(context, of).seen, isNeedless)',
-        'emptyContext()',
-      ],
+      ['protocol/outbox/server/voids-to-send.ts', '!kept', 'true'],
       [kept, 'contextLeq(seen, ledgerIn(context, of).voids)', 'false'],
     ],
   },
@@ -137,7 +133,7 @@ const cases: readonly Case[] = [
       expect(errors).toEqual([])
       expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
     },
-    mutants: [['protocol/outbox/common/shared-past.ts', 'voidsOf(voids, seen)', 'voidsOf(voids, seen, () => false)']],
+    mutants: [['protocol/outbox/common/shared-past.ts', 'edit(ledger.voids, lists.voids)', 'ledger.voids']],
   },
   ...[false, true].map(
     (areListed): Case => ({
@@ -148,7 +144,9 @@ const cases: readonly Case[] = [
         expect(reconnects[1]).toBeLessThan(reconnects[0]! + 200)
         if (!areListed) expect(loads[1]).toBeLessThan(loads[0]! + 200)
       },
-      mutants: areListed ? [] : [['protocol/outbox/common/markers.ts', 'hashes.size === 0', 'true']],
+      mutants: areListed
+        ? []
+        : [['protocol/outbox/server/voids-to-send.ts', 'disputeVoids(voids)', "entriesWithPrefix(voids, '~')"]],
     }),
   ),
   {
@@ -164,7 +162,7 @@ const cases: readonly Case[] = [
   {
     title: 'a client learns of a fast clock before a row of its writer, and so does not reset',
     check: keepsState('a fast clock', 'in a row'),
-    mutants: [['protocol/outbox/common/post-voids.ts', 'hasDots(onlyMarkedIn(voids)(writers))', 'false']],
+    mutants: [['protocol/outbox/common/post-voids.ts', '!hasDots(dots)', "dots.ids.every(id => id[0] === '~')"]],
   },
   {
     title: 'a client learns of a fast clock before a tag of its writer, and so does not reset',

@@ -180,8 +180,8 @@ const ofPeers = {
   'The copy of a sink has no writer of a withheld void.': node =>
     [...node.outbox.contacts].every(([peer, { withheld }]) =>
       classes.every(of => {
-        const voids = withheld?.[of]
-        if (voids === undefined) return true
+        if (withheld?.[of] === undefined) return true
+        const voids = subtractContexts(withheld[of].all, withheld[of].sent)
         const { seen } = syncWith(node, of, peer).replica
         return voids.ids.every(id => !getOf(seen, id)) && seen.ids.every(id => !markersByWriter(voids).has(hashOf(id)))
       }),

@@ -44,9 +44,9 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'the handshake reveals unsaved rejections',
-    path: 'protocol/outbox/server/follow-verdict.ts',
-    original: 'withoutVoids(publishedLedger(context, of), withheld)',
-    mutated: 'ledgerIn(context, of)',
+    path: 'protocol/outbox/server/voids-to-send.ts',
+    original: 'publishedLedger(context, of)',
+    mutated: 'context.outbox[of].ledger',
     story: '03-rejection-is-saved-first',
     breaksTraces: true,
   },

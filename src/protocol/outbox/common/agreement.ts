@@ -17,7 +17,7 @@ import { replicaMapOf } from '../../../clocks/replica-map'
 import { type FieldSet, hasField, noFields } from '../../base/field-set'
 import {
   commonDots,
-  disputeName,
+  disputeVoids,
   hasDots,
   type Ledger,
   ledgerOf,
@@ -87,8 +87,7 @@ export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): b
 export const haveSameDecisions = (a: Version, b: Version): boolean =>
   haveSameVerdicts(a, b) && !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
 
-export const disputesIn = ({ ids }: CausalContext): readonly string[] =>
-  ids.filter(id => id.startsWith(`${disputeName}#`))
+export const disputesIn = (voids: CausalContext): readonly string[] => disputeVoids(voids).ids
 
 /** Returns true if two ledgers include the same disputes. */
 export const haveSameDisputes = (a: CausalContext, b: CausalContext): boolean =>

@@ -1,8 +1,15 @@
 /** Finds the markers of a writer among the voids. `agreement.ts` makes and compares them. */
 
-import { type CausalContext, emptyContext, joinContexts, type Runs } from '../../../clocks/causal-context'
+import { type CausalContext, joinContexts, type Runs } from '../../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../../clocks/replica-id'
-import { eachReplica, getOf, mapReplicasOnce, replicaMapOf } from '../../../clocks/replica-map'
+import {
+  countReplicas,
+  eachReplica,
+  entriesFor,
+  entriesWithPrefix,
+  getOf,
+  replicaMapOf,
+} from '../../../clocks/replica-map'
 import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
 import { filterWriters, rewriteName } from '../../base/ledger'
@@ -25,8 +32,7 @@ export function hashOf(writer: ReplicaId): number {
 export const markersByWriter: (voids: CausalContext) => ReadonlyMap<number, Marker[]> = /* @__PURE__ */ memoByIdentity(
   (voids: CausalContext) => {
     const markers = new Map<number, Marker[]>()
-    eachReplica(voids, (runs, id) => {
-      if (!id.startsWith(rewriteName)) return
+    eachReplica(entriesWithPrefix(voids, rewriteName), (runs, id) => {
       const hash = replicaIdParts(id).incarnation
       const ofWriter = markers.get(hash) ?? []
       ofWriter.push([id, runs])
@@ -36,27 +42,13 @@ export const markersByWriter: (voids: CausalContext) => ReadonlyMap<number, Mark
   },
 )
 
-/**
- * Returns a function that keeps the writers with markers but no other void, such as those with a fast clock. It walks
- * only the writers that it has not seen before, and none if there is no such marker.
- */
-export const onlyMarkedIn: (voids: CausalContext) => (writers: CausalContext) => CausalContext =
-  /* @__PURE__ */ memoByIdentity((voids: CausalContext) => {
-    const hashes = new Set(markersByWriter(voids).keys())
-    if (hashes.size > 0) for (const id of voids.ids) hashes.delete(hashOf(id))
-    if (hashes.size === 0) return emptyContext
-    return mapReplicasOnce((runs: Runs, id) => (hashes.has(hashOf(id)) ? runs : undefined))
-  })
-
-/** Returns the voids and markers of the chosen writers. Those with only markers must be in `writers`. O(voids). */
-export function voidsOf(
-  voids: CausalContext,
-  writers: CausalContext,
-  isChosen = (id: ReplicaId): boolean => getOf(writers, id) !== undefined,
-): CausalContext {
+/** Returns the voids and markers of some writers. It walks the shorter of the two maps, and with markers `writers`. */
+export function voidsOf(voids: CausalContext, writers: CausalContext): CausalContext {
+  const rejected =
+    countReplicas(voids) < countReplicas(writers)
+      ? filterWriters(voids, id => getOf(writers, id) !== undefined)
+      : entriesFor(voids, writers)
   const markers = markersByWriter(voids)
-  const chosen = filterWriters(voids, isChosen)
-  if (markers.size === 0) return chosen
-  const ids = [...chosen.ids, ...onlyMarkedIn(voids)(writers).ids.filter(isChosen)]
-  return joinContexts(chosen, replicaMapOf(ids.flatMap(id => markers.get(hashOf(id)) ?? [])))
+  if (markers.size === 0) return rejected
+  return joinContexts(rejected, replicaMapOf(writers.ids.flatMap(id => markers.get(hashOf(id)) ?? [])))
 }

@@ -26,17 +26,15 @@ import {
 } from '../../sync/core/past-writers'
 import type { Digest, Omission } from '../../wire/node-message'
 import type { BodyOf, ByClass, Claim } from '../../wire/outbox-messages'
-import { hashOf, type Marker, markersByWriter, voidsOf } from './markers'
+import { hashOf, type Marker, markersByWriter } from './markers'
 import type { Message } from './rollback'
 import type { OutboxSettings } from './settings'
 
 /** Returns what a hash on the connection to a peer can cover. With partial maps, those are only some writers. */
-export function writersAndVoidsOf(context: StepContext, peer: string, of: DataClass): WritersAndVoids & SharedWriters {
-  const some = rowsHooks(context)?.sharedWriters(context, peer, of)
-  const { seen, chains, stamp } = some ?? syncedOf(context, of)
+export function writersAndVoidsOf(context: StepContext, peer: string, of: DataClass): SharedWriters {
+  const { seen, chains, stamp } = syncedOf(context, of)
   const { voids } = publishedLedger(context, of)
-  const shared = some ? voidsOf(voids, seen) : voids
-  return { seen, chains, stamp, fewest: some?.fewest, voids: shared }
+  return rowsHooks(context)?.sharedWriters(context, peer, of) ?? { seen, chains, stamp, voids }
 }
 
 const hashOfVoids = /* @__PURE__ */ hasherOf<Runs>(3, runs => runs)

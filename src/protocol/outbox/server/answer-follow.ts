@@ -33,10 +33,11 @@ import { claimOf, stopSync } from '../client/follow'
 import { isFollowing } from '../client/roles'
 import { hiddenFrom, writersFor } from '../common/hidden-fields'
 import { hasEqualServers } from '../common/other-servers'
-import { postVoids } from '../common/post-voids'
+import { postVoids, withholdVoids } from '../common/post-voids'
 import { lacksRuledMaps } from '../common/ruled-maps'
 import type { Inbound, OutboxSettings } from '../common/settings'
-import { hasMore, verdictOn, voidsToWithhold } from './follow-verdict'
+import { hasMore, verdictOn } from './follow-verdict'
+import { voidsToSend } from './voids-to-send'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
@@ -72,8 +73,8 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     return
   }
   for (const of of classes) prepareWriters(context, settings, from, of)
-  const withheld = byClass(of => voidsToWithhold({ context, settings, from, of }, asked))
-  const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked, withheld[of]))
+  const sent = byClass(of => voidsToSend({ context, settings, from, of }, asked))
+  const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked, sent[of]))
   if (eventual === undefined || causal === undefined) {
     if (isAuthority(context)) warnOfOtherHistory(context, from)
     return
@@ -87,7 +88,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
   for (const of of classes) reportRefusals(context, from, verdicts[of])
   if (eventual.action === 'open' && causal.action === 'open') {
-    if (classes.some(of => hasDots(withheld[of]))) setContact(context, from, { withheld })
+    for (const of of classes) withholdVoids(context, from, of, sent[of])
     openSink(context, settings, from, asked, verdicts)
   }
 }

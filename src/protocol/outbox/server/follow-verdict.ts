@@ -8,15 +8,12 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../../clocks/causal-context'
-import type { ReplicaId } from '../../../clocks/replica-id'
-import { getOf } from '../../../clocks/replica-map'
 import type { Replica } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import { covers, type FieldSet, hasField, historyOf, isEmpty, sameFields, unite } from '../../base/field-set'
 import {
   commonDots,
-  disputeName,
   emptyLedger,
   hasDots,
   hasMissing,
@@ -24,40 +21,28 @@ import {
   type Ledger,
   missingAnywhere,
   missingIn,
-  rewriteName,
   voidsOnlyIn,
-  withoutVoids,
   withVoids,
 } from '../../base/ledger'
 import { hasPartialMaps, withPartialMaps } from '../../base/pseudo-fields'
-import { knowsPastWriters } from '../../base/traffic'
 import type { ClassSettings } from '../../kernel/class-settings'
-import {
-  confirmedOf,
-  contactOf,
-  hasUpstream,
-  isAuthority,
-  ledgerIn,
-  ownerOf,
-  publishedLedger,
-  syncedOf,
-} from '../../kernel/outbox-context'
+import { confirmedOf, contactOf, hasUpstream, isAuthority, ledgerIn, syncedOf } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import { rowsHooks } from '../../kernel/row-hooks'
 import { voidOf } from '../../replicated/kept-writers'
 import { lacksOf } from '../../state/partial-state'
 import type { Claim, Follow, Reason, Verdict } from '../../wire/outbox-messages'
 import { claimOf } from '../client/follow'
 import { agree, canCombine, listedFields, namesAny, waitsForMissing, withoutHidden } from '../common/agreement'
 import { lacksFor, writersFor } from '../common/hidden-fields'
-import { voidsOf } from '../common/markers'
 import { reasonsFor } from '../common/post-voids'
 import { lostAnywhere } from '../common/returned-dots'
-import type { Inbound, OutboxSettings } from '../common/settings'
+import type { OutboxSettings } from '../common/settings'
 
 /**
  * Returns `repair` if the follower has more, and has not just sent it. Otherwise it returns `open` if the two states
  * agree, and `reset` if they do not. Returns undefined instead if the follower must keep its state.
+ *
+ * @param sent The published voids that the follower gets (`voidsToSend`).
  */
 export function verdictOn(
   context: StepContext,
@@ -65,13 +50,13 @@ export function verdictOn(
   from: string,
   of: DataClass,
   asked: Follow,
-  withheld: CausalContext,
+  sent: CausalContext,
 ): Verdict | undefined {
   const theirs = asked.claims[of]
   const lacks = lacksFor(context, settings[of], from)
   const cutoff = voidOf(writersFor(context, settings, of, from))
   const withCutoff = (ledger: Ledger): Ledger => (hasDots(cutoff) ? withVoids(ledger, cutoff) : ledger)
-  const ledger = withCutoff(ledgerIn(context, of))
+  const ledger = withCutoff({ ...ledgerIn(context, of), voids: voidsToCompare(context, of, theirs, sent) })
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
   const none = emptyContext()
@@ -86,7 +71,7 @@ export function verdictOn(
   }
   const hasNews = hasContentToReturn(context, of, asked, ours)
   const canKeep = canKeepState(context, settings, of, asked, ours)
-  const published = withCutoff(withoutVoids(publishedLedger(context, of), withheld))
+  const published = withCutoff({ ...ledger, voids: sent })
   const newVoids = voidsOnlyIn(published, theirs.ledger)
   if (canKeep && !hasNews) {
     const reasons = reasonsFor(context, of, from, newVoids)
@@ -105,27 +90,11 @@ export function verdictOn(
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? passedOn }
 }
 
-/**
- * Returns the voids that a follower does not get yet. If it gets only some past writers, it needs only their voids, and
- * those of its own tabs. O(voids).
- */
-export function voidsToWithhold({ context, settings, from, of }: Inbound, { claims, round }: Follow): CausalContext {
-  const { seen } = claims[of]
-  const { event, hello } = contactOf(context, from)
-  const kept = writersFor(context, settings, of, from)
-  if (kept === undefined || !isAuthority(context) || !knowsPastWriters(event) || hello?.decides) return emptyContext()
-  // A claim names neither the state before a reset, nor the rows of an interrupted patch.
-  const mayReset = !hasDots(seen) && round > 1
-  if (mayReset || rowsHooks(context)?.canResume(context, from, of, emptyContext())) return emptyContext()
-  const ledger = publishedLedger(context, of)
-  const needed = [seen, kept.dots.seen, missingAnywhere(ledger)]
-  const owner = ownerOf(from)
-  const isNeedless = (id: ReplicaId): boolean =>
-    needed.every(dots => getOf(dots, id) === undefined) &&
-    !id.startsWith(disputeName) &&
-    !id.startsWith(rewriteName) &&
-    ownerOf(id) !== owner
-  return voidsOf(ledger.voids, syncedOf(context, of).seen, isNeedless)
+/** Returns the voids of this store, except those that name nothing in a claim. Comparing them would walk them all. */
+function voidsToCompare(context: StepContext, of: DataClass, theirs: Claim, sent: CausalContext): CausalContext {
+  const { ledger, unsavedVoids } = context.outbox[of]
+  const others = joinContexts(unsavedVoids, subtractContexts(theirs.ledger.voids, sent))
+  return joinContexts(sent, commonDots(others, ledger.voids))
 }
 
 /** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */

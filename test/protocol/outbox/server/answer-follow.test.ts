@@ -1,22 +1,28 @@
 // How a server, an edge server or a tab answers the handshake of a follower.
 
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { joinContexts } from '../../../../src/clocks/causal-context'
+import { joinContexts, rangeContext } from '../../../../src/clocks/causal-context'
+import { replicaId } from '../../../../src/clocks/replica-id'
 import { fieldSet } from '../../../../src/protocol/base/field-set'
-import { emptyLedger, type Ledger } from '../../../../src/protocol/base/ledger'
+import { emptyLedger, type Ledger, unionOf } from '../../../../src/protocol/base/ledger'
 import {
   contactOf,
   noteOnLink,
+  publishedLedger,
   setClass,
   setContact,
   setFollower,
   setOutbox,
 } from '../../../../src/protocol/kernel/outbox-context'
 import { markersOf } from '../../../../src/protocol/outbox/common/agreement'
+import { lacksFor, writersFor } from '../../../../src/protocol/outbox/common/hidden-fields'
 import { answerFollow, awaitsRepair, publishVoids } from '../../../../src/protocol/outbox/server/answer-follow'
-import { refusalsForTabs, voidsToWithhold } from '../../../../src/protocol/outbox/server/follow-verdict'
+import { refusalsForTabs, verdictOn } from '../../../../src/protocol/outbox/server/follow-verdict'
+import { voidsToSend } from '../../../../src/protocol/outbox/server/voids-to-send'
 import type { DeferredRepair } from '../../../../src/protocol/state/link'
 import type { Claim, Follow, Verdict } from '../../../../src/protocol/wire/outbox-messages'
+import { emptyChains } from '../../../../src/replica/chain'
 import {
   asAuthority,
   dots,
@@ -121,6 +127,16 @@ describe('a server of an old room, with a client that holds some rows,', () => {
     readonly missing?: boolean
   }
 
+  function openOldRoom(name: string, { level = 7, decides = false, resumes = false }: Asking): OpenStep {
+    const step = openStep('server', { pastWritersMin: 1 })
+    step.confirm(first)
+    setOutbox(step.context, { hidesFields: true })
+    step.add(name, { decides }, { hidden: [someRows, 'other'], level })
+    const noWriters = { seen: none, chains: emptyChains(), stamp: 0, voids: none }
+    step.setRowsHooks({ canResume: () => resumes, sharedWriters: () => noWriters })
+    return step
+  }
+
   test.each<[string, Asking, boolean]>([
     ['withholds a void and its marker from a new one', {}, false],
     ['sends them if it has that writer', { claim: { seen: dots(1) } }, true],
@@ -130,16 +146,46 @@ describe('a server of an old room, with a client that holds some rows,', () => {
     ['sends them if it resumes its patches', { resumes: true }, true],
     ['sends them to an earlier release', { level: 6 }, true],
     ['sends them to an edge', { decides: true }, true],
-  ])('%s', (_, { name = 'cy', claim, round = 1, level = 7, decides = false, resumes = false, missing }, isSent) => {
-    const step = openStep('server', { pastWritersMin: 1 })
-    const { context, settings } = step
-    step.confirm(first)
+  ])('%s', (_, asking, isSent) => {
+    const { name = 'cy', claim, round = 1, missing } = asking
+    const { context, settings } = openOldRoom(name, asking)
     setClass(context, of, { ledger: { ...(missing ? losing(1) : emptyLedger), voids } })
-    setOutbox(context, { hidesFields: true })
-    step.add(name, { decides }, { hidden: [someRows, 'other'], level })
-    step.setRowsHooks({ canResume: () => resumes })
-    const withheld = voidsToWithhold({ context, settings, from: name, of }, followWith(claim, { round }))
-    expect(withheld).toEqual(isSent ? none : voids)
+    const sent = voidsToSend({ context, settings, from: name, of }, followWith(claim, { round }))
+    expect(sent).toEqual(isSent ? voids : none)
+  })
+
+  test('gives the verdict that it would give with all voids', () => {
+    const changes = [dots(1), dots(2), rangeContext(replicaId('bob'), 1, 1)]
+    const subsetOf = (all: typeof changes) =>
+      fc.subarray(all, { maxLength: 3 }).map(some => unionOf(some, each => each))
+    const someVoids = subsetOf([...changes, ...changes.map(each => markersOf(replicaId('server'), each))])
+    const outcomes = new Set<string>()
+    const claims = fc.record({ seen: subsetOf(changes), voids: fc.option(someVoids), hasRepaired: fc.boolean() })
+    fc.assert(
+      fc.property(someVoids, someVoids, claims, (published, unsavedVoids, theirs) => {
+        const step = openOldRoom('cy', {})
+        const { context, settings } = step
+        step.confirm(second)
+        setClass(context, of, {
+          ledger: { ...emptyLedger, voids: joinContexts(published, unsavedVoids) },
+          unsavedVoids,
+        })
+        const all = publishedLedger(context, of).voids
+        const voids = joinContexts(theirs.voids ?? all, writersFor(context, settings, of, 'cy')!.cutoff)
+        const claim = {
+          seen: theirs.seen,
+          ledger: { ...emptyLedger, voids },
+          lacks: lacksFor(context, settings[of], 'cy'),
+        }
+        const asked = followWith(claim, { round: 1, hasRepaired: theirs.hasRepaired })
+        const sent = voidsToSend({ context, settings, from: 'cy', of }, asked)
+        const [action, expected] = [sent, all].map(each => verdictOn(context, settings, 'cy', of, asked, each)?.action)
+        expect(action).toBe(expected)
+        if (sent.ids.length < all.ids.length) outcomes.add(`${action}`)
+      }),
+      { numRuns: 1000 },
+    )
+    expect([...outcomes].sort()).toEqual(['open', 'repair', 'reset'])
   })
 })
 

@@ -3,7 +3,11 @@
 
 import { causal, change, encode, eventual, lwwMap, openStruct, replica, replicaId, text } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
+import { contextOfDots, emptyContext, joinContexts } from '../../../../src/clocks/causal-context'
+import { emptyLedger, withVoids } from '../../../../src/protocol/base/ledger'
 import type { NodeEffect, NodeEvent } from '../../../../src/protocol/kernel/node-event'
+import { markersOf } from '../../../../src/protocol/outbox/common/agreement'
+import { encodeLedgerRecord, ledgerKey } from '../../../../src/protocol/storage/outbox-records'
 import { outboxCodec } from '../../../../src/protocol/wire/outbox-codec'
 import { encodeMessage } from '../../../../src/protocol/wire/wire'
 import type { Disk } from '../../../support/world/disk'
@@ -27,6 +31,9 @@ export interface Age {
   readonly everyMs: number
   /** The time since the last one. */
   readonly idleMs?: number
+  /** The number of early writers whose eventual change was rejected, and of further ones that had a fast clock. */
+  readonly rejected?: number
+  readonly restamped?: number
   /** The handshake level that each store takes its peers to have. */
   readonly level?: number
 }
@@ -59,16 +66,33 @@ export interface OldRoom extends World {
   readonly trafficOf: (cause: () => unknown) => Promise<Traffic>
 }
 
+const writerAt = (at: number) =>
+  replicaId(`device${(at * 37) % 60}`, 2 * (1e14 + (Math.imul(at + 1, 0x9e3779b1) >>> 0)))
+
 /** Returns a version to which each writer has made one change. Ten keys hold the values. */
 function history(field: string, nowMs: number, { writers, everyMs, idleMs = 0 }: Age, count: number): Uint8Array {
   const type = openStruct({ [field]: lwwMap<number>() })
   let all = replica(type, 'import')
   for (let at = 0; at < count; at++) {
-    const id = replicaId(`device${(at * 37) % 60}`, 2 * (1e14 + (Math.imul(at + 1, 0x9e3779b1) >>> 0)))
     const now = nowMs - idleMs - (writers - at) * everyMs
-    all = change(type, replica(type, id, all), edit => edit[field]!.set(`old${at % 10}`, at), { now })[0]
+    all = change(type, replica(type, writerAt(at), all), edit => edit[field]!.set(`old${at % 10}`, at), { now })[0]
   }
   return encode(type, all)
+}
+
+/** Returns the server's record of its voids. */
+function ledgerRecord({ rejected = 0, restamped = 0 }: Age): Uint8Array {
+  const dotsOf = (from: number, length: number) =>
+    length === 0
+      ? emptyContext()
+      : contextOfDots(Array.from({ length }, (_, at) => ({ id: writerAt(from + at), counter: 1, to: 1 })))
+  const voids = joinContexts(dotsOf(0, rejected), markersOf(replicaId('server'), dotsOf(rejected, restamped)))
+  const eventual = {
+    ledger: withVoids(emptyLedger, voids),
+    repaired: emptyContext(),
+    servers: { holds: emptyContext() },
+  }
+  return encodeLedgerRecord({ outbox: { eventual } } as never, 'eventual')
 }
 
 const rules = rulesOf(schema, { cells: ({ after }) => !after.has('bad') || 'Not allowed' })
@@ -91,6 +115,7 @@ export function inOldRoom<T>(age: Age, body: (room: OldRoom) => Promise<T>): Pro
       const records = disk.records as Map<string, Uint8Array>
       records.set('eventual/1', history('cells', startMs, age, count))
       records.set('causal/1', history('steps', startMs, age, count))
+      if (age.rejected || age.restamped) records.set(ledgerKey('eventual'), ledgerRecord(age))
       return disk
     }
     const server = { replica: 'server', members: ['server'], peers: [at], authorize, rules }
