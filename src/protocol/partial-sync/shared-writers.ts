@@ -30,14 +30,14 @@ export function sharedWriters(
 ): SharedWriters | undefined {
   const fewest = fewPastWriters(settings)
   const { voids } = publishedLedger(context, of)
-  const withVoids = ({ seen, chains, stamp }: Dated, cacheKey?: object): SharedWriters => ({
+  const sharedOf = ({ seen, chains, stamp }: Dated, cacheKey?: object): SharedWriters => ({
     seen,
     chains,
     stamp,
     fewest,
     voids: cacheKey && hasDots(voids) ? cachedVoidsOf(voids, seen, cacheKey) : voidsOf(voids, seen),
   })
-  if (isQuietFor(lacksOf(context, settings[of]), of)) return withVoids(reviewed(context, of), context.rows[of].review)
+  if (isQuietFor(lacksOf(context, settings[of]), of)) return sharedOf(reviewed(context, of), context.rows[of].review)
   const hidden = hiddenFrom(context, settings[of], peer)
   if (!isQuietFor(hidden, of)) return undefined
   const kept = keptWritersFor(context, settings, of, hidden)
@@ -45,8 +45,9 @@ export function sharedWriters(
   const copy = [...context.partial.copies.values()].find(
     each => each.of === of && each.peers.size > 0 && sameFields(each.hidden, hidden) && hasSameStart(each, kept),
   )
+  // A copy with all writers has no list, so its cache lasts until the next void. One without writers needs none.
   const cacheKey = kept ? listFor(context, of, hidden)?.cacheKey : voids
-  return withVoids(copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica, cacheKey)
+  return sharedOf(copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica, cacheKey)
 }
 
 type Writers = Pick<SharedWriters, 'seen' | 'chains'>

@@ -1,4 +1,4 @@
-/** Chooses the voids in the answer to `follow`. `revealVoids` sends the others when the follower needs them. */
+/** Chooses the voids in the answer to `follow`. `revealVoids` sends the rest when the follower needs them. */
 
 import { type CausalContext, emptyContext, joinContexts } from '../../../clocks/causal-context'
 import { entriesWithPrefix } from '../../../clocks/replica-map'
