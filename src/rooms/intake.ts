@@ -53,11 +53,14 @@ const hasValidator = (type: AnyCrdt): boolean =>
 
 const isFollow = (message: NodeMessage): boolean => (message as Partial<OutboxMessage>).body?.kind === 'follow'
 
+/** The schema keeps the limits of its last store. So these must not share a closure with the server. */
+const freeHeap = (gauge: HeapGauge, plan: Plan): FreeHeap => ({
+  fits: bytes => gauge.fits(bytes, decodeShare),
+  hasValidators: plan.fields.some(({ type }) => hasValidator(type)),
+})
+
 export function serverIntake({ gauge, plan, clock, closeUnused, connections, onError }: IntakeHost): ServerIntake {
-  const heap: FreeHeap = {
-    fits: bytes => gauge.fits(bytes, decodeShare),
-    hasValidators: plan.fields.some(({ type }) => hasValidator(type)),
-  }
+  const heap = freeHeap(gauge, plan)
   /** The connections that have lost a write. */
   const behind = new WeakSet<Intake>()
   /** Set during a pause. */

@@ -1,8 +1,11 @@
 // Problems that users have reported with other sync servers, and that a room server must not have.
 
+import { EventEmitter } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { eventual, lwwRegister } from 'meldkit'
 import { editable } from 'meldkit/edit'
+import { rooms } from 'meldkit/rooms'
 import { expect, test, vi } from 'vitest'
 import { contextOf } from '../../src/rooms/server-stores'
 import { slow } from '../support/depth'
@@ -73,6 +76,27 @@ test('rooms without clients do not stay in memory', slow, async () => {
     return insides.map(inside => inside.deref() === undefined)
   }
   await expect.poll(isCollected, { interval: 300 }).toEqual([true, true, true])
+})
+
+test('a schema does not keep a closed server in memory', slow, async () => {
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc')
+  const schema = { title: eventual(lwwRegister('')) }
+  async function runServer() {
+    const onError = () => {}
+    const server = await rooms(schema, { server: new EventEmitter(), onError })
+    await (await server.open('a')).close()
+    await server.close()
+    return new WeakRef(onError)
+  }
+  const hook = await runServer()
+  const isCollected = async () => {
+    await pause(1)
+    collect()
+    return hook.deref() === undefined
+  }
+  await expect.poll(isCollected, { interval: 300 }).toBe(true)
+  expect(Object.keys(schema)).toEqual(['title'])
 })
 
 function editorOf(store: Client) {
