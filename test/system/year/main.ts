@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util'
 import { simulated, type Thresholds } from '../../../src/store/make-node'
 import { liveDay, type Setting, startYear } from './calendar'
 import { exceeded, type Month, type Report, tableOf } from './figures'
-import { endMonth, probe, probeHeap, startMonth } from './probes'
+import { endMonth, probe, probeHeap, probeReconnects, startMonth } from './probes'
 
 const settings = {
   open: { title: 'A room that never closes', isAlwaysOpen: true, hasKeptRows: false },
@@ -61,6 +61,7 @@ async function simulate(setting: Setting): Promise<Report> {
     if (month && day % 30 === 0) startMonth(year)
     await liveDay(year, day, async () => {
       if (month && day % 10 === 9) await probe(year, month)
+      else if (month && day % 30 >= 20 && day % 2 === 0) await probeReconnects(year, month)
       if (!month || day % 15 !== 14) return
       const held = await probeHeap(year, month)
       if (!values.causes) return

@@ -64,6 +64,12 @@ export async function probe(year: Year, month: Month): Promise<void> {
   })
 }
 
+/** A tab with some rows lists more writers the older its weekly review is. So a peak needs each age of that review. */
+export const probeReconnects = (year: Year, month: Month): Promise<void> =>
+  withLastingTabs(year, async () => {
+    for (const kind of kinds) await probeReconnect(year, month, kind)
+  })
+
 async function probeFirstLoad({ team }: Year, month: Month, kind: Kind): Promise<void> {
   const { site, expected } = team
   const device = newDevice(site, kind, kind === 'guest' ? guests[1]! : 'reader')
