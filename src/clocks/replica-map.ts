@@ -155,6 +155,7 @@ export function everyDifferentReplica<A, B>(
   b: ReplicaMap<B>,
   test: (value: A, other: B | undefined, id: ReplicaId) => boolean,
 ): boolean {
+  if (a === (b as unknown)) return true
   if ((a as Large<A>)[heapPart] === undefined) {
     const { ids, values } = a
     const small = (b as Large<B>)[heapPart] === undefined ? b : undefined

@@ -29,6 +29,13 @@ async function members(w: OldRoom): Promise<Pair> {
   return [a, await w.open(schema, { ...options, replica: 'b', peers: [line], disk: w.oldDisk() }), line]
 }
 
+async function withSecondTab(w: OldRoom): Promise<Pair> {
+  const [server, channel] = [await w.serve(), w.channel()]
+  const { store, line } = await w.client('ann', { peers: [channel] })
+  await w.close((await w.client('ann~2', { peers: [channel] })).store)
+  return [server, store, line]
+}
+
 /** With `areListed`, the server has watched the room from its start, and so sends this client all writers. */
 const withSomeRows =
   (areListed: boolean) =>
@@ -80,6 +87,11 @@ test.for([
   expect((await stepsOfReconnect({ writers: 4000 }, open)) / few).toBeLessThan(1.3)
 })
 
+test('a client with some rows and all writers reconnects in about as many steps with six times the writers', async () => {
+  const few = await stepsOfReconnect({ writers: 2500 }, withSomeRows(true))
+  expect((await stepsOfReconnect({ writers: 15_000 }, withSomeRows(true))) / few).toBeLessThan(1.15)
+})
+
 /** A new writer changes a whole field, and then makes a change that is rejected. */
 async function rejectOne(w: OldRoom): Promise<void> {
   let rejections = 0
@@ -94,16 +106,20 @@ async function rejectOne(w: OldRoom): Promise<void> {
 
 describe.each([
   ['a client', withClient('ann')],
+  ['a client with a second tab', withSecondTab],
   ['a client with some rows', withSomeRows(false)],
   ['a client with some rows and all writers', withSomeRows(true)],
 ] as const)('%s', (_, open) => {
-  test.each(['rejected', 'restamped'])(
-    'reconnects in about as many steps with ten times the %s changes',
-    async kind => {
-      const few = await stepsOfReconnect({ writers: 4000, [kind]: 300 }, open)
-      expect((await stepsOfReconnect({ writers: 4000, [kind]: 3000 }, open)) / few).toBeLessThan(1.1)
-    },
-  )
+  // Up to 256 voids are a flat map, and more are a tree.
+  test.each([
+    ['rejected', 25],
+    ['rejected', 300],
+    ['restamped', 25],
+    ['restamped', 300],
+  ])('reconnects in about as many steps with ten times the %s changes, from %i', async (kind, count) => {
+    const few = await stepsOfReconnect({ writers: 4000, [kind]: count }, open)
+    expect((await stepsOfReconnect({ writers: 4000, [kind]: 10 * count }, open)) / few).toBeLessThan(1.1)
+  })
 
   test('does not walk the earlier rejections after a new one', async () => {
     const few = await stepsOfReconnect({ writers: 4000, rejected: 300 }, open, rejectOne)

@@ -53,7 +53,7 @@ export const faults: readonly Fault[] = [
   {
     name: 'a server never asks for lost changes',
     path: 'protocol/outbox/server/follow-verdict.ts',
-    original: 'hasLostContent(theirs, ours)',
+    original: 'hasLostContent(theirs, ours, listed)',
     mutated: 'false',
     story: '08-crash',
     breaksTraces: true,

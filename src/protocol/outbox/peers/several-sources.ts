@@ -16,7 +16,7 @@ import { loggedChanges } from '../../../replica/diff'
 import type { AnyCrdt } from '../../../types/contract'
 import { classes, type DataClass } from '../../base/data-class'
 import { sameFields } from '../../base/field-set'
-import { hasDots, type Ledger, withVoids } from '../../base/ledger'
+import { hasDots, type Ledger, withoutVoids, withVoids } from '../../base/ledger'
 import { hasPartialMaps } from '../../base/pseudo-fields'
 import {
   byClass,
@@ -194,7 +194,8 @@ function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, f
   for (const of of classes) {
     const { seen, ledger: ours } = claimOf(context, settings[of])
     const theirs = verdicts[of].ledger
-    const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, announced(theirs))
+    const kept = ledgerWithin(withoutVoids(ours, theirs.voids), seen)
+    const ledger = joinLedgers({ seen, ledger: kept }, announced(theirs))
     if (!isSameLedger(ledger, theirs)) verdicts[of] = { ...verdicts[of], ledger }
   }
   receiveAsFollower(context, settings, from, { ...answer, verdicts })

@@ -54,7 +54,8 @@ export function verdictOn(
 ): Verdict | undefined {
   const theirs = asked.claims[of]
   const lacks = lacksFor(context, settings[of], from)
-  const cutoff = voidOf(writersFor(context, settings, of, from))
+  const kept = writersFor(context, settings, of, from)
+  const cutoff = voidOf(kept)
   const withCutoff = (ledger: Ledger): Ledger => (hasDots(cutoff) ? withVoids(ledger, cutoff) : ledger)
   const ledger = withCutoff({ ...ledgerIn(context, of), voids: voidsToCompare(context, of, theirs, sent) })
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
@@ -69,7 +70,7 @@ export function verdictOn(
     reasons: [],
     doubtful: none,
   }
-  const hasNews = hasContentToReturn(context, of, asked, ours)
+  const hasNews = hasContentToReturn(context, of, asked, ours, kept?.dots.seen)
   const canKeep = canKeepState(context, settings, of, asked, ours)
   const published = withCutoff({ ...ledger, voids: sent })
   const newVoids = voidsOnlyIn(published, theirs.ledger)
@@ -98,24 +99,35 @@ function voidsToCompare(context: StepContext, of: DataClass, theirs: Claim, sent
 }
 
 /** Returns true if a follower may have confirmed content that this store lacks, and can only get by a repair. */
-function hasContentToReturn(context: StepContext, of: DataClass, { claims, isMutual }: Follow, ours: Claim): boolean {
+function hasContentToReturn(
+  context: StepContext,
+  of: DataClass,
+  { claims, isMutual }: Follow,
+  ours: Claim,
+  listed?: CausalContext,
+): boolean {
   const theirs = claims[of]
-  if (isAuthority(context) && !isMutual) return hasLostContent(theirs, ours)
+  if (isAuthority(context) && !isMutual) return hasLostContent(theirs, ours, listed)
   if (isMutual && !hasUpstream(context)) return false
   return hasMore(theirs, ours, withPartialMaps(theirs.lacks, of))
 }
 
 /** Returns true if a follower may have content that this server has lost, if only in single rows. */
-function hasLostContent(theirs: Claim, ours: Claim): boolean {
+function hasLostContent(theirs: Claim, ours: Claim, listed?: CausalContext): boolean {
   return (
-    hasMore(theirs, ours, theirs.lacks) ||
+    hasMore(theirs, ours, theirs.lacks, listed) ||
     namesAny(voidsOnlyIn(theirs.ledger, ours.ledger), missingAnywhere(ours.ledger))
   )
 }
 
-/** Returns true if the first state has content that the second lacks, in the fields outside `ignored`. */
-export function hasMore(theirs: Claim, ours: Claim, ignored: FieldSet): boolean {
-  if (!contextLeq(theirs.seen, ours.seen)) return true
+/**
+ * Returns true if the first state has content that the second lacks, in the fields outside `ignored`.
+ *
+ * @param listed Some dots of the second. A claim from a partial copy shares nodes with its list, but none with the
+ * whole version, so comparing it with that would walk all writers.
+ */
+export function hasMore(theirs: Claim, ours: Claim, ignored: FieldSet, listed = emptyContext()): boolean {
+  if (!contextLeq(subtractContexts(theirs.seen, listed), ours.seen)) return true
   if (!hasMissing(ours.ledger)) return false
   return listedFields(theirs.ledger, ours.ledger, ignored).some(field => {
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))

@@ -56,20 +56,19 @@ const latestIn: (node: Node<Marks>) => number = /* @__PURE__ */ memoByIdentity((
 
 /** Returns the writers with a change after a stamp, or the `most` latest of them. O(r log w) for r of w writers. */
 export function writersAfter(chains: Chains, stamp: number, most = Infinity): (readonly [ReplicaId, Marks])[] {
-  const latest = <Item>(items: readonly Item[], stampOf: (item: Item) => number): Item[] => {
-    const later = items.filter(item => stampOf(item) > stamp)
-    return later.length < most ? later : later.sort((a, b) => stampOf(b) - stampOf(a)).slice(0, most)
-  }
+  const latest = <Item>(later: Item[], stampOf: (item: Item) => number): Item[] =>
+    later.length < most ? later : later.sort((a, b) => stampOf(b) - stampOf(a)).slice(0, most)
   let nodes = [rootOf(chains)]
   while (nodes[0]?.nodes !== undefined)
     nodes = latest(
-      nodes.flatMap(node => node.nodes ?? []),
+      nodes.flatMap(node => node.nodes ?? []).filter(node => latestIn(node) > stamp),
       latestIn,
     )
-  return latest(
-    (nodes as readonly Chains[]).flatMap(({ ids, values }) => ids.map((id, at) => [id, values[at] as Marks] as const)),
-    entry => lastStamp(entry[1]),
-  )
+  const writers: (readonly [ReplicaId, Marks])[] = []
+  for (const { ids, values } of nodes as readonly Chains[])
+    for (let at = 0; at < ids.length; at++)
+      if (lastStamp(values[at] as Marks) > stamp) writers.push([ids[at] as ReplicaId, values[at] as Marks])
+  return latest(writers, entry => lastStamp(entry[1]))
 }
 
 /** Returns the earliest stamp from `earliest` on that leaves at most `count` writers recent. */
@@ -99,7 +98,9 @@ export function hasherOf<Value>(
     (values, ids) => sumOf(ids.map((id, at) => hashOfEntry(id, values[at] as Value))),
     sumOf,
   )
-  return (map, recent) => addHashes(hashOf(map), hashOf(entriesFor(map, recent)), -1)
+  // The fold caches only the nodes of a tree, and a map of up to 256 entries has none.
+  const hashOfAll = memoByIdentity(hashOf)
+  return (map, recent) => addHashes(hashOfAll(map), hashOf(entriesFor(map, recent)), -1)
 }
 
 const hashOfDots = /* @__PURE__ */ hasherOf<Runs>(1, runs => runs)
@@ -150,7 +151,8 @@ export function withPastEntries<Value>(
   all: ReplicaMap<Value>,
   recent: ReplicaMap<unknown>,
 ): ReplicaMap<Value> {
-  const kept = changeReplicas(all, recent, (value, _, id) => (getOf(listed, id) === undefined ? undefined : value))
+  const unlisted = mapDifferentReplicas(recent, listed, (_, value) => (value === undefined ? true : undefined))
+  const kept = changeReplicas(all, unlisted, () => undefined)
   return joinReplicaMaps(kept, listed, (ours, theirs) => (isSame(ours, theirs) ? ours : theirs))
 }
 
