@@ -81,8 +81,8 @@ export const mutants: readonly (SourceMutant & { readonly scenario: Scenario })[
   {
     name: 'a recent writer that the sender lacks is restored',
     path: hash,
-    original: 'getOf(listed, id) === undefined',
-    mutated: 'false',
+    original: 'changeReplicas(all, unlisted, () => undefined)',
+    mutated: 'all',
     scenario: 'a client that was away for months gets only the newer writers',
   },
   {
