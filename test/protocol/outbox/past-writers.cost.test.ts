@@ -87,7 +87,7 @@ test.for([
   expect((await stepsOfReconnect({ writers: 4000 }, open)) / few).toBeLessThan(1.3)
 })
 
-test('a client with some rows and all writers reconnects in about as many steps with six times the writers', async () => {
+test('a client with some rows reconnects in about as many steps with six times the listed writers', async () => {
   const few = await stepsOfReconnect({ writers: 2500 }, withSomeRows(true))
   expect((await stepsOfReconnect({ writers: 15_000 }, withSomeRows(true))) / few).toBeLessThan(1.15)
 })
