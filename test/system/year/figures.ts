@@ -56,9 +56,15 @@ const figures = Object.keys(allowances) as Figure[]
 export const boundOf = ({ early, late }: Report, figure: Figure): number =>
   Math.floor(1.25 * early.peaks[figure]! + allowances[figure] * (late.writers - early.writers))
 
-/** Returns the figures that exceed their bound, or were not measured. */
+/**
+ * Returns the figures that exceed their bound, or were not measured. A fall to a tenth counts as that, since V8 nearly
+ * stops counting steps when a debugger detaches.
+ */
 export const exceeded = (report: Report): Figure[] =>
-  figures.filter(figure => !(report.late.peaks[figure]! > 0 && report.late.peaks[figure]! <= boundOf(report, figure)))
+  figures.filter(figure => {
+    const peak = report.late.peaks[figure]!
+    return !(peak > report.early.peaks[figure]! / 10 && peak <= boundOf(report, figure))
+  })
 
 export function tableOf(report: Report, hasBounds: boolean): string {
   const { early, late } = report

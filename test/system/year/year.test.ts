@@ -28,6 +28,7 @@ test('a figure may grow by a quarter, and by its allowance for each new writer',
   expect(exceededBy(0)).toEqual([])
   expect(exceededBy(1)).toEqual(Object.keys(allowances))
   expect(exceededBy(Number.NaN)).toEqual(Object.keys(allowances))
+  expect(exceeded({ early, late: monthOf(12, 310, () => 100) })).toEqual(Object.keys(allowances))
 })
 
 describe('in the simulated year', slow, () => {
