@@ -39,3 +39,9 @@ export type PastAgreements = { readonly [Of in DataClass]?: PastAgreement }
 /** Prefers the peer's, which it is known to have. */
 export const sharedPastIn = (agreement: PastAgreement | undefined): SharedPast | undefined =>
   agreement?.theirs ?? agreement?.own
+
+/** The published voids at the handshake of a sink, and those that it has been sent. The rest are withheld. */
+export interface WithheldVoids {
+  readonly all: CausalContext
+  readonly sent: CausalContext
+}
