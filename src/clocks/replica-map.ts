@@ -339,6 +339,11 @@ export function entriesFor<Value>(map: ReplicaMap<Value>, ids: ReplicaMap<unknow
   return mapReplicas(ids, (_, id) => getOf(map, id))
 }
 
+/** Returns the entries of `a` whose ids `b` lacks. O(d log w) for versions that differ in d entries. */
+export function entriesOnlyIn<Value>(a: ReplicaMap<Value>, b: ReplicaMap<unknown>): ReplicaMap<Value> {
+  return mapDifferentReplicas(a, b, (value, other) => (other === undefined ? value : undefined))
+}
+
 /** Returns the k entries whose ids have a prefix. O(k + log w). */
 export function entriesWithPrefix<Value>(map: ReplicaMap<Value>, prefix: string): ReplicaMap<Value> {
   const { ids, values } = entriesOf(leavesWithPrefix(rootOf(map), prefix))

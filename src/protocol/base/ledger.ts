@@ -9,7 +9,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { countReplicas, entriesWithPrefix, mapDifferentReplicas, mapReplicas } from '../../clocks/replica-map'
+import { countReplicas, entriesWithPrefix, firstReplica, mapReplicas } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
 
 /**
@@ -44,10 +44,6 @@ export function unionOf<Item>(items: Iterable<Item>, dotsOf: (item: Item) => Cau
 
 export const filterWriters = (dots: CausalContext, isKept: (id: ReplicaId) => boolean): CausalContext =>
   mapReplicas(dots, (runs, id) => (isKept(id) ? runs : undefined))
-
-/** Returns the dots of the writers that `others` lacks. O(d log w) for versions that differ in d writers. */
-export const writersOnlyIn = (dots: CausalContext, others: CausalContext): CausalContext =>
-  mapDifferentReplicas(dots, others, (runs, other) => (other === undefined ? runs : undefined))
 
 export const withVoids = (ledger: Ledger, voids: CausalContext): Ledger => ({
   ...ledger,
@@ -94,4 +90,5 @@ export const disputeName = '~disputed'
 
 export const disputeVoids = (voids: CausalContext): CausalContext => entriesWithPrefix(voids, `${disputeName}#`)
 
-export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(rewriteName))
+export const hasRewrite = (voids: CausalContext): boolean =>
+  firstReplica(voids, rewriteName as ReplicaId)?.startsWith(rewriteName) === true

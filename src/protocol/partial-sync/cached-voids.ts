@@ -4,9 +4,9 @@
  */
 
 import { type CausalContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
-import { entriesFor } from '../../clocks/replica-map'
+import { entriesFor, entriesOnlyIn } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
-import { commonDots, hasDots, writersOnlyIn } from '../base/ledger'
+import { commonDots, hasDots } from '../base/ledger'
 import { hashOf, markersByWriter, voidsOf } from '../outbox/common/markers'
 
 interface Call {
@@ -29,9 +29,9 @@ export function cachedVoidsOf(voids: CausalContext, writers: CausalContext, key:
 
 /** Returns undefined if a writer has left, or if only a walk can find the writer of a new marker. */
 function updated(last: Call, voids: CausalContext, writers: CausalContext): CausalContext | undefined {
-  if (hasDots(writersOnlyIn(last.writers, writers))) return undefined
+  if (hasDots(entriesOnlyIn(last.writers, writers))) return undefined
   const added = subtractContexts(voids, last.voids)
-  const changed = joinContexts(added, writersOnlyIn(writers, last.writers))
+  const changed = joinContexts(added, entriesOnlyIn(writers, last.writers))
   const unnamed = new Set(markersByWriter(added).keys())
   if (unnamed.size > 0) for (const id of changed.ids) unnamed.delete(hashOf(id))
   if (unnamed.size > 0) return undefined

@@ -8,9 +8,9 @@ import type { ReplicaId } from '../../clocks/replica-id'
 import {
   countReplicas,
   emptyReplicaMap,
+  entriesOnlyIn,
   getOf,
   joinReplicaMaps,
-  mapDifferentReplicas,
   replicaMapOf,
 } from '../../clocks/replica-map'
 import { addWriters } from '../../codec/size-writer'
@@ -194,7 +194,7 @@ function withNewWriters(context: RowsContext, settings: RowsSettings, list: Writ
   const writers = withMore(list.writers, possibleWriters(context, settings[of].type, list))
   const { pastWritersMin } = settings
   if (countReplicas(writers) - countReplicas(list.writers) >= factors.flood * pastWritersMin) return undefined
-  const added = mapDifferentReplicas(writers, list.writers, (page, old) => (old === undefined ? page : undefined))
+  const added = entriesOnlyIn(writers, list.writers)
   const continued = filterWriters(subtractContexts(replica.seen, version.seen), id => getOf(writers, id) !== undefined)
   // A repair can also change the marks of known dots.
   const dots =

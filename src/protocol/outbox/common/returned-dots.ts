@@ -6,22 +6,14 @@
  */
 
 import { type CausalContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
-import type { ReplicaId } from '../../../clocks/replica-id'
+import { entriesWithPrefix } from '../../../clocks/replica-map'
 import { memoByIdentity } from '../../../core/base/memo'
-import {
-  filterWriters,
-  hasDots,
-  type Ledger,
-  missingAnywhere,
-  missingIn,
-  rewriteName,
-  withVoids,
-} from '../../base/ledger'
+import { hasDots, type Ledger, missingAnywhere, missingIn, rewriteName, withVoids } from '../../base/ledger'
 import { markedDots, markersOf } from './agreement'
 
-const isReturnMarker = (id: ReplicaId): boolean => id.startsWith(`${rewriteName}0#`)
-
-const returnMarkers = /* @__PURE__ */ memoByIdentity((voids: CausalContext) => filterWriters(voids, isReturnMarker))
+const returnMarkers = /* @__PURE__ */ memoByIdentity((voids: CausalContext) =>
+  entriesWithPrefix(voids, `${rewriteName}0#`),
+)
 
 /** A missing dot is *returned* once a single row has brought its write back. */
 export const returnedIn: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>

@@ -89,10 +89,10 @@ function withLists(message: Message, of: DataClass, edit: Edit): Message {
   return { to, body: { ...body, version: edit(body.version, lists.seen) } }
 }
 
-/** Returns the map from which a list takes its past entries, and the ids in it that are recent. */
-function sourceOf<Value>(past: SharedPast, list: number): readonly [ReplicaMap<Value>, ReplicaMap<unknown>] {
-  const all = list === lists.voids ? past.voids : list === lists.saved ? versionOf(past.seen) : past.seen
-  return [all as ReplicaMap<Value>, list === lists.voids ? past.recentVoids : past.recent]
+/** Returns the map from which a list takes its past entries, and its recent entries. */
+function sourceOf<Value>(past: SharedPast, list: number): readonly [ReplicaMap<Value>, ReplicaMap<Value>] {
+  const dots = list === lists.voids ? [past.voids, past.recentVoids] : [past.seen, past.recentDots]
+  return (list === lists.saved ? dots.map(versionOf) : dots) as [ReplicaMap<Value>, ReplicaMap<Value>]
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Chooses the voids in the answer to `follow`. `revealVoids` sends the rest when the follower needs them. */
 
 import { type CausalContext, emptyContext, joinContexts } from '../../../clocks/causal-context'
-import { entriesWithPrefix } from '../../../clocks/replica-map'
-import { disputeVoids, filterWriters, hasDots, missingAnywhere, unionOf, writersOnlyIn } from '../../base/ledger'
+import { entriesOnlyIn, entriesWithPrefix } from '../../../clocks/replica-map'
+import { disputeVoids, filterWriters, hasDots, missingAnywhere, unionOf } from '../../base/ledger'
 import { knowsPastWriters } from '../../base/traffic'
 import { contactOf, isAuthority, ownerOf, publishedLedger } from '../../kernel/outbox-context'
 import { rowsHooks } from '../../kernel/row-hooks'
@@ -30,6 +30,6 @@ export function voidsToSend({ context, settings, from, of }: Inbound, { claims, 
   const owner = ownerOf(from)
   const own = filterWriters(entriesWithPrefix(voids, owner), id => ownerOf(id) === owner)
   const needed = [theirs.seen, kept.dots.seen, missingAnywhere(ledger), missingAnywhere(theirs.ledger), own]
-  const others = unionOf(needed, dots => writersOnlyIn(dots, shared.seen))
+  const others = unionOf(needed, dots => entriesOnlyIn(dots, shared.seen))
   return joinContexts(shared.voids, joinContexts(voidsOf(voids, others), disputeVoids(voids)))
 }

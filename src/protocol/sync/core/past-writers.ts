@@ -12,9 +12,8 @@ import {
   changeReplicas,
   countReplicas,
   entriesFor,
-  everyDifferentReplica,
+  entriesOnlyIn,
   foldReplicasOnce,
-  getOf,
   joinReplicaMaps,
   mapDifferentReplicas,
   type ReplicaMap,
@@ -44,6 +43,8 @@ export interface PastWriters extends Writers {
   readonly hash: Hash
   /** The marks of the other writers. */
   readonly recent: Chains
+  /** Their dots. */
+  readonly recentDots: CausalContext
 }
 
 type Marks = readonly Mark[]
@@ -82,11 +83,11 @@ export const addHashes = (a: Hash, b: Hash, factor = 1): Hash =>
 
 const sumOf = (hashes: readonly Hash[]): Hash => hashes.reduce((a, b) => addHashes(a, b), [0, 0, 0])
 
-/** Makes a function that hashes the entries of a map whose ids are not in `recent`. */
+/** Makes a function that hashes a map without `recent`, which has some of its entries. */
 export function hasherOf<Value>(
   seed: number,
   numbersOf: (value: Value) => readonly number[],
-): (map: ReplicaMap<Value>, recent: ReplicaMap<unknown>) => Hash {
+): (map: ReplicaMap<Value>, recent: ReplicaMap<Value>) => Hash {
   const hashOfEntry = (id: ReplicaId, value: Value): Hash => {
     const writer = hashWriter(seed)
     writer.id(id)
@@ -100,7 +101,7 @@ export function hasherOf<Value>(
   )
   // The fold caches only the nodes of a tree, and a map of up to 256 entries has none.
   const hashOfAll = memoByIdentity(hashOf)
-  return (map, recent) => addHashes(hashOfAll(map), hashOf(entriesFor(map, recent)), -1)
+  return (map, recent) => addHashes(hashOfAll(map), hashOf(recent), -1)
 }
 
 const hashOfDots = /* @__PURE__ */ hasherOf<Runs>(1, runs => runs)
@@ -115,7 +116,9 @@ export function pastWritersOf({ seen, chains }: Writers, stamp: number): PastWri
   const last = lastFor.get(chains)
   if (last?.stamp === stamp && last.seen === seen) return last
   const recent = replicaMapOf(writersAfter(chains, stamp))
-  const past = { seen, chains, stamp, recent, hash: addHashes(hashOfDots(seen, recent), hashOfMarks(chains, recent)) }
+  const recentDots = entriesFor(seen, recent)
+  const hash = addHashes(hashOfDots(seen, recentDots), hashOfMarks(chains, recent))
+  const past = { seen, chains, stamp, recent, recentDots, hash }
   lastFor.set(chains, past)
   return past
 }
@@ -125,40 +128,45 @@ export const countPast = ({ seen, recent }: PastWriters): number => countReplica
 /** Compares counters, runs or marks. */
 const isSame = (a: unknown, b: unknown): boolean => a === b || JSON.stringify(a) === JSON.stringify(b)
 
+/** Returns the entries of a map that another lacks, or has with another value. */
+const changedEntries = <Value>(map: ReplicaMap<Value>, before: ReplicaMap<Value>): ReplicaMap<Value> =>
+  mapDifferentReplicas(map, before, (value, old) => (isSame(value, old) ? undefined : value))
+
 /**
- * Returns a map without the past entries of `all`: those whose ids are not in `recent`. One that has changed stays.
- * Returns undefined if the map lacks one. O(d log w) for versions that differ in d entries.
+ * Returns a map without the past entries of `all`: those that are not in `recent`. One that has changed stays. Returns
+ * undefined if the map lacks one. O(r + d log w) for versions that differ in d entries.
  */
 export function withoutPastEntries<Value>(
   map: ReplicaMap<Value>,
   all: ReplicaMap<Value>,
-  recent: ReplicaMap<unknown>,
+  recent: ReplicaMap<Value>,
 ): ReplicaMap<Value> | undefined {
-  const hasPast =
-    countReplicas(map) + countReplicas(recent) >= countReplicas(all) &&
-    everyDifferentReplica(all, map, (_, value, id) => value !== undefined || getOf(recent, id) !== undefined)
-  if (!hasPast) return undefined
-  const changed = mapDifferentReplicas(map, all, (value, old) => (isSame(value, old) ? undefined : value))
-  return joinReplicaMaps(changed, entriesFor(map, recent), value => value)
+  if (countReplicas(map) + countReplicas(recent) < countReplicas(all)) return undefined
+  const changed = changedEntries(map, all)
+  const listed = joinReplicaMaps(changed, recent, value => value)
+  const lacking = entriesOnlyIn(all, map)
+  return countReplicas(entriesOnlyIn(lacking, recent)) > 0
+    ? undefined
+    : changeReplicas(listed, lacking, () => undefined)
 }
 
 /**
  * Reverses `withoutPastEntries`, also from another version with the same past entries. The result shares the nodes of
- * `all`, so comparing the two is cheap.
+ * `all`, so comparing the two is cheap. It searches `all` only for the entries in which `listed` and `recent` differ.
  */
 export function withPastEntries<Value>(
   listed: ReplicaMap<Value>,
   all: ReplicaMap<Value>,
-  recent: ReplicaMap<unknown>,
+  recent: ReplicaMap<Value>,
 ): ReplicaMap<Value> {
-  const unlisted = mapDifferentReplicas(recent, listed, (_, value) => (value === undefined ? true : undefined))
+  const unlisted = entriesOnlyIn(recent, listed)
   const kept = changeReplicas(all, unlisted, () => undefined)
-  return joinReplicaMaps(kept, listed, (ours, theirs) => (isSame(ours, theirs) ? ours : theirs))
+  return joinReplicaMaps(kept, changedEntries(listed, recent), (ours, theirs) => (isSame(ours, theirs) ? ours : theirs))
 }
 
 /** Restores the past writers that a version has left out, if any. */
 export function withPastWriters<T extends AnyCrdt>(listed: Delta<T>, past: PastWriters | undefined): Delta<T> {
   if (past === undefined) return listed
-  const seen = withPastEntries(listed.seen, past.seen, past.recent)
+  const seen = withPastEntries(listed.seen, past.seen, past.recentDots)
   return deltaOf({ ...listed, seen, chains: withPastEntries(listed.chains, past.chains, past.recent) })
 }

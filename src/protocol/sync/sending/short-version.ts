@@ -14,12 +14,10 @@ import { type PastWriters, withoutPastEntries } from '../core/past-writers'
  */
 export function encodeShort(type: AnyCrdt, version: Delta<AnyCrdt>, past: PastWriters): Uint8Array | undefined {
   const named = replicaMapOf(Array.from(addWriters(new Set(), type, version.state), id => [id, true] as const))
-  const listed = <Value>(map: ReplicaMap<Value>, all: ReplicaMap<Value>): ReplicaMap<Value> | undefined => {
-    const rest = withoutPastEntries(map, all, past.recent)
-    return rest && joinReplicaMaps(rest, entriesFor(map, named), value => value)
-  }
-  const seen = listed(version.seen, past.seen)
-  const chains = listed(version.chains, past.chains)
+  const withNamed = <Value>(map: ReplicaMap<Value>, rest?: ReplicaMap<Value>): ReplicaMap<Value> | undefined =>
+    rest && joinReplicaMaps(rest, entriesFor(map, named), value => value)
+  const seen = withNamed(version.seen, withoutPastEntries(version.seen, past.seen, past.recentDots))
+  const chains = withNamed(version.chains, withoutPastEntries(version.chains, past.chains, past.recent))
   if (!seen || !chains || !sameItems(seen.ids, chains.ids)) return undefined
   return encode(type, deltaOf({ ...version, seen, chains }))
 }
