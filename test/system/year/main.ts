@@ -61,7 +61,7 @@ async function simulate(setting: Setting): Promise<Report> {
     if (month && day % 30 === 0) startMonth(year)
     await liveDay(year, day, async () => {
       if (month && day % 10 === 9) await probe(year, month)
-      else if (month && day % 30 >= 20 && day % 2 === 0) await probeReconnects(year, month)
+      else if (month && day % 30 >= 20) await probeReconnects(year, month)
       if (!month || day % 15 !== 14) return
       const held = await probeHeap(year, month)
       if (!values.causes) return

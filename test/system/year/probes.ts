@@ -92,22 +92,28 @@ async function probeFirstLoad({ team }: Year, month: Month, kind: Kind): Promise
   await finished(site, tab.store.close())
 }
 
+/** Returns the bytes written so far to the storages of the server and the lasting tabs. */
+const writtenBytes = (year: Year): number =>
+  [...serverDisks(year), ...Object.values(year.lasting).map(({ device }) => device.disk)].reduce(
+    (sum, disk) => sum + disk.writtenBytes,
+    0,
+  )
+
+/** One edit writes more only if it makes a snapshot due. */
+const editBytesMax = 16_384
+
 /**
  * A lasting tab misses one edit, twice. The bytes of both reconnects count. The steps are those of the second, since a
- * store may walk its writers once after some of them have become past.
+ * store may walk its writers once after some of them have become past. If the second causes a snapshot, a third takes
+ * its place, because snapshots count as a cost of writes.
  */
-async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind): Promise<void> {
+async function probeReconnect(year: Year, month: Month, kind: Kind): Promise<void> {
+  const { team, lasting } = year
   const { app } = team.site
   const tab = lasting[kind]
   const [line] = tab.device.lines
   const key = [...tab.store.tasks.value.keys()].find(each => !each.includes(' '))
-  async function reconnect(): Promise<void> {
-    const before = line.bytes
-    await app.online(line.transport)
-    await app.advance('500ms')
-    note(month, `reconnect bytes, ${kind}`, line.bytes - before)
-  }
-  for (const isCounted of [false, true]) {
+  async function reconnect(): Promise<{ steps: number; written: number }> {
     await app.offline(line.transport)
     editRow(
       team,
@@ -116,10 +122,18 @@ async function probeReconnect({ team, lasting }: Year, month: Month, kind: Kind)
       kind === 'whole' ? undefined : key,
     ).arrive()
     await app.advance('500ms')
-    if (isCounted) note(month, `reconnect steps, ${kind}`, await stepsOf(reconnect))
-    else await reconnect()
+    const [sentBefore, writtenBefore] = [line.bytes, writtenBytes(year)]
+    const steps = await stepsOf(async () => {
+      await app.online(line.transport)
+      await app.advance('500ms')
+    })
+    note(month, `reconnect bytes, ${kind}`, line.bytes - sentBefore)
     checkValues(team, tab)
+    return { steps, written: writtenBytes(year) - writtenBefore }
   }
+  await reconnect()
+  const second = await reconnect()
+  note(month, `reconnect steps, ${kind}`, (second.written > editBytesMax ? await reconnect() : second).steps)
 }
 
 /** Some writes also merge earlier records, or cause a snapshot. So the mean needs enough for several of those. */
@@ -129,9 +143,7 @@ const writes = 1024
 async function probeWrites(year: Year, month: Month): Promise<void> {
   const { team, lasting } = year
   const devices = Object.values(lasting).map(({ device }) => device)
-  const disks = [...serverDisks(year), ...devices.map(({ disk }) => disk)]
   const sent = (): number => devices.reduce((sum, { lines }) => sum + lines[0].bytes, 0)
-  const written = (): number => disks.reduce((sum, { writtenBytes }) => sum + writtenBytes, 0)
   // The on-demand tab holds the task, and not the comment, so that each probe does the same work.
   const { tasks, comments } = lasting['on demand'].store
   const rows = [
@@ -142,7 +154,7 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
     ],
   ] as const
   const sentBefore = sent()
-  const writtenBefore = written()
+  const writtenBefore = writtenBytes(year)
   const steps = await stepsOf(async () => {
     for (let i = 0; i < writes; i++) {
       const [map, key] = rows[i % 2]!
@@ -150,9 +162,13 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
       await team.site.app.advance('500ms')
     }
   })
+  // Tabs with some rows have skipped the dots of these writes. Their next handshake pays for that, so it counts here.
+  for (const { lines } of devices) await team.site.app.offline(lines[0].transport)
+  for (const { lines } of devices) await team.site.app.online(lines[0].transport)
+  await team.site.app.advance('500ms')
   note(month, 'write, bytes on the wire', (sent() - sentBefore) / writes)
   note(month, 'write, steps', steps / writes)
-  note(month, 'write, bytes on disks', (written() - writtenBefore) / writes)
+  note(month, 'write, bytes on disks', (writtenBytes(year) - writtenBefore) / writes)
 }
 
 /** Returns what holds the memory, by figure. */
