@@ -42,7 +42,7 @@ async function main(): Promise<void> {
   const { isWanted } = chosen(all, positionals.slice(1), values)
   const wanted = scenarios.filter(({ name }) => isWanted(name))
   const startMs = performance.now()
-  const results = []
+  const results: (Awaited<ReturnType<typeof measure>> & { title: string; times: number })[] = []
   for (const scenario of wanted)
     for (const times of [1, 10]) {
       const size = Math.ceil(scenario.size * scale * times)

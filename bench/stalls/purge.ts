@@ -1,5 +1,4 @@
 /** A purge of a large room, while a client is connected and the server's own code keeps writing. */
-import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
@@ -39,7 +38,7 @@ const purgeOf = (every: number): Omit<Scenario, 'name' | 'title' | 'about'> => (
         await receipt.reached('saved')
       }
     return {
-      port: (server.address() as AddressInfo).port,
+      port: server.address()!.port,
       async run() {
         const ticking = setInterval(() => room.ticks.change(ticks => ticks.increment()), 50)
         await server.purge('cards').finally(() => clearInterval(ticking))

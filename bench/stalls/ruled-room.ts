@@ -1,5 +1,4 @@
 /** A room whose write rule takes 1 ms for each row, and a client that has worked offline. */
-import type { AddressInfo } from 'node:net'
 import { eventual, lwwMap } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -29,7 +28,7 @@ export async function serveRuled(readsMap = false): Promise<Served> {
     authorize: ({ name }) => ({ user: name, write: true }),
   })
   await server.open('notes')
-  return { port: (server.address() as AddressInfo).port, ruleCalls: () => calls }
+  return { port: server.address()!.port, ruleCalls: () => calls }
 }
 
 /** Runs `work` offline. The measured work is to reconnect, until the server has `rows` rows and nothing is pending. */
