@@ -185,6 +185,25 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    title: 'a client learns of its own fast clock when it submits that change again, and so does not reset',
+    async check(run) {
+      const { bytes, ...rest } = await run.submitsRestamped()
+      expect(rest).toEqual({ dates: [-2, -2], pending: 0, errors: [] })
+      expect(bytes).toBeLessThan(4000)
+    },
+  },
+  {
+    title: 'a tab learns of the rejection of its change from a new tab offline',
+    check: async run =>
+      expect(await run.meetsRejectedTab()).toEqual({ tags: [['fine'], ['fine']], rejections: 1, errors: [] }),
+    mutants: [['protocol/partial-sync/shared-writers.ts', 'cachedVoidsOf(voids, seen, cacheKey)', 'emptyContext()']],
+  },
+  {
+    title: 'tabs from before and after a fast clock sync offline',
+    check: async run => expect(await run.tabsAfterFastClock()).toEqual({ tags: ['hasty', 'offline'], errors: [] }),
+    mutants: [['protocol/outbox/common/markers.ts', 'markers.size === 0', 'true']],
+  },
+  {
     title: 'the hash of a connected client stays right if an idle writer continues in other rows',
     async check(run) {
       const { before, after, errors } = await run.idleWriterContinues()

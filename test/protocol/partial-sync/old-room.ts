@@ -598,6 +598,86 @@ export const submitsRejected = () =>
   )
 
 /**
+ * A device with a fast clock returns to a state in which its task is pending, although the server has restamped it. It
+ * then edits that task. Returns the bytes of that visit, and the task's date on the device and on another.
+ */
+export const submitsRestamped = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const [disk, line] = [world.disk(), room.at.line()]
+      const options = { ...onDemand, ...fastClock, replica: 'author' }
+      const author = await room.open('author', { ...options, disk, peers: [line] })
+      line.cut()
+      author.tasks.change(tasks => tasks.at('archived').at.set(-1))
+      await world.pass(1000)
+      const copy = disk.copy()
+      line.heal()
+      await world.pass(5000)
+      await world.close(author)
+      await room.visitors(4)
+      const meter = counted(line)
+      const store = await room.open('author', { ...options, disk: copy, peers: [meter] })
+      store.tasks.rows({ keys: ['archived'] }).subscribe(() => {})
+      await world.pass(5000)
+      store.tasks.change(tasks => tasks.at('archived').at.set(-2))
+      await world.pass(5000)
+      const dates = [store, await room.open('other', {})].map(({ tasks }) => tasks.value.get('archived')?.at)
+      return { bytes: meter.bytes, dates, pending: store.status().server?.pending, errors: world.errors }
+    }),
+  )
+
+/**
+ * The copy of a disk has a pending tag that was rejected meanwhile. Offline, it meets a new tab that has a later tag of
+ * that writer.
+ */
+export const meetsRejectedTab = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const [disk, channel, line] = [world.disk(), world.channel(), room.at.line()]
+      let rejections = 0
+      const options = { ...onDemand, peers: [channel, line], onRejected: () => void rejections++ }
+      line.cut()
+      const author = await room.open('author', { ...options, disk })
+      addSpam(author)
+      await world.pass(1000)
+      const copy = disk.copy()
+      line.heal()
+      await world.pass(5000)
+      author.tags.change(all => all.add('fine'))
+      await world.pass(1000)
+      await world.close(author)
+      await room.visitors(4)
+      const young = await room.open('young', options)
+      line.cut()
+      rejections = 0
+      const stale = await room.open('stale', { ...options, disk: copy })
+      await world.pass(5000)
+      return { tags: [tagsOf(young), tagsOf(stale)], rejections, errors: world.errors }
+    }),
+  )
+
+/** One tab has watched a writer with a fast clock. Returns its tags after a later tab has added one offline. */
+export const tabsAfterFastClock = () =>
+  inWorld({}, world =>
+    asOld(async () => {
+      const room = await roomWithNotes(world)
+      const [disk, channel, line] = [world.disk(), world.channel(), room.at.line()]
+      const witness = await room.open('witness', { ...onDemand, disk })
+      await room.hurry(({ tags }) => tags.change(all => all.add('hasty')))
+      await world.close(witness)
+      await room.visitors(4)
+      const young = await room.open('young', { ...onDemand, peers: [channel, line] })
+      line.cut()
+      const old = await room.open('witness', { ...onDemand, disk, peers: [channel, line] })
+      young.tags.change(all => all.add('offline'))
+      await world.pass(5000)
+      return { tags: tagsOf(old), errors: world.errors }
+    }),
+  )
+
+/**
  * A writer of the tags has been idle for weeks, and then writes a task that a connected client lacks. Returns the bytes
  * of that client's reconnects before and after.
  */
