@@ -104,8 +104,8 @@ const editBytesMax = 16_384
 
 /**
  * A lasting tab misses one edit, twice. The bytes of both reconnects count. The steps are those of the second, since a
- * store may walk its writers once after some of them have become past. If the second causes a snapshot, a third takes
- * its place, because snapshots count as a cost of writes.
+ * store may walk its writers once after some of them have become past. If the second causes a snapshot, a third counts
+ * instead, because snapshots are a cost of writes.
  */
 async function probeReconnect(year: Year, month: Month, kind: Kind): Promise<void> {
   const { team, lasting } = year
