@@ -5,8 +5,15 @@
 
 import { emptyContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { getOf, joinReplicaMaps, mapDifferentReplicas, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
-import { memoByIdentity } from '../../core/base/memo'
+import {
+  changeReplicas,
+  entriesOnlyIn,
+  getOf,
+  joinReplicaMaps,
+  mapDifferentReplicas,
+  type ReplicaMap,
+} from '../../clocks/replica-map'
+import { memoByIdentity, once } from '../../core/base/memo'
 import { emptyChains } from '../../replica/chain'
 import type { DataClass } from '../base/data-class'
 import { sameFields } from '../base/field-set'
@@ -56,7 +63,7 @@ type Dated = Writers & Pick<SharedWriters, 'stamp'>
 /** The last result for a review, and the version that it comes from. Both end with the review. */
 const known = /* @__PURE__ */ memoByIdentity((_: Review): { last?: readonly [shared: Writers, all: Writers] } => ({}))
 
-/** Returns the writers of the last review as they are now. Only the first call walks all writers. */
+/** Returns the writers of the last review as they are now. Only the first call after a start walks all writers. */
 function reviewed(context: RowsContext, of: DataClass): Dated {
   const { review } = context.rows[of]
   if (review === undefined) return { seen: emptyContext(), chains: emptyChains(), stamp: 0 }
@@ -64,13 +71,14 @@ function reviewed(context: RowsContext, of: DataClass): Dated {
   const memo = known(review)
   const ifShared = <Value>(value: Value, id: ReplicaId): Value | undefined => getOf(review.shared, id) && value
   const [shared, before] = memo.last ?? []
+  const unshared = once(() => entriesOnlyIn(seen, review.shared))
   // The maps keep most nodes of confirmed state, which makes comparing them cheap.
   function sharedIn<Value>(
     now: ReplicaMap<Value>,
     old?: ReplicaMap<Value>,
     last?: ReplicaMap<Value>,
   ): ReplicaMap<Value> {
-    if (old === undefined || last === undefined) return mapReplicas(now, ifShared)
+    if (old === undefined || last === undefined) return changeReplicas(now, unshared(), () => undefined)
     const changed = mapDifferentReplicas(now, old, (value, other, id) =>
       value === other ? undefined : ifShared(value, id),
     )

@@ -57,13 +57,13 @@ const withSomeRows =
 const stepsOfReconnect = (
   age: Omit<Age, 'everyMs'>,
   open: (w: OldRoom) => Promise<Pair>,
-  before?: (w: OldRoom) => Promise<void>,
+  before?: (w: OldRoom, isFirst: boolean) => Promise<void>,
 ): Promise<number> =>
   inOldRoom({ ...age, everyMs: dayMs / 3 }, async w => {
     const [writer, reader, line] = await open(w)
     let steps = 0
     for (const value of [1, 2]) {
-      await before?.(w)
+      await before?.(w, value === 1)
       await w.pass(2000)
       line.cut()
       writer.cells.change(cells => cells.set('missed', value))
@@ -90,6 +90,13 @@ test.for([
 test('a client with some rows reconnects in about as many steps with six times the listed writers', async () => {
   const few = await stepsOfReconnect({ writers: 2500 }, withSomeRows(true))
   expect((await stepsOfReconnect({ writers: 15_000 }, withSomeRows(true))) / few).toBeLessThan(1.15)
+})
+
+test('a client with some rows does not walk its writers again after their weekly review', async () => {
+  const stepsWith = (writers: number): Promise<number> =>
+    stepsOfReconnect({ writers }, withSomeRows(true), (w, isFirst) => w.pass(isFirst ? 8 * dayMs : 0))
+  const [few, many] = [await stepsWith(2500), await stepsWith(15_000)]
+  expect(many / few).toBeLessThan(1.15)
 })
 
 /** A new writer changes a whole field, and then makes a change that is rejected. */
