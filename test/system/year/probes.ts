@@ -49,8 +49,10 @@ export function endMonth(year: Year, month: Month): void {
   for (const kind of kinds) {
     const bytes = year.returnBytes[kind].sort((a, b) => a - b)
     note(month, `reopen bytes, ${kind}`, bytes.at(-1)!)
-    // The peak is that of a sleeper, which would hide a growth of the usual returns.
-    note(month, `median reopen, ${kind}`, bytes[(bytes.length - 1) >> 1]!)
+    // The peak is that of a sleeper, which would hide a growth of the usual returns. Those cost twice as much if the
+    // log of changes does not reach back, so a median would jump between two values.
+    const usual = bytes.slice(0, -1)
+    note(month, `mean reopen, ${kind}`, usual.reduce((sum, each) => sum + each) / usual.length)
   }
 }
 
