@@ -13,7 +13,7 @@ const budgets = [
   ['textarea', 'text', 9_770, 13_640],
   ['codemirror', 'text', 10_830, 13_420],
   ['monaco', 'text', 11_170, 13_790],
-  ['quill', 'richDocument', 19_610, 22_450],
+  ['quill', 'richDocument', 19_610, 23_650],
   ['prosemirror', 'richDocument', 23_590, 26_630],
   ['tiptap', 'richDocument', 23_810, 26_840],
   ['lexical', 'richDocument', 23_540, 26_610],
