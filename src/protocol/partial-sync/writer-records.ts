@@ -12,13 +12,7 @@
  */
 
 import { countDots } from '../../clocks/causal-context'
-import {
-  countReplicas,
-  emptyReplicaMap,
-  joinReplicaMaps,
-  mapDifferentReplicas,
-  mapReplicas,
-} from '../../clocks/replica-map'
+import { countReplicas, emptyReplicaMap, entriesOnlyIn, joinReplicaMaps, mapReplicas } from '../../clocks/replica-map'
 import { readVector, writeVector } from '../../codec/replica-map'
 import { classes, type DataClass } from '../base/data-class'
 import { commonDots } from '../base/ledger'
@@ -93,7 +87,7 @@ function changedRecords(before: SavedLists, now: SavedLists): Records {
     for (const at of pagesOf(old.writers)) records.set(pagePrefix(old) + at, undefined)
   for (const list of lists) {
     const saved = before.lists.find(old => isSameList(list, old))?.writers ?? emptyReplicaMap()
-    const added = mapDifferentReplicas(list.writers, saved, (at, old) => (old === undefined ? at : undefined))
+    const added = entriesOnlyIn(list.writers, saved)
     for (const at of pagesOf(added))
       records.set(
         pagePrefix(list) + at,

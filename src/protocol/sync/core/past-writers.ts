@@ -142,12 +142,10 @@ export function withoutPastEntries<Value>(
   recent: ReplicaMap<Value>,
 ): ReplicaMap<Value> | undefined {
   if (countReplicas(map) + countReplicas(recent) < countReplicas(all)) return undefined
-  const changed = changedEntries(map, all)
-  const listed = joinReplicaMaps(changed, recent, value => value)
   const lacking = entriesOnlyIn(all, map)
-  return countReplicas(entriesOnlyIn(lacking, recent)) > 0
-    ? undefined
-    : changeReplicas(listed, lacking, () => undefined)
+  if (countReplicas(entriesOnlyIn(lacking, recent)) > 0) return undefined
+  const listed = joinReplicaMaps(changedEntries(map, all), recent, value => value)
+  return changeReplicas(listed, lacking, () => undefined)
 }
 
 /**
