@@ -163,11 +163,11 @@ async function probeWrites(year: Year, month: Month): Promise<void> {
       editRow(team, lasting.whole, map, key).arrive()
       await team.site.app.advance('500ms')
     }
+    // Tabs with some rows have skipped the dots of these writes. Their next handshake pays for that, so it counts here.
+    for (const { lines } of devices) await team.site.app.offline(lines[0].transport)
+    for (const { lines } of devices) await team.site.app.online(lines[0].transport)
+    await team.site.app.advance('500ms')
   })
-  // Tabs with some rows have skipped the dots of these writes. Their next handshake pays for that, so it counts here.
-  for (const { lines } of devices) await team.site.app.offline(lines[0].transport)
-  for (const { lines } of devices) await team.site.app.online(lines[0].transport)
-  await team.site.app.advance('500ms')
   note(month, 'write, bytes on the wire', (sent() - sentBefore) / writes)
   note(month, 'write, steps', steps / writes)
   note(month, 'write, bytes on disks', (writtenBytes(year) - writtenBefore) / writes)
