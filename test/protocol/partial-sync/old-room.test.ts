@@ -191,6 +191,7 @@ const cases: readonly Case[] = [
       expect(rest).toEqual({ dates: [-2, -2], pending: 0, errors: [] })
       expect(bytes).toBeLessThan(4000)
     },
+    mutants: [['protocol/outbox/common/post-voids.ts', '!hasDots(dots)', "dots.ids.every(id => id.startsWith('~'))"]],
   },
   {
     title: 'a tab learns of the rejection of its change from a new tab offline',

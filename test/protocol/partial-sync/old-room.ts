@@ -599,7 +599,7 @@ export const submitsRejected = () =>
 
 /**
  * A device with a fast clock returns to a state in which its task is pending, although the server has restamped it. It
- * then edits that task. Returns the bytes of that visit, and the task's date on the device and on another.
+ * then edits that task, and reconnects. Returns the bytes of that visit, and the task's date on two devices.
  */
 export const submitsRestamped = () =>
   inWorld({}, world =>
@@ -622,8 +622,9 @@ export const submitsRestamped = () =>
       await world.pass(5000)
       store.tasks.change(tasks => tasks.at('archived').at.set(-2))
       await world.pass(5000)
+      const bytes = meter.bytes + (await reconnectBytes(world, line, meter))
       const dates = [store, await room.open('other', {})].map(({ tasks }) => tasks.value.get('archived')?.at)
-      return { bytes: meter.bytes, dates, pending: store.status().server?.pending, errors: world.errors }
+      return { bytes, dates, pending: store.status().server?.pending, errors: world.errors }
     }),
   )
 
