@@ -18,6 +18,7 @@ interface Case {
 
 const kept = 'protocol/replicated/kept-writers.ts'
 const copies = 'protocol/replicated/partial-copies.ts'
+const decode = 'protocol/outbox/repair/server-decode.ts'
 const lists = 'protocol/partial-sync/writer-lists.ts'
 const records = 'protocol/partial-sync/writer-records.ts'
 const reviews = 'protocol/partial-sync/review-writers.ts'
@@ -62,6 +63,15 @@ const keepsState =
     expect(rest).toEqual({ hasMet: true, errors: [] })
     expect(bytes).toBeLessThan(4000)
   }
+
+const staysEditable =
+  (losses: stories.TwoLosses): Case['check'] =>
+  async run =>
+    expect(await run.twoLosses(losses)).toEqual({
+      before: { tags: ['urgent'], at: 11 },
+      after: { tags: [], at: 99 },
+      rejections: [],
+    })
 
 const cases: readonly Case[] = [
   loads({ layout: 'only a map' }, '', [[copies, 'withoutUnsaved(context, of, version.seen)', 'disk.saved']]),
@@ -263,7 +273,7 @@ const cases: readonly Case[] = [
       expect(early).toContain('later')
       expect(rest).toEqual({ last: Array(4).fill(['later']), errors: [] })
     },
-    mutants: [['protocol/outbox/repair/server-decode.ts', 'knowsCutoffs(context, repair)', 'true']],
+    mutants: [[decode, 'knowsCutoffs(context, repair)', 'true']],
   },
   {
     title: 'a complete client also restores the removal in a field that the server does not know',
@@ -271,6 +281,24 @@ const cases: readonly Case[] = [
       const { last, errors } = await run.restoredBackup(false, run.layouts['only a map'])
       expect({ last, errors }).toEqual({ last: [[], [], [], []], errors: [] })
     },
+  },
+  {
+    title: 'what a client with some rows returns after two losses can be edited',
+    check: staysEditable({ first: 'beforeCutoff' }),
+    mutants: [[decode, 'returnedIn(repair.ledger)', 'emptyContext()']],
+  },
+  {
+    title: 'what a complete client returns after two losses can be edited',
+    check: staysEditable({ first: 'beforeCutoff', secondBy: {} }),
+  },
+  {
+    title: 'a row that a complete client returns after two losses can be edited',
+    check: staysEditable({ first: 'afterCutoff', secondBy: {} }),
+  },
+  {
+    title: 'a tag that returns after two losses can be edited, although the first loss has left the notes incomplete',
+    check: staysEditable({ first: 'afterCutoff', firstBy: { onDemand: ['tasks'], credentials: 'tagger' } }),
+    mutants: [[decode, 'commonDots(unsure, held)', 'emptyContext()']],
   },
   {
     title: 'a late removal of a tag from before the cutoff leaves a storage that opens',

@@ -56,7 +56,7 @@ function roomIn(world: World, schema: object = full, hasRule = false) {
     async start(serverSchema = schema) {
       if (room.server) await world.close(room.server)
       const authorize = ({ credentials }: { credentials?: unknown }) => ({
-        write: true,
+        write: credentials !== 'tagger' || ['tasks', 'tags'],
         user: { id: 'ann' },
         history: credentials !== 'guest',
       })
@@ -65,6 +65,11 @@ function roomIn(world: World, schema: object = full, hasRule = false) {
     async stop() {
       await world.close(room.server!)
       room.server = undefined
+    },
+    async restore(backup: Disk) {
+      await room.stop()
+      room.disk = backup.copy()
+      await room.start()
     },
     /** Opens a store that shows the three newest tasks. */
     async open(name: string, options: OpenOptions = onDemand): Promise<Client> {
@@ -267,9 +272,7 @@ export const restoredBeforeSuccessor = () =>
       await room.removeTag()
       const lists = [backup, room.disk].map(disk => listRecords(disk).filter(([key]) => /\d\/1$/.test(key)).length)
       line.cut()
-      await room.stop()
-      room.disk = backup
-      await room.start()
+      await room.restore(backup)
       line.heal()
       await world.pass(60_000)
       return { lists, tags: tagsOf(await room.open('new', {})), errors: world.errors }
@@ -388,6 +391,69 @@ export const restoredBackup = (isWatched: boolean, serverSchema: object = full) 
       }
       stores.push(await room.open('new', {}))
       return { early, last: stores.map(tagsOf), errors: world.errors }
+    })
+  })
+
+/** Returns a room with a backup from before its cutoff, and one from after it. */
+async function roomWithBackups(world: World) {
+  const room = roomIn(world)
+  const beforeCutoff = await asUnwatched(async () => {
+    await room.start()
+    await room.visitors(9)
+    return room.disk.copy()
+  })
+  await asOld(async () => {
+    await room.start()
+    await world.close(await room.open('early'))
+    await room.visit()
+  })
+  return { room, backups: { beforeCutoff, afterCutoff: room.disk.copy() } }
+}
+
+export interface TwoLosses {
+  readonly first: 'beforeCutoff' | 'afterCutoff'
+  /** The options of the client that repairs the first loss. */
+  readonly firstBy?: OpenOptions
+  /** The same for the second loss, whose backup is from before the cutoff. */
+  readonly secondBy?: OpenOptions
+}
+
+/**
+ * The server loses a tag, a note and a task twice. The client that returns them the second time then edits the tag and
+ * the task. Returns what a new client sees before and after that.
+ */
+export const twoLosses = ({ first, firstBy = onDemand, secondBy = onDemand }: TwoLosses) =>
+  inWorld({}, async world => {
+    const { room, backups } = await roomWithBackups(world)
+    return asOld(async () => {
+      await room.visit(({ tags, notes }) => {
+        tags.change(all => all.add('urgent'))
+        notes.change(all => all.insert(0, 'note'))
+      })
+      const rejections: string[] = []
+      async function repairBy(options: OpenOptions, backup: Disk): Promise<Client> {
+        const line = room.at.line()
+        const onRejected = ({ reason }: { reason: string }) => void rejections.push(reason)
+        const store = await room.open(`client ${++room.visits}`, { ...options, peers: [line], onRejected })
+        line.cut()
+        await room.restore(backup)
+        line.heal()
+        await world.pass(60_000)
+        return store
+      }
+      async function shown() {
+        const store = await room.open(`reader ${++room.visits}`, {})
+        await world.close(store)
+        return { tags: tagsOf(store), at: store.tasks.value.get('task 11')?.at }
+      }
+      await world.close(await repairBy(firstBy, backups[first]))
+      const store = await repairBy(secondBy, backups.beforeCutoff)
+      const before = await shown()
+      rejections.length = 0
+      store.tags.change(all => all.delete('urgent'))
+      store.tasks.change(tasks => tasks.at('task 11').at.set(99))
+      await world.pass(60_000)
+      return { before, after: await shown(), rejections }
     })
   })
 

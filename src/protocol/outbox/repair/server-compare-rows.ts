@@ -49,7 +49,7 @@ export function compareRows(
   const { seen } = offer.delta
   const stale = rowsHooks(context)?.staleRowsOf(context, from, of)
   const staleKeys = new Set(stale?.keyHashes)
-  const covered = subtractContexts(subtractContexts(seen, lostIn(offer.ledger, name)), stale?.dots ?? seen)
+  const covered = subtractContexts(subtractContexts(seen, missingIn(offer.ledger, name)), stale?.dots ?? seen)
   const known = knownIn(replica.seen, ledger, name)
   const lost = lostIn(ledger, name)
   const newer: NewerRow[] = []

@@ -9,8 +9,10 @@ import {
   subtractContexts,
 } from '../../../clocks/causal-context'
 import { authoredDots } from '../../../clocks/initial-writer'
+import type { AnyCrdt } from '../../../types/contract'
 import { cutoffsIn } from '../../base/cutoff'
 import { type FieldSet, sameFields, unite } from '../../base/field-set'
+import { heldDots } from '../../base/held-dots'
 import {
   commonDots,
   filterWriters,
@@ -26,12 +28,13 @@ import { partialMaps, withoutPseudoFields, withPartialMaps } from '../../base/ps
 import { contactOf, isFollower, ownerOf } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { hasConflictingEdition, inEditionOf } from '../../storage/old-editions'
+import { fieldsAcross } from '../../sync/core/leaf-fields'
 import type { Repair } from '../../wire/outbox-messages'
 import { haveSameVerdicts } from '../common/agreement'
 import { type Confirmed, confirmedWithLedger, type Offer } from '../common/field-join'
 import { lacksFor } from '../common/hidden-fields'
 import { decodeDelta, permissionProblem, typeOf } from '../common/incoming'
-import { withReturned } from '../common/returned-dots'
+import { returnedIn, withReturned } from '../common/returned-dots'
 import type { ClassStep, Inbound } from '../common/settings'
 import { withValidStamps } from '../server/checks'
 import { withIncludedDots } from './server-row-versions'
@@ -109,8 +112,11 @@ function offerOf(
   // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
-  const sent = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  const ledger = knowsCutoffs(context, repair) ? sent : withUnsureDots(sent, held, delta, partialMaps(repair.lacks, of))
+  // The sender has the content of its returned dots, although its last server had lost their changes.
+  const sent = withReturned({ ...repair.ledger, voids: commonDots(voids, delta.seen) }, returnedIn(repair.ledger))
+  const ledger = knowsCutoffs(context, repair)
+    ? sent
+    : withUnsureDots(settings[of].type, held, { delta, ledger: sent }, partialMaps(repair.lacks, of))
   const lacks = unite(lacked, withoutPseudoFields(lacksFor(context, settings[of], from)))
   if (!sameFields(lacks, lacked)) return { delta, ledger, lacks }
   // A client of an earlier release could not change the fields that it lacked.
@@ -130,16 +136,25 @@ function knowsCutoffs({ partial }: StepContext, { ledger }: Repair): boolean {
  * A sender with an unknown cutoff may have the dot of a removal, but not the dot that this removes. So its whole fields
  * are joined like returned rows: their content counts, and the changes stay missing until a complete copy arrives.
  */
-function withUnsureDots(ledger: Ledger, held: Confirmed, { seen }: Offer['delta'], maps: readonly string[]): Ledger {
-  const complete = subtractContexts(held.replica.seen, missingAnywhere(held.ledger))
-  const unsure = authoredDots(subtractContexts(subtractContexts(seen, complete), ledger.voids))
+function withUnsureDots(
+  type: AnyCrdt,
+  ours: Confirmed,
+  { delta, ledger }: Pick<Offer, 'delta' | 'ledger'>,
+  maps: readonly string[],
+): Ledger {
+  const complete = subtractContexts(ours.replica.seen, missingAnywhere(ours.ledger))
+  const unsure = authoredDots(subtractContexts(subtractContexts(delta.seen, complete), ledger.voids))
   const isMap = (field: string | undefined): boolean => field !== undefined && maps.includes(field)
   const fields = [...ledger.missing.keys(), ...maps]
   const lost = unionOf([undefined, ...fields], field => (isMap(field) ? emptyContext() : missingIn(ledger, field)))
+  // A dot that one field has lost may be a write in another. Content under a lost dot could never be edited.
+  const held = unionOf(fieldsAcross(type, delta.state), ({ name, type: field, states }) =>
+    isMap(name) ? emptyContext() : subtractContexts(heldDots(field, states[0]), missingIn(ledger, name)),
+  )
   const next = ledgerOf(ledger.voids, fields, field =>
     isMap(field) ? missingIn(ledger, field) : joinContexts(missingIn(ledger, field), unsure),
   )
-  return withReturned(next, subtractContexts(unsure, lost))
+  return withReturned(next, joinContexts(subtractContexts(unsure, lost), commonDots(unsure, held)))
 }
 
 /** Returns the fields of the offered changes that this server has voided. Undefined stands for all. */
