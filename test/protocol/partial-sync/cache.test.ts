@@ -1,6 +1,7 @@
-// A client that drops a row with its own counts needs a new writer, since its totals would restart at zero.
+// A client drops the rows with dots that its confirmed state lacks. If such a row has its own counts, it needs a new
+// writer, since its totals would restart at zero.
 
-import { change, orMap, pnCounter, replica } from 'meldkit'
+import { change, merge, orMap, pnCounter, replica, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../../src/clocks/causal-context'
 import { shownOf } from '../../../src/protocol/kernel/outbox-context'
@@ -34,4 +35,26 @@ test('the writer of a dropped count ends, and a new causal writer declares all i
 
 test('a writer without counts in the row continues', () => {
   expect(afterDrop('causal', replica(type, 'bob'))).toEqual({ keepsWriter: true, mayResume: true, past: ann.seen })
+})
+
+test.each([
+  ['text', row => row.note.insert(0, 'lost')],
+  ['count', row => row.votes.increment()],
+])('a row is dropped if confirmed state has its first write, but lacks a later %s', (_, edit) => {
+  const cards = orMap(struct({ note: text(), votes: pnCounter() }))
+  const [created] = change(cards, replica(cards, 'ann'), rows => rows.at('a').note.insert(0, 'new'))
+  const [edited] = change(cards, merge(cards, replica(cards, 'bob'), created), rows => edit(rows.at('a')))
+  function rowsLeft(confirmed) {
+    const draft = {
+      ...{ of: 'eventual', maps: [{ at: 0, type: cards, cell: cards.cell }], table: [edited.state], kept: new Map() },
+      context: {
+        outbox: { ...emptyOutboxState(), eventual: { follower: { shown: confirmed } } },
+        eventual: { sync: { replica: confirmed } },
+        ...{ self: 'client', moment: { monotonicMs: 0, random: 7 } },
+      },
+    } as unknown as Draft
+    removeUnconfirmed(draft, () => true)
+    return draft.table.length
+  }
+  expect([edited, created].map(rowsLeft)).toEqual([1, 0])
 })
