@@ -120,6 +120,8 @@ export function forgetWriters(context: RowsContext, settings: RowsSettings, of: 
   if (of === 'causal') context.past = emptyContext()
   const version = withWriters(replica, writersOf(replica, kept))
   replaceConfirmed(context, settings[of], replicaOf(replica.id, version, emptyDeltaLog()))
+  // No row names those writers. A handshake can start after the step's last update of the rows.
+  if (context.rows[of].seen === replica.seen) setCache(context, of, { seen: version.seen })
   rebuildShown(context, settings[of])
 }
 

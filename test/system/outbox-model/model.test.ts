@@ -260,7 +260,10 @@ test.skipIf(only !== undefined)(
 
 describe.skipIf(only !== undefined)('with very low thresholds', () => {
   // Twelve seeds in a row extend schedules of all kinds.
-  const seeds = shareOf('seeds with low thresholds', seedsFrom(firstSeedWithAge, byDepth(12, 60, 2000)))
+  const first = seedsFrom(firstSeedWithAge, byDepth(12, 60, 2000))
+  // Each of these loses data twice, and has found a fault.
+  const found = [10_000_128, 10_000_188, 10_000_473]
+  const seeds = shareOf('seeds with low thresholds', new Set([...first, ...found]))
 
   test.each(seeds)(
     'the seed %i writes snapshots, compacts, hashes past writers, and satisfies the oracle',
