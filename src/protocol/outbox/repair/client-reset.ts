@@ -49,11 +49,14 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   if (reset === undefined || !(reset.isEmpty || hasAllOf(context, of, upstream))) return
   const { ledger, lacks } = reset
   const base = currentBase(context, settings[of])
-  const lost = lostByReset(reset, base.ledger, context[of].sync.replica.seen, outbox)
+  const { seen } = context[of].sync.replica
+  const lost = lostByReset(reset, base.ledger, seen, outbox)
 
   reportLostRows(context, of, base, reset)
-  // A writer whose changes are lost is replaced, because its counter totals must never decrease.
-  if (getOf(lost, shown.id) !== undefined) startNewWriter(context, of)
+  // A writer whose changes are lost is replaced, because its counter totals must never decrease. A state with only some
+  // writers may also lack dots that were missing before, and the writer would use those again.
+  const absent = subtractContexts(subtractContexts(shown.seen, seen), outbox.dots)
+  if (getOf(lost, shown.id) !== undefined || getOf(absent, shown.id) !== undefined) startNewWriter(context, of)
   if (of === 'causal') context.past = emptyContext()
   endReset(context, of, reset, base, lost)
   setLacks(context, settings, of, lacks)
