@@ -37,20 +37,22 @@ test('a writer without counts in the row continues', () => {
   expect(afterDrop('causal', replica(type, 'bob'))).toEqual({ keepsWriter: true, mayResume: true, past: ann.seen })
 })
 
+const cards = orMap(struct({ note: text(), votes: pnCounter() }))
+const [created] = change(cards, replica(cards, 'ann'), rows => rows.at('a').note.insert(0, 'new'))
+const bob = merge(cards, replica(cards, 'bob'), created)
+
 test.each([
-  ['text', row => row.note.insert(0, 'lost')],
-  ['count', row => row.votes.increment()],
-])('a row is dropped if confirmed state has its first write, but lacks a later %s', (_, edit) => {
-  const cards = orMap(struct({ note: text(), votes: pnCounter() }))
-  const [created] = change(cards, replica(cards, 'ann'), rows => rows.at('a').note.insert(0, 'new'))
-  const [edited] = change(cards, merge(cards, replica(cards, 'bob'), created), rows => edit(rows.at('a')))
-  function rowsLeft(confirmed) {
+  ['text', change(cards, bob, rows => rows.at('a').note.insert(0, 'lost'))[0]],
+  ['count', change(cards, bob, rows => rows.at('a').votes.increment())[0]],
+])('a row is dropped if confirmed state has its first write, but lacks a later %s', (_, edited) => {
+  function rowsLeft(confirmed: typeof bob): number {
+    const maps = [{ at: 0, type: cards, cell: Reflect.get(cards, 'cell') }]
     const draft = {
-      ...{ of: 'eventual', maps: [{ at: 0, type: cards, cell: cards.cell }], table: [edited.state], kept: new Map() },
+      ...{ of: 'eventual', maps, table: [edited.state], kept: new Map() },
       context: {
+        ...{ self: 'client', moment: { monotonicMs: 0, random: 7 } },
         outbox: { ...emptyOutboxState(), eventual: { follower: { shown: confirmed } } },
         eventual: { sync: { replica: confirmed } },
-        ...{ self: 'client', moment: { monotonicMs: 0, random: 7 } },
       },
     } as unknown as Draft
     removeUnconfirmed(draft, () => true)
