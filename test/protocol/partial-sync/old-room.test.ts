@@ -21,6 +21,7 @@ const copies = 'protocol/replicated/partial-copies.ts'
 const decode = 'protocol/outbox/repair/server-decode.ts'
 const lists = 'protocol/partial-sync/writer-lists.ts'
 const records = 'protocol/partial-sync/writer-records.ts'
+const takeOver = 'protocol/outbox/repair/tab-take-over.ts'
 const reviews = 'protocol/partial-sync/review-writers.ts'
 
 const loads = (loading: stories.Loading, how: string, mutants: Case['mutants'] = []): Case => ({
@@ -258,6 +259,19 @@ const cases: readonly Case[] = [
     title: 'an old tab does not give a new one the tag of an emptied field that the server does not know',
     check: tabsAgree(false, olderSchema),
     mutants: [[kept, 'emptyCutoff()', 'emptyContext()']],
+  },
+  {
+    title: 'a tab keeps its rows when it takes over a storage from before the cutoff, and no removed tag stays',
+    check: async run =>
+      expect(await run.takesOverOldStorage()).toEqual({
+        tasks: expect.arrayContaining(['task 8', 'task 9', 'task 10']),
+        tags: [[], []],
+        errors: [],
+      }),
+    mutants: [
+      [takeOver, 'agrees || isMixed', 'agrees'],
+      [takeOver, 'withVoids(ledger, mixedCutoff())', 'ledger'],
+    ],
   },
   {
     title: 'clients with some rows restore a removal that came after the start of the list',

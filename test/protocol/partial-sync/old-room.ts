@@ -355,6 +355,36 @@ export const twoTabs = (isWatched: boolean, serverSchema: object = full) =>
   })
 
 /**
+ * An old tab sleeps while the room gets a cutoff. A new one then takes over its storage offline. Returns the new tab's
+ * tasks after that, and its tags once it is online.
+ */
+export const takesOverOldStorage = () =>
+  inWorld({}, async world => {
+    const room = roomIn(world)
+    const [disk, oldLine, line] = [world.disk(), room.at.line(), room.at.line()]
+    const old = await asUnwatched(async () => {
+      await room.start()
+      await room.addTag()
+      const store = await room.open('old', { ...onDemand, disk, peers: [oldLine] })
+      oldLine.cut()
+      await room.visitors(8)
+      await room.removeTag()
+      return store
+    })
+    return asOld(async () => {
+      await room.start()
+      const young = await room.open('young', { ...onDemand, disk, peers: [line] })
+      line.cut()
+      await world.close(old)
+      await world.pass(1000)
+      const tasks = [...young.tasks.value.keys()]
+      line.heal()
+      await world.pass(60_000)
+      return { tasks, tags: [young, await room.open('new', {})].map(tagsOf), errors: world.errors }
+    })
+  })
+
+/**
  * A backup has a tag that was removed later. After its restore, two clients with some tasks return first, and then one
  * with all. Returns the server's tags after the first two, and the tags of all stores at the end.
  */

@@ -1,20 +1,27 @@
 /** Compares a tab's state with the storage that it takes over, if their ledgers or hidden fields may conflict. */
 
-import { contextLeq } from '../../../clocks/causal-context'
+import { contextLeq, subtractContexts } from '../../../clocks/causal-context'
 import { deltaOf } from '../../../replica/replica'
+import { cutoffsIn, mixedCutoff } from '../../base/cutoff'
 import type { DataClass } from '../../base/data-class'
 import { noFields, sameFields } from '../../base/field-set'
-import { hasDots } from '../../base/ledger'
+import { hasDots, withVoids } from '../../base/ledger'
 import { baseOf, confirmedOf, followerOf, setClass, setFollower } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { setLacks } from '../../replicated/lacks'
 import type { NodeState } from '../../state/node-state'
 import type { Outbox } from '../../state/pages'
 import { haveSameEdition } from '../../storage/old-editions'
+import type { Claim } from '../../wire/outbox-messages'
 import { claimOf } from '../client/follow'
 import { agree, joinLedgers } from '../common/agreement'
 import type { Base, OutboxSettings, TakenOver } from '../common/settings'
 import { currentBase, settleAfterReset } from '../rejections/rebase-outbox'
+
+const withoutCutoffs = ({ seen, ledger }: Pick<Claim, 'seen' | 'ledger'>) => ({
+  seen,
+  ledger: { ...ledger, voids: subtractContexts(ledger.voids, cutoffsIn(ledger.voids)) },
+})
 
 /**
  * Reconciles a storage that a tab takes over with the tab's in-memory state, and sets the ledger. Returns both
@@ -29,7 +36,16 @@ export function compareTakenOver(
   const stored = { ...claimOf(context, settings[of]), version: baseOf(context, of) }
   const base = currentBase(previous, settings[of])
   const memory = { ...base, seen: base.version.seen }
-  const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
+  const hasSameFields = sameFields(stored.lacks, memory.lacks)
+  const agrees = hasSameFields && agree(stored, memory, memory.lacks)
+  // A later cutoff leaves out writers of the storage, as a data loss would. So neither state may be dropped.
+  const isMixed =
+    hasSameFields &&
+    !agrees &&
+    memory.version.stamp > stored.version.stamp &&
+    !contextLeq(stored.seen, memory.seen) &&
+    agree(withoutCutoffs(stored), withoutCutoffs(memory), memory.lacks)
+  const canMerge = agrees || isMixed
   const ours = followerOf(context, of)
   const theirs = followerOf(previous, of)
   // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
@@ -43,7 +59,7 @@ export function compareTakenOver(
   const isInformed = hasDots(memory.seen) || sameFields(stored.lacks, noFields)
   const winner = !canMerge && !isQuarantined && isInformed && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger
-  setClass(context, of, { ledger })
+  setClass(context, of, { ledger: isMixed ? withVoids(ledger, mixedCutoff()) : ledger })
   // If the stored ledger stays, a void that this store has reported arrives again.
   setFollower(context, of, { reported: theirs.reported })
   const settled = (outbox: Outbox, base: Base): Outbox => {
