@@ -80,7 +80,7 @@ export class RoomDisk implements Storage {
       if (this.session.isLive !== true) {
         // This trial write fails after a failed write, or if another connection has written. The store must then read
         // the storage itself.
-        await this.session.write([{ key: trialKey, value: undefined }])
+        await this.session.write([{ key: trialKey, value: undefined }]).catch(error => this.#rethrow(error))
         await this.session.close()
         this.session = await openSession(this.#storage)
       }

@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { DecodeError, eventual, pnCounter } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
+import type { OperatedRoomServer } from 'meldkit/rooms'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
@@ -14,6 +15,8 @@ import { checksum, putUint32 } from '../../src/codec/checksum'
 import { decodeBackup, encodeBackup } from '../../src/rooms/records'
 import { slow } from '../support/depth'
 import { drivers, loadSqlJs } from '../support/sqlite'
+import { noSpace } from '../support/world/disk'
+import { inWorld } from '../support/world/world'
 import { manageRooms } from './managing'
 import { member, two } from './members'
 import { connect, deadline, items, type Options, revisionTable, schema, sellOne, serve, table, until } from './support'
@@ -133,6 +136,18 @@ test('missing hooks are named, and nothing changes', async () => {
 })
 
 describe('a backup', () => {
+  test('of a room that cannot save names the cause', () =>
+    inWorld({}, async world => {
+      const [disk, counted] = [world.disk(), { points: eventual(pnCounter()) }]
+      const server = await world.rooms(counted, { at: world.address(), disk, onError() {} })
+      const room = await world.wait(server.open('doc'))
+      disk.isFull = true
+      room.points.change(points => points.increment())
+      await world.pass(5000)
+      await expect(world.wait((server as OperatedRoomServer<typeof counted>).backup('doc'))).rejects.toThrow(noSpace)
+      disk.isFull = false
+    }))
+
   test(
     'has what a busy room has accepted, and its clients return the newer changes after a restore',
     slow,

@@ -6,7 +6,7 @@
 
 import type { OperatedRoomServer } from 'meldkit/rooms'
 import { callsOf } from 'meldkit/store'
-import type { Disk } from '../../support/world/disk'
+import { type Disk, noSpace } from '../../support/world/disk'
 import type { World } from '../../support/world/world'
 import { otherRoom, withActionFields } from './actions'
 import type { AppStep } from './app-schedule'
@@ -103,8 +103,14 @@ export class App {
     if (verb === 'accept loss') return this.acceptLoss()
     if (verb === 'back up room') {
       const atMs = world.now()
-      const bytes = await this.cluster.with('server', () => world.wait(this.rooms().backup('doc')))
-      this.backup = { bytes, atMs, disk }
+      try {
+        const bytes = await this.cluster.with('server', () => world.wait(this.rooms().backup('doc')))
+        this.backup = { bytes, atMs, disk }
+      } catch (error) {
+        // A room learns only at its next attempt that its disk has space again.
+        if (!String(error).includes(noSpace)) throw error
+        history.count('full disk reported')
+      }
     } else if (backup && verb === 'copy backup') {
       await world.wait(this.rooms().restore(`copy${++this.copies}`, backup.bytes))
       history.count('copied room')
