@@ -47,7 +47,7 @@ import type { Opener } from './registry'
 import type { Admitted, Holding, Room } from './room'
 import { type DiskOwner, RoomDisk } from './room-disk'
 import type { Loaded, RoomSession } from './saved-storage'
-import { changeReporter, ignore, type Lanes, sleep, within } from './scheduling'
+import { changeReporter, ignore, type Lanes, type Signal, signal, sleep, within } from './scheduling'
 import { openSession } from './storages'
 
 /** The configuration that all rooms of one schema share. */
@@ -135,8 +135,8 @@ class LocalRoom implements Room, Transport, DiskOwner {
   opened = undefined as unknown as Opened
   draining: Promise<void> | undefined = undefined
   rewriting: Promise<void> | undefined = undefined
-  /** The numbers of the last rewrite that has begun, and of the last that has saved all changes before it. */
-  readonly #rewrites: { begun: number; flushed: number } = { begun: 0, flushed: 0 }
+  /** The callers that wait for earlier changes. A rewrite saves those first, long before it ends. */
+  readonly #saving = new Set<Signal<boolean>>()
   feeds: RoomFeeds | undefined = undefined
   followUps: RoomFollowUps | undefined = undefined
   #host: TransportHost | undefined
@@ -255,18 +255,22 @@ class LocalRoom implements Room, Transport, DiskOwner {
     if (!this.isGone() && !this.rewriting) this.opened.context.compact()
   }
 
-  async save(isOnlyEarlier: boolean = false): Promise<boolean> {
+  save(isOnlyEarlier: boolean = false): Promise<boolean> {
+    if (!isOnlyEarlier) return this.#save(false)
+    const byRewrite = signal<boolean>()
+    this.#saving.add(byRewrite)
+    return Promise.race([this.#save(true), byRewrite.promise]).finally(() => this.#saving.delete(byRewrite))
+  }
+
+  async #save(isOnlyEarlier: boolean): Promise<boolean> {
     const { supervisor } = this.opened.context
-    const begun = this.#rewrites.begun
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
       await supervisor.restarted()
       const { instance } = supervisor
       await (isOnlyEarlier ? this.#flush(closingWrites) : this.#rush(() => saved(instance)))
       const isWritten = supervisor.instance.disk.isIdle() || (isOnlyEarlier && instance === supervisor.instance)
-      const isSaved =
-        (isWritten && supervisor.storage().kind === 'open' && !this.rewriting) ||
-        (isOnlyEarlier && this.#rewrites.flushed > begun)
+      const isSaved = isWritten && supervisor.storage().kind === 'open' && !this.rewriting
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
       await sleep(this.#kind.clock, reopenMs)
     }
@@ -285,7 +289,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     }
     const done = supervisor.restartAfter(async instance => {
       const { shell, peers, disk } = instance
-      const number = ++this.#rewrites.begun
+      const saving = [...this.#saving]
       // If the restart fails, this instance serves them again from memory.
       for (const link of [...peers.links.all]) link.close('restarting')
       const before = shell.state
@@ -293,7 +297,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       disk.stop()
       await this.#rush(async () => disk.writing)
       checkStorage()
-      if (supervisor.storage().kind === 'open') this.#rewrites.flushed = number
+      if (supervisor.storage().kind === 'open') for (const each of saving) each.resolve(true)
       instance.handedOver = onlyUnsaved(plan, before)
       this.feeds?.pause()
       await this.#disk.closeFor(work)
