@@ -35,7 +35,7 @@ import {
   shownOf,
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
-import { keepOwn } from '../../replicated/class-data'
+import { keepOwn, write } from '../../replicated/class-data'
 import { dotsOf, type Entry, type Exported } from '../../state/entry'
 import type { NodeState } from '../../state/node-state'
 import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry, withNewEntry } from '../../state/pages'
@@ -59,6 +59,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   const memory = confirmedOf(previous, of)
   const ours = followerOf(context, of)
   const theirs = followerOf(previous, of)
+  const { lacks } = context.partial
   keepReasons(context, of, previous.outbox[of].reasons)
   addIrreversible(context, of, previous.outbox[of].irreversible)
   const isPlain =
@@ -94,6 +95,8 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   })
   rebuildShown(context, settings[of])
   markDirty(context, settings[of], true)
+  // This step writes the new list of hidden fields. Beside the old state, a field would seem complete, and stay empty.
+  if (context.partial.lacks !== lacks) write(context, settings[of])
 }
 
 /** Appends the entries of `second` to `first`. `decided` has the dots that the owner of `first` has from its server. */

@@ -67,6 +67,28 @@ describe.each(variants)('%s', slow, (_, of, schema, hasRoles) => {
     }),
   )
 
+  test.each([2, 3, 4, 5])(
+    'a field that has become readable arrives, although its tab crashes %i ms after the holder of the storage',
+    story(hasRoles, async (w, ms: number) => {
+      let permissions: object = { read: ['total'] }
+      const server = await w.serve(schema, { authorize: () => permissions })
+      server.tags.change(tags => tags.add('hidden'))
+      const [oldLine, disk] = [w.at.line(), w.disk()]
+      const one = await w.open(schema, { disk, peers: [oldLine] })
+      await w.pass(1000)
+      oldLine.cut()
+      permissions = { write: true }
+      const two = await w.open(schema, { disk, peers: [w.at.line()] })
+      await w.pass(1000)
+      w.crash(one)
+      await w.pass(ms)
+      w.crash(two)
+      const again = await w.open(schema, { disk, peers: [w.at.line()] })
+      await w.pass(5000)
+      expect([...again.tags.value]).toEqual(['hidden'])
+    }),
+  )
+
   test(
     'a tab that has taken over a storage reports its earlier change that the server lost',
     story(hasRoles, async w => {
