@@ -116,8 +116,9 @@ function publishStaged(context: StepContext, settings: ClassSettings, delta: Del
   const { of, type, isVolatile } = settings
   keepOwn(context, settings, merge(type, context[of].sync.replica, delta), delta)
   const { disk } = context[of]
-  // The delta is already saved, so it is removed from the next write.
-  if (!isVolatile) context[of] = { ...context[of], disk: { ...disk, gathered: disk.gathered?.older } }
+  // The delta is saved already. But a write that waits may replace all records, as after a repair, and then needs it.
+  if (!isVolatile && disk.gathered?.older === undefined)
+    context[of] = { ...context[of], disk: { ...disk, gathered: undefined } }
 }
 
 /** After an overload, each batch saves up to this many records about refused calls. */

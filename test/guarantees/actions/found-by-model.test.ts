@@ -13,7 +13,10 @@ const schema = {
   polls: eventual(orMap(struct({ isPublic: lwwRegister(false), votes: pnCounter() }))),
 }
 const rules = rulesOf(schema, { polls: { read: ({ row }) => row.isPublic, write: () => true } })
-const actions = actionsOf(schema)({ listTags: action(z.undefined(), ({ value }) => [...value.tags]) })
+const actions = actionsOf(schema)({
+  listTags: action(z.undefined(), ({ value }) => [...value.tags]),
+  addTag: action(z.string(), ({ edit }, tag) => void edit.tags.add(tag)),
+})
 const authorize = () => ({ write: true, actions: true, user: { id: 'ann' } })
 
 type Tab = Store<typeof schema>
@@ -64,5 +67,35 @@ test(
     expect(await w.wait(outcome)).toEqual({ kind: 'ok', value: expect.not.arrayContaining(['later']) })
     await w.pass(5000)
     expect([...server.tags.value].sort()).toEqual(['first', 'later', 'lost'])
+  }),
+)
+
+test(
+  'the edit of an action stays saved if a repair arrives during its write',
+  slow,
+  story(true, async w => {
+    let disk = w.disk()
+    const start = () => w.serve(schema, { disk, rules, actions, authorize })
+    let server = await start()
+    const [backup, line] = [disk.copy(), w.at.line()]
+    const voter = await w.open(schema, { peers: [line] })
+    voter.polls.change(polls => polls.at('lunch').isPublic.set(true))
+    await w.pass(1000)
+    line.cut()
+    await w.close(server)
+    disk = backup
+    server = await start()
+
+    const caller = await w.open(schema, { peers: [w.at.line()] })
+    await w.pass(1000)
+    disk.delayMs = 2000
+    const outcome = callsOf<typeof actions>(caller).addTag('saved', { otherwise: 'queue' })
+    await w.pass(100)
+    line.heal()
+    expect((await w.wait(outcome)).kind).toBe('ok')
+    await w.pass(20_000)
+    for (const store of [server, voter, caller]) w.crash(store)
+    server = await start()
+    expect([...server.tags.value]).toEqual(['saved'])
   }),
 )
