@@ -81,4 +81,28 @@ describe('tabs that meet offline', () => {
       expect([before, keysIn(old), keysIn(young), world.errors]).toEqual(['a,b | a1,b1 | a1,b1', keys, keys, []])
     }),
   )
+
+  test('keep a new child, although only the old tab has loaded all parents', () =>
+    inWorld({}, async world => {
+      const { room, at, tab } = await browserIn(world, schema, { rules: rulesFor(false) })
+      function addIssue(key: string): void {
+        room.issues.change(rows => rows.set(key, { owner: 'ann', isOpen: true }))
+        room.comments.change(rows => rows.set(`${key}1`, { on: { issue: key } }))
+      }
+      const [channel, line, disk] = [world.channel(), at.line(), world.disk()]
+      const options = { onDemand: ['issues', 'comments'], keepRows: '1d' as const, peers: [channel, line] }
+      addIssue('a')
+      const first = await tab({ ...options, disk })
+      first.issues.rows({ prefix: '' }).subscribe(() => {})
+      await world.pass(1000)
+      await world.close(first)
+      addIssue('b')
+      const young = await tab({ ...options, disk: world.disk() })
+      young.comments.rows({ prefix: '' }).subscribe(() => {})
+      await world.pass(1000)
+      line.cut()
+      const old = await tab({ ...options, disk })
+      await world.pass(5000)
+      expect([old, young].map(keysIn)).toEqual(['a | a1,b1 | ', 'a | a1,b1 | '])
+    }))
 })
