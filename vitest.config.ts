@@ -147,8 +147,9 @@ export default defineConfig({
     experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
     setupFiles: ['test/setup.ts'],
     ...(process.env.MELDKIT_SWEEP === undefined ? {} : { runner: 'test/support/sweep-runner.ts' }),
-    // The timeouts only end tests that hang, and leave room for slow machines and servers.
-    testTimeout: isLong ? 3_600_000 : isDeep ? 600_000 : 60_000,
+    // The timeouts only end tests that hang. CI runs two suites at once, and each shares the cores with its servers or
+    // browsers. Their tests then take three times as long as alone.
+    testTimeout: isLong ? 3_600_000 : isDeep ? 600_000 : suite === undefined ? 60_000 : 300_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 30_000 } },
     // Seeds are fixed, so a wrong result fails twice. In CI, a test that fails once on real timers or sockets passes.
