@@ -76,17 +76,20 @@ function pauseOf(before: NodeState & Partial<WithRows>, of: DataClass, progress:
   return {
     patches: rows.patches.filter(patch => patch.of === of && patch.round === progress.round),
     table: rows[of].table,
+    loaded: rows[of].loaded,
     seen: confirmedOf(before, of).seen,
     lacks: before.partial.lacks,
     isReset: before.outbox[of].follower?.reset !== undefined,
   }
 }
 
-function canContinue(context: RowsContext, of: DataClass, { patches, table, seen, lacks }: Pause): boolean {
+function canContinue(context: RowsContext, of: DataClass, { patches, table, loaded, seen, lacks }: Pause): boolean {
   const counts = patches.map(({ portions }) => portions.length).sort((a, b) => b - a)
   return (
     counts.slice(1).reduce((sum, count) => sum + count, 0) <= portionsMax &&
     context.rows[of].table === table &&
+    // The sender would never update or end a filter that another tab has added.
+    context.rows[of].loaded === loaded &&
     sameContexts(confirmedOf(context, of).seen, seen) &&
     context.partial.lacks.join() === lacks.join()
   )

@@ -5,7 +5,8 @@ import { describe, expect, test, vi } from 'vitest'
 import { setFollower, setOutbox } from '../../../src/protocol/kernel/outbox-context'
 import { countPortion, isOutdatedPortion, resumesFor, trackProgress } from '../../../src/protocol/partial-sync/progress'
 import { canResume, longBytes, seriesMs } from '../../../src/protocol/partial-sync/series'
-import { type Patch, setCache, setRows } from '../../../src/protocol/partial-sync/state'
+import { filtersOf, type Patch, setCache, setRows } from '../../../src/protocol/partial-sync/state'
+import { filterOf } from '../../../src/protocol/selection/filter'
 import type { PatchPortion } from '../../../src/protocol/wire/row-messages'
 import { dots, first } from '../outbox/open-step'
 import { cells, client, type Following, keysOf, kindsOf, noise, none, of, server, stateOf, type } from './rows-step'
@@ -259,6 +260,10 @@ describe('a client', () => {
 
   test.each<[string, (step: Client) => unknown]>([
     ['its rows have changed', ({ context }) => setCache(context, of, { table: [] })],
+    [
+      'another tab has added a loaded filter',
+      ({ context }) => setCache(context, of, { loaded: filtersOf([filterOf('tasks', { limit: 2 })]) }),
+    ],
     ['its confirmed state has changed', step => step.confirm(first)],
     ['its permissions have changed', ({ context }) => Object.assign(context, { partial: { lacks: ['other'] } })],
     ['the pause is over', step => step.fire('pause', of)],
