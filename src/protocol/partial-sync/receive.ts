@@ -25,12 +25,12 @@ import type { PatchEnd, PatchPortion } from '../wire/row-messages'
 import {
   applyPatch,
   combine,
+  combineConfirmed,
   type Draft,
   draftOf,
   finish,
   type Offered,
   removeUnconfirmed,
-  unloadUnconfirmed,
 } from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
 import { countPortion, isCurrent, isOutdatedPortion } from './progress'
@@ -182,10 +182,7 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const draft = draftOf(context, settings, of)
   // `shown` has the imported rows already, also those that the cache does not take.
   const hasImport = moveImported(draft)
-  if (offered !== undefined) {
-    combine(draft, offered)
-    unloadUnconfirmed(draft)
-  }
+  if (offered !== undefined) combineConfirmed(draft, offered)
   applyReady(draft)
   finish(draft, isLive(context, of))
   if (hasImport || draft.table !== cache.table || cache.lacks === undefined) rebuildShown(context, settings[of])

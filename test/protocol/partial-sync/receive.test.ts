@@ -105,10 +105,24 @@ test('imported rows move from confirmed state to the cache, also on disk', () =>
 test('a filter is incomplete after it has lost a row of another tab, whose confirmed state was not taken', () => {
   const step = following()
   const loaded = filtersOf([cells()])
-  setCache(step.context, of, { loaded, position: 1 })
+  setCache(step.context, of, { position: 1 })
   const { state } = writer('server')({ a: 1 }).delta
   updateRows(step.context, step.settings, of, { table: [state[0]], loaded, position: 2 })
   expect([step.held(), step.context.rows[of].loaded.size]).toEqual([{}, 0])
+})
+
+test.each(['stored', 'offered'])('the %s cache stays whole if only its confirmed state was taken', taken => {
+  const step = following()
+  const loaded = filtersOf([cells()])
+  const write = writer('server')
+  const old = write({ a: 1 })
+  step.confirm(old)
+  const usable = { table: [old.delta.state[0]], loaded, position: 1 }
+  const dropped = { table: [write({ a: 2 }).delta.state[0]], loaded, position: 2 }
+  const [own, offered] = taken === 'stored' ? [usable, dropped] : [dropped, usable]
+  setCache(step.context, of, own)
+  updateRows(step.context, step.settings, of, offered)
+  expect([step.held(), step.context.rows[of]]).toMatchObject([{ a: 1 }, { loaded, position: 1 }])
 })
 
 test('a kept row leaves in the step in which the end of a reset rejects its change', () => {
