@@ -10,8 +10,10 @@
  * | `windows/<class>` | the other loaded filters, with their cuts |
  * | `windows/<class>/rows` | the position and the number of the rows that those belong to |
  * | `stale/<class>` | the stale rows; without it, all are |
+ * | `rows/kept/<class>` | the kept rows, with the position and the number of all rows |
  *
- * Earlier releases skip the last three. So they can change the rows without the windows, which then no longer count.
+ * Releases before 0.3 skip the last four, and 0.3 skips the last. So they can change the rows without those records.
+ * The windows and the kept rows then no longer count.
  */
 
 import { sameBytes } from '../../codec/byte-values'
@@ -34,10 +36,29 @@ import type { Cells } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { schemasOf } from '../state/schema-state'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
-import { listOf, number } from '../wire/formats'
+import { bytes, listOf, number, recordOf, text } from '../wire/formats'
 import { loadedFilters, staleRows } from '../wire/row-messages'
-import { cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, type Table, tableOf, versionOfCells } from './fields'
-import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
+import {
+  cellsIn,
+  cellsOfAll,
+  hasMap,
+  mapsOf,
+  type RowMap,
+  type RowsSettings,
+  type Table,
+  tableOf,
+  versionOfCells,
+} from './fields'
+import {
+  type Cache,
+  type CacheDisk,
+  filtersOf,
+  noFilters,
+  type RowsContext,
+  rowId,
+  setCache,
+  type WithRows,
+} from './state'
 
 /** The checksum seed of these records: `row1` in ASCII. */
 const mark = 0x726f7731
@@ -46,6 +67,7 @@ const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
 const staleKey = (of: DataClass): string => `stale/${of}`
 const windowsKey = (of: DataClass): string => `windows/${of}`
 const stampKey = (of: DataClass): string => `windows/${of}/rows`
+const keptKey = (of: DataClass): string => `rows/kept/${of}`
 
 const countRows = (table: Table): number => table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)
 
@@ -61,6 +83,8 @@ const digitsFor = (rows: number): number => (rows <= 512 ? 1 : rows <= 16_384 ? 
 type Written = { readonly key: string; readonly value: Uint8Array | undefined }
 
 type Saved = NonNullable<CacheDisk['saved']>
+
+const savedParts: readonly (keyof Saved)[] = ['table', 'loaded', 'position', 'stale', 'kept']
 
 const stampOf = ({ position, table }: Pick<Saved, 'position' | 'table'>): Uint8Array =>
   checked(mark, to => listOf(number).write(to, [position, countRows(table)]))
@@ -94,6 +118,33 @@ function savedWindows({ records }: NodeStart, of: DataClass, stamp: Uint8Array):
   return isCurrent ? tryDecode(() => opened(record, mark, loadedFilters.read, noLimits)) : undefined
 }
 
+const keptRows = /* @__PURE__ */ recordOf({
+  stamp: bytes,
+  rows: /* @__PURE__ */ listOf(/* @__PURE__ */ recordOf({ field: text, key: text })),
+})
+
+/** Without this record, a restart would take a kept row for one that the upstream sends, and show it. */
+function keptRecord(saved: Saved): Uint8Array | undefined {
+  const rows = Array.from(saved.kept.values(), ([{ name }, key]) => ({ field: name, key }))
+  return rows.length > 0 ? checked(mark, to => keptRows.write(to, { stamp: stampOf(saved), rows })) : undefined
+}
+
+/** Returns the saved kept rows. Undefined if their record is damaged, or belongs to other rows. */
+function savedKept(
+  record: Uint8Array | undefined,
+  maps: readonly RowMap[],
+  stamp: Uint8Array,
+): Cache['kept'] | undefined {
+  if (record === undefined) return new Map()
+  const saved = tryDecode(() => opened(record, mark, keptRows.read, noLimits))
+  if (saved === undefined || !sameBytes(saved.stamp, stamp)) return undefined
+  return new Map(
+    maps.flatMap(map =>
+      saved.rows.filter(({ field }) => field === map.name).map(({ key }) => [rowId(map, key), [map, key]] as const),
+    ),
+  )
+}
+
 /** Returns the records that differ from those of `disk`, and the disk with them. */
 export function changedRecords(
   node: Pick<NodeState, 'outbox' | DataClass> & WithRows,
@@ -101,7 +152,7 @@ export function changedRecords(
   of: DataClass,
   disk: CacheDisk,
 ): { readonly records: readonly Written[]; readonly disk: CacheDisk } {
-  const { table, loaded, position, stale } = node.rows[of]
+  const { table, loaded, position, stale, kept } = node.rows[of]
   const { type } = settings[of]
   const maps = mapsOf(settings, of)
   const digits = Math.max(disk.digits, digitsFor(countRows(table)))
@@ -122,7 +173,7 @@ export function changedRecords(
     if (value === undefined) keys.delete(key)
     else keys.add(key)
   }
-  const next = { saved: { table, loaded, position, stale }, keys: records.size > 0 ? keys : disk.keys, digits }
+  const next = { saved: { table, loaded, position, stale, kept }, keys: records.size > 0 ? keys : disk.keys, digits }
   for (const { key, value } of filterRecords(of, next.saved, saved)) records.set(key, value)
   if (position !== saved?.position)
     records.set(
@@ -131,6 +182,7 @@ export function changedRecords(
     )
   if (!saved || stale !== saved.stale)
     records.set(staleKey(of), stale && checked(mark, to => staleRows.write(to, stale)))
+  if (kept.size > 0 || saved?.kept.size !== 0) records.set(keptKey(of), keptRecord(next.saved))
   return { records: Array.from(records, ([key, value]) => ({ key, value })), disk: next }
 }
 
@@ -138,10 +190,9 @@ export function changedRecords(
  * Rows and confirmed state must match on disk. So rows wait while changes are being batched, and are written with them.
  */
 export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
-  const { table, loaded, position, stale, disk } = context.rows[of]
-  const { saved } = disk
-  const isSaved =
-    table === saved?.table && loaded === saved.loaded && position === saved.position && stale === saved.stale
+  const cache = context.rows[of]
+  const { disk } = cache
+  const isSaved = savedParts.every(part => cache[part] === disk.saved?.[part])
   if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
   const { records, disk: next } = changedRecords(context, settings, of, disk)
   for (const { key, value } of records) persist(context, key, value)
@@ -156,19 +207,23 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
   const maps = mapsOf(settings, of)
   const { versions, filters, position, keys, digits, damaged, hasCarried } = readRecords(context, settings, of, start)
   const table = tableOf(maps, map => cellsOfAll(versions, map), context.rows[of].table)
-  const windows = savedWindows(start, of, stampOf({ position, table }))
+  const stamp = stampOf({ position, table })
+  const windows = savedWindows(start, of, stamp)
+  const found = savedKept(start.records.get(keptKey(of)), maps, stamp)
+  const kept = found ?? new Map()
   const all = windows?.length ? filtersOf([...filters.values(), ...windows]) : filters
   const known = [...all.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
   const isIntact = known.length === all.size && damaged.length === 0
   const loaded = isIntact ? all : filtersOf(known)
   if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
   // Unless the records hold exactly what was loaded, all are written again.
-  const isExact = isIntact && !hasCarried && windows !== undefined
+  const isExact = isIntact && !hasCarried && windows !== undefined && found !== undefined
   const record = isExact ? start.records.get(staleKey(of)) : undefined
   const stale = record && tryDecode(() => opened(record, mark, staleRows.read, noLimits))
-  const disk = { saved: isExact ? { table, loaded, position, stale } : undefined, keys, digits: Math.min(3, digits) }
+  const saved = { table, loaded, position, stale, kept }
+  const disk = { saved: isExact ? saved : undefined, keys, digits: Math.min(3, digits) }
   const { seen } = syncedOf(context, of)
-  setCache(context, of, { table, loaded, position, stale, disk, seen, startSeen: seen })
+  setCache(context, of, { ...saved, disk, seen, startSeen: seen })
 }
 
 /** The content of the records `rows/<class>/…`. */
@@ -199,14 +254,14 @@ function readRecords(context: RowsContext, settings: RowsSettings, of: DataClass
   for (const key of [...start.records.keys(), ...start.damaged]) {
     if (!key.startsWith(prefix)) continue
     const name = key.slice(prefix.length)
-    const bytes = start.records.get(key) ?? new Uint8Array()
+    const record = start.records.get(key) ?? new Uint8Array()
     try {
-      if (name === 'filters') found.filters = filtersOf(opened(bytes, mark, loadedFilters.read, noLimits))
-      else if (name === 'position') found.position = opened(bytes, mark, number.read)
+      if (name === 'filters') found.filters = filtersOf(opened(record, mark, loadedFilters.read, noLimits))
+      else if (name === 'position') found.position = opened(record, mark, number.read)
       else {
         found.keys.add(key)
         found.digits = Math.max(found.digits, name.length)
-        const version = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
+        const version = decode(type, record, { ...noLimits, schemas: schemasOf(context) })
         found.versions.push(version)
         found.hasCarried ||= carriedIn(type, version.state).length > 0
       }

@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from 'vitest'
 import { loadRows, saveRows } from '../../../src/protocol/partial-sync/records'
-import { type Cache, filtersOf, setCache } from '../../../src/protocol/partial-sync/state'
+import { type Cache, filtersOf, rowId, setCache } from '../../../src/protocol/partial-sync/state'
 import { filterOf } from '../../../src/protocol/selection/filter'
 import { slow } from '../../support/depth'
-import { cells, client, none, of, type Rows, rowsIn, writer } from './rows-step'
+import { cells, client, map, none, of, type Rows, rowsIn, writer } from './rows-step'
 
 const basic = cells({ prefix: 'a' })
 const window = { ...cells({ sortBy: 'rank', limit: 2 }), cut: { last: { key: 'b', rank: 2 }, rest: 1 } }
@@ -120,6 +120,34 @@ describe('after a restart', () => {
     const found = reopen(records, records.has(key) ? [] : [key])
     expect(found).toMatchObject({ loaded: [], stale: undefined, rewrites: true, damaged: [key] })
     expect(Object.keys(found.rows)).toHaveLength(1)
+  })
+
+  describe('the kept rows', () => {
+    const keptKey = 'rows/kept/causal'
+    const kept = new Map([[rowId(map, 'b'), [map, 'b'] as const]])
+    function keptIn(records: ReadonlyMap<string, Uint8Array>) {
+      const { context, settings } = client()
+      loadRows(context, settings, of, { records, damaged: [] } as never)
+      return [...context.rows[of].kept.keys()]
+    }
+
+    test('are still kept, and their record ends with the last one', () => {
+      const { records, save } = saved()
+      save({ kept })
+      save({ position: 4 })
+      expect([keptIn(records), reopen(records)]).toEqual([[...kept.keys()], intact])
+      save({ kept: new Map() })
+      expect(records.has(keptKey)).toBe(false)
+    })
+
+    test.each(['is damaged', 'is older than the rows'])('count as ordinary rows if their record %s', kind => {
+      const { records, save } = saved()
+      save({ kept })
+      const older = records.get(keptKey)!
+      save({ position: 4 })
+      records.set(keptKey, kind === 'is damaged' ? new Uint8Array(3) : older)
+      expect([keptIn(records), reopen(records)]).toEqual([[], { ...intact, stale: undefined, rewrites: true }])
+    })
   })
 
   test('windows do not count if an earlier release has changed the rows', () => {
