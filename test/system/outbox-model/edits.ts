@@ -10,6 +10,7 @@ import { kinds } from './kinds'
 import { recordOwners } from './row-rules'
 import type { DataClass, Field, FieldEdit } from './schedule'
 import { type Counts, countsOf, digitsOf, paddingOf, type Recorder, titleOf, tokenOf, weightOf } from './tokens'
+import type { Member } from './window-kinds'
 
 /** The data that a `Recorder` has collected for one field. */
 interface Notes {
@@ -129,6 +130,9 @@ export class Editor {
     for (const field of fields.filter(({ kind }) => kinds[kind]!.hasRows))
       for (const [key, row] of handleOf(store, field.name).value as ReadonlyMap<string, unknown>)
         recordOwners(this.history, field, key, row)
+    if (!fields.some(({ name }) => name === 'memberships')) return
+    for (const member of (handleOf(store, 'memberships').value as ReadonlyMap<string, Member>).values())
+      this.history.members.set(member.token, member)
   }
 
   private unlessRefused(make: () => Receipt | undefined): Receipt | undefined {

@@ -213,6 +213,8 @@ export interface History {
   readonly judgments: Judgment[]
   /** The comments and pins, by their tokens. */
   readonly childRows: Map<string, unknown>
+  /** The memberships that their authors have shown, by their tokens. */
+  readonly members: Map<string, Member>
   /** The keys that a user has learned outside of the store, by `keyOf(user, key)`. */
   readonly knownKeys: Set<string>
   readonly findings: Finding[]
@@ -234,7 +236,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
-    ...{ versions: [], keptRows: new Set(), judgments: [], childRows: new Map() },
+    ...{ versions: [], keptRows: new Set(), judgments: [], childRows: new Map(), members: new Map() },
     ...{ acceptedLosses: [], pauses: [], reports: [], calls: [], runs: [], signOuts: [] },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),

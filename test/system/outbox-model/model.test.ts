@@ -262,7 +262,7 @@ describe.skipIf(only !== undefined)('with very low thresholds', () => {
   // Twelve seeds in a row extend schedules of all kinds.
   const first = seedsFrom(firstSeedWithAge, byDepth(12, 60, 2000))
   // Each of these has found a fault.
-  const found = [10_000_128, 10_000_141, 10_000_188, 10_000_234, 10_000_473, 10_000_667]
+  const found = [10_000_128, 10_000_141, 10_000_188, 10_000_234, 10_000_473, 10_000_667, 10_000_779]
   const seeds = shareOf('seeds with low thresholds', new Set([...first, ...found]))
 
   test.each(seeds)(

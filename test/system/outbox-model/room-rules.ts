@@ -87,6 +87,24 @@ function hasOnlyLateEdits(rows: Rows, key: string): boolean {
   return cell !== undefined && isMarked(cell) && !isCreated(cell)
 }
 
+/**
+ * Returns the membership that a user had given themselves just before a change, if it was accepted only after that
+ * change was made. The server may check both in one step, so that no version shows it in time.
+ */
+function ownMembership({ changes, members }: History, change: Change): Member | undefined {
+  const { user } = change.instance
+  const tokenIn = ({ effects }: Change) =>
+    effects.find(({ field, slot }) => field === 'memberships' && slot === user)?.adds[0]
+  const source = changes.findLast(each => each.number < change.number && each.instance.user === user && tokenIn(each))
+  const accepted = source?.answers.find(({ kind }) => kind === 'ok')
+  return accepted && accepted.atMs >= change.atMs ? members.get(tokenIn(source!)!) : undefined
+}
+
+const withMember = (from: Viewpoint, member: Member): Viewpoint => ({
+  ...from,
+  maps: { ...from.maps, memberships: new Map(from.maps.memberships).set(from.user, member) },
+})
+
 /** Returns true if these rules may have refused a change from a user, between the change and `toMs`. */
 export function mayBeRefused(history: History, fields: readonly Field[], change: Change, user: string, toMs: number) {
   const effects = [change, ...(change.reverts ?? [])].flatMap(each => each.effects)
@@ -108,7 +126,9 @@ export function mayBeRefused(history: History, fields: readonly Field[], change:
     ({ token, user: by }) => by === user && effects.some(({ adds }) => adds.includes(token!)),
   )
   if (lastCheck?.member?.isMuted) return true
-  return [...viewpointsOf(history, fields, user, change.atMs, toMs)].some(from =>
+  const observed = [...viewpointsOf(history, fields, user, change.atMs, toMs)]
+  const own = user === change.instance.user ? ownMembership(history, change) : undefined
+  return [...observed, ...(own ? observed.map(from => withMember(from, own)) : [])].some(from =>
     effects.some(({ field: name, slot, adds, removes }) => {
       const field = fields.find(each => each.name === name)!
       const tokens = change.reverts ? [...adds, ...removes] : adds
