@@ -84,7 +84,7 @@ type Written = { readonly key: string; readonly value: Uint8Array | undefined }
 
 type Saved = NonNullable<CacheDisk['saved']>
 
-const savedParts: readonly (keyof Saved)[] = ['table', 'loaded', 'position', 'stale', 'kept']
+const savedNames: readonly (keyof Saved)[] = ['table', 'loaded', 'position', 'stale', 'kept']
 
 const stampOf = ({ position, table }: Pick<Saved, 'position' | 'table'>): Uint8Array =>
   checked(mark, to => listOf(number).write(to, [position, countRows(table)]))
@@ -192,7 +192,7 @@ export function changedRecords(
 export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   const cache = context.rows[of]
   const { disk } = cache
-  const isSaved = savedParts.every(part => cache[part] === disk.saved?.[part])
+  const isSaved = savedNames.every(name => cache[name] === disk.saved?.[name])
   if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
   const { records, disk: next } = changedRecords(context, settings, of, disk)
   for (const { key, value } of records) persist(context, key, value)
