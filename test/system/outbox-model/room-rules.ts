@@ -105,6 +105,15 @@ const withMember = (from: Viewpoint, member: Member): Viewpoint => ({
   maps: { ...from.maps, memberships: new Map(from.maps.memberships).set(from.user, member) },
 })
 
+/** "A written child needs a readable parent" (docs/row-rules.md), so no change may pin a comment and delete it. */
+const pinsDeletedComment = ({ effects }: Change): boolean =>
+  effects.some(
+    pin =>
+      pin.field === 'pins' &&
+      pin.adds.length > 0 &&
+      effects.some(({ field, slot, adds }) => field === 'comments' && slot === pin.slot && adds.length === 0),
+  )
+
 /** Returns true if these rules may have refused a change from a user, between the change and `toMs`. */
 export function mayBeRefused(history: History, fields: readonly Field[], change: Change, user: string, toMs: number) {
   const effects = [change, ...(change.reverts ?? [])].flatMap(each => each.effects)
@@ -125,7 +134,7 @@ export function mayBeRefused(history: History, fields: readonly Field[], change:
   const lastCheck = history.judgments.findLast(
     ({ token, user: by }) => by === user && effects.some(({ adds }) => adds.includes(token!)),
   )
-  if (lastCheck?.member?.isMuted) return true
+  if (lastCheck?.member?.isMuted || pinsDeletedComment(change)) return true
   const observed = [...viewpointsOf(history, fields, user, change.atMs, toMs)]
   const own = user === change.instance.user ? ownMembership(history, change) : undefined
   return [...observed, ...(own ? observed.map(from => withMember(from, own)) : [])].some(from =>
