@@ -10,9 +10,10 @@
  * | `windows/<class>` | the other loaded filters, with their cuts |
  * | `windows/<class>/rows` | the position and the number of the rows that those belong to |
  * | `stale/<class>` | the stale rows; without it, all are |
- * | `rows/kept/<class>` | the kept rows, with the position and the number of all rows |
+ * | `rows/kept/<class>` | the keys of the kept rows |
+ * | `rows/kept/<class>/rows` | the position and the number of the rows that those belong to |
  *
- * Releases before 0.3 skip the last four, and 0.3 skips the last. So they can change the rows without those records.
+ * Releases before 0.3 skip the last five, and 0.3 the last two. So they can change the rows without those records.
  * The windows and the kept rows then no longer count.
  */
 
@@ -36,7 +37,7 @@ import type { Cells } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { schemasOf } from '../state/schema-state'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
-import { bytes, listOf, number, recordOf, text } from '../wire/formats'
+import { type Format, listOf, number, recordOf, text } from '../wire/formats'
 import { loadedFilters, staleRows } from '../wire/row-messages'
 import {
   cellsIn,
@@ -49,25 +50,13 @@ import {
   tableOf,
   versionOfCells,
 } from './fields'
-import {
-  type Cache,
-  type CacheDisk,
-  filtersOf,
-  noFilters,
-  type RowsContext,
-  rowId,
-  setCache,
-  type WithRows,
-} from './state'
+import { type CacheDisk, filtersOf, noFilters, type RowsContext, rowId, setCache, type WithRows } from './state'
 
 /** The checksum seed of these records: `row1` in ASCII. */
 const mark = 0x726f7731
 
 const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
 const staleKey = (of: DataClass): string => `stale/${of}`
-const windowsKey = (of: DataClass): string => `windows/${of}`
-const stampKey = (of: DataClass): string => `windows/${of}/rows`
-const keptKey = (of: DataClass): string => `rows/kept/${of}`
 
 const countRows = (table: Table): number => table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)
 
@@ -94,55 +83,67 @@ const byKind = /* @__PURE__ */ memoByIdentity((loaded: Filters) => {
   return { basic: all.filter(isBasic), windows: all.filter(filter => !isBasic(filter)) }
 })
 
+/** A list that counts only beside the rows that it was saved with. The record `<key>/rows` has their stamp. */
+interface StampedList<Item> {
+  readonly key: string
+  readonly format: Format<readonly Item[]>
+}
+
+const windowList = (of: DataClass): StampedList<Filter> => ({ key: `windows/${of}`, format: loadedFilters })
+
+const keptRows = /* @__PURE__ */ listOf(/* @__PURE__ */ recordOf({ field: text, key: text }))
+
+/** Without this list, a restart would take a kept row for one that the upstream sends, and show it. */
+const keptList = (of: DataClass): StampedList<{ field: string; key: string }> => ({
+  key: `rows/kept/${of}`,
+  format: keptRows,
+})
+
+/**
+ * Returns the changed records of a list. An empty one has none.
+ *
+ * @param changed its items, or undefined if they are the saved ones.
+ */
+function stampedRecords<Item>(
+  { key, format }: StampedList<Item>,
+  now: Saved,
+  length: number,
+  changed: readonly Item[] | undefined,
+): Written[] {
+  if (length === 0) return changed ? [key, `${key}/rows`].map(key => ({ key, value: undefined })) : []
+  const stamp = { key: `${key}/rows`, value: stampOf(now) }
+  return changed ? [{ key, value: checked(mark, to => format.write(to, changed)) }, stamp] : [stamp]
+}
+
+/** Returns the items of a list. Undefined if its records are damaged, or belong to other rows. */
+function savedItems<Item>(
+  { records }: NodeStart,
+  { key, format }: StampedList<Item>,
+  stamp: Uint8Array,
+): readonly Item[] | undefined {
+  const record = records.get(key)
+  if (record === undefined) return []
+  const isCurrent = sameBytes(records.get(`${key}/rows`) ?? new Uint8Array(), stamp)
+  return isCurrent ? tryDecode(() => opened(record, mark, format.read, noLimits)) : undefined
+}
+
 /** Returns the changed records of the loaded filters. */
 function filterRecords(of: DataClass, now: Saved, saved: Saved | undefined): Written[] {
   const { basic, windows } = byKind(now.loaded)
   const old = saved && byKind(saved.loaded)
   const differs = (a: readonly Filter[], b?: readonly Filter[]): boolean =>
     a !== b && (a.length !== b?.length || a.some((filter, at) => filter !== b[at]))
-  const encoded = (filters: readonly Filter[]): Uint8Array => checked(mark, to => loadedFilters.write(to, filters))
-  const hasWindows = windows.length > 0
-  const hasOtherWindows = differs(windows, old?.windows)
-  const records: Written[] = []
-  if (differs(basic, old?.basic)) records.push({ key: keyOf(of, 'filters'), value: encoded(basic) })
-  if (hasOtherWindows) records.push({ key: windowsKey(of), value: hasWindows ? encoded(windows) : undefined })
-  if (hasOtherWindows || hasWindows) records.push({ key: stampKey(of), value: hasWindows ? stampOf(now) : undefined })
-  return records
+  const changed = differs(windows, old?.windows) ? windows : undefined
+  const records = stampedRecords(windowList(of), now, windows.length, changed)
+  if (!differs(basic, old?.basic)) return records
+  return [{ key: keyOf(of, 'filters'), value: checked(mark, to => loadedFilters.write(to, basic)) }, ...records]
 }
 
-/** Returns the saved windows. Undefined if their records are damaged, or belong to other rows. */
-function savedWindows({ records }: NodeStart, of: DataClass, stamp: Uint8Array): readonly Filter[] | undefined {
-  const record = records.get(windowsKey(of))
-  if (record === undefined) return []
-  const isCurrent = sameBytes(records.get(stampKey(of)) ?? new Uint8Array(), stamp)
-  return isCurrent ? tryDecode(() => opened(record, mark, loadedFilters.read, noLimits)) : undefined
-}
-
-const keptRows = /* @__PURE__ */ recordOf({
-  stamp: bytes,
-  rows: /* @__PURE__ */ listOf(/* @__PURE__ */ recordOf({ field: text, key: text })),
-})
-
-/** Without this record, a restart would take a kept row for one that the upstream sends, and show it. */
-function keptRecord(saved: Saved): Uint8Array | undefined {
-  const rows = Array.from(saved.kept.values(), ([{ name }, key]) => ({ field: name, key }))
-  return rows.length > 0 ? checked(mark, to => keptRows.write(to, { stamp: stampOf(saved), rows })) : undefined
-}
-
-/** Returns the saved kept rows. Undefined if their record is damaged, or belongs to other rows. */
-function savedKept(
-  record: Uint8Array | undefined,
-  maps: readonly RowMap[],
-  stamp: Uint8Array,
-): Cache['kept'] | undefined {
-  if (record === undefined) return new Map()
-  const saved = tryDecode(() => opened(record, mark, keptRows.read, noLimits))
-  if (saved === undefined || !sameBytes(saved.stamp, stamp)) return undefined
-  return new Map(
-    maps.flatMap(map =>
-      saved.rows.filter(({ field }) => field === map.name).map(({ key }) => [rowId(map, key), [map, key]] as const),
-    ),
-  )
+function keptRecords(of: DataClass, now: Saved, saved: Saved | undefined): Written[] {
+  const { kept } = now
+  const isSaved = kept === saved?.kept || (kept.size === 0 && saved?.kept.size === 0)
+  const changed = isSaved ? undefined : Array.from(kept.values(), ([{ name }, key]) => ({ field: name, key }))
+  return stampedRecords(keptList(of), now, kept.size, changed)
 }
 
 /** Returns the records that differ from those of `disk`, and the disk with them. */
@@ -182,7 +183,7 @@ export function changedRecords(
     )
   if (!saved || stale !== saved.stale)
     records.set(staleKey(of), stale && checked(mark, to => staleRows.write(to, stale)))
-  if (kept.size > 0 || saved?.kept.size !== 0) records.set(keptKey(of), keptRecord(next.saved))
+  for (const { key, value } of keptRecords(of, next.saved, saved)) records.set(key, value)
   return { records: Array.from(records, ([key, value]) => ({ key, value })), disk: next }
 }
 
@@ -208,9 +209,13 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
   const { versions, filters, position, keys, digits, damaged, hasCarried } = readRecords(context, settings, of, start)
   const table = tableOf(maps, map => cellsOfAll(versions, map), context.rows[of].table)
   const stamp = stampOf({ position, table })
-  const windows = savedWindows(start, of, stamp)
-  const found = savedKept(start.records.get(keptKey(of)), maps, stamp)
-  const kept = found ?? new Map()
+  const windows = savedItems(start, windowList(of), stamp)
+  const found = savedItems(start, keptList(of), stamp)
+  const kept = new Map<string, readonly [RowMap, string]>()
+  for (const { field, key } of found ?? []) {
+    const map = maps.find(({ name }) => name === field)
+    if (map) kept.set(rowId(map, key), [map, key])
+  }
   const all = windows?.length ? filtersOf([...filters.values(), ...windows]) : filters
   const known = [...all.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
   const isIntact = known.length === all.size && damaged.length === 0

@@ -124,6 +124,7 @@ describe('after a restart', () => {
 
   describe('the kept rows', () => {
     const keptKey = 'rows/kept/causal'
+    const keptStampKey = 'rows/kept/causal/rows'
     const kept = new Map([[rowId(map, 'b'), [map, 'b'] as const]])
     function keptIn(records: ReadonlyMap<string, Uint8Array>) {
       const { context, settings } = client()
@@ -138,14 +139,22 @@ describe('after a restart', () => {
       expect([keptIn(records), reopen(records)]).toEqual([[...kept.keys()], intact])
       save({ kept: new Map() })
       expect(records.has(keptKey)).toBe(false)
+      expect(records.has(keptStampKey)).toBe(false)
+    })
+
+    test('are not written again while they stay the same', () => {
+      const { save } = saved()
+      save({ kept })
+      expect(save({ position: 4 })).toEqual([positionKey, keptStampKey, stampKey])
     })
 
     test.each(['is damaged', 'is older than the rows'])('count as ordinary rows if their record %s', kind => {
       const { records, save } = saved()
       save({ kept })
-      const older = records.get(keptKey)!
+      const older = records.get(keptStampKey)!
       save({ position: 4 })
-      records.set(keptKey, kind === 'is damaged' ? new Uint8Array(3) : older)
+      if (kind === 'is damaged') records.set(keptKey, new Uint8Array(3))
+      else records.set(keptStampKey, older)
       expect([keptIn(records), reopen(records)]).toEqual([[], { ...intact, stale: undefined, rewrites: true }])
     })
   })
