@@ -20,10 +20,12 @@ import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
 import { fieldSet } from '../base/field-set'
 import { partialMaps } from '../base/pseudo-fields'
-import { send } from '../kernel/effects'
 import { baseOf } from '../kernel/outbox-context'
 import { type Filter, isSameCut } from '../selection/filter'
 import { select } from '../selection/selection'
+import type { Selector } from '../selection/selector'
+import { eachInSlices, type Slices } from '../selection/slices'
+import { windowIdOf } from '../selection/stand-ins'
 import { type Change, changeBetween } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { hiddenFor, syncWith } from '../state/partial-state'
@@ -46,7 +48,7 @@ import {
 import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
 import { ensureSelector, servedOf, versionOf } from './selectors'
-import { prepareFilters, type Serving } from './servable'
+import { type Serving, servableFilters } from './servable'
 import {
   cachedMaps,
   filtersOf,
@@ -58,7 +60,16 @@ import {
   type Stream,
   type Unsent,
 } from './state'
-import { type Entry, firstUpdate, type Holding, nextUpdate, offeredUpdate, type RowUpdate, readerOf } from './updates'
+import {
+  type Entry,
+  firstUpdate,
+  type Holding,
+  nextUpdate,
+  offeredUpdate,
+  type Reader,
+  type RowUpdate,
+  readerOf,
+} from './updates'
 
 /** One class at the end of a step, with the work that its followers share. */
 export interface Step {
@@ -73,8 +84,6 @@ export interface Step {
   /** The maps of which this store holds only some rows itself. */
   readonly cached: readonly RowMap[]
   readonly changeSince: (base: Delta<AnyCrdt>) => Change
-  /** The followers whose first patch waits, even if later work in this step finishes their index. */
-  readonly waiting: Set<string>
   /** Followers that get the same rows share their bytes. */
   readonly made: Map<string, PatchContent>
 }
@@ -108,7 +117,6 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
     gain,
     cached: cachedMaps(context, settings, of),
     changeSince,
-    waiting: new Set(),
     made: new Map(),
   }
 }
@@ -133,6 +141,7 @@ function gainOf(
 
 /** One follower in a step. */
 export interface Sending {
+  /** A patch may outlast its step, so it only reads this. */
   readonly context: RowsContext
   readonly peer: string
   /** True if more than the rows may have changed for this peer. */
@@ -164,36 +173,33 @@ interface Selected extends Pick<Stream, 'served' | 'holdings'> {
   readonly updates: readonly RowUpdate[]
 }
 
-/** Returns undefined if the patch must wait. */
-function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>): Selected | undefined {
-  const { context, peer, sink, stream, selector, change } = serving
+/** A follower's filters on one map. */
+type Wanted = readonly [reader: Reader, filters: readonly Filter[]]
+
+function* selectRows(serving: Serving, wanted: readonly Wanted[], writers: Set<ReplicaId>): Slices<Selected> {
+  const { context, sink, stream, selector, change } = serving
   const { maps, mode, served, comparison } = stream
-  if (comparison.state === 'requested') return undefined
-  const readers = maps.map(map => readerOf(context, peer, map))
-  const wanted = readers.map(
-    reader => (!isNamed && stream.holdings.get(reader.map)?.selection.wanted) || prepareFilters(serving, reader),
-  )
-  if (wanted.includes(undefined)) return undefined
   const holdings = new Map<RowMap, Holding>()
   const updates: RowUpdate[] = []
-  const filters = readers.flatMap((reader, at) => {
+  const filters: Filter[] = []
+  for (const [reader, given] of wanted) {
     const { map, rule, isRuled } = reader
-    const given = wanted[at] as readonly Filter[]
     if (mode === 'offer' && !isRuled) {
       updates.push(offeredUpdate(map, cellsIn(baseOf(context, map.of).state, map)))
-      return given
+      filters.push(...given)
+      continue
     }
     const last = mode === 'next' ? stream.holdings.get(map) : undefined
-    const selection = select(selector, change, rule, given, last?.selection)
+    const selection = yield* select(selector, change, rule, given, last?.selection, sink.idle)
     const digests = mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined
     const finer = comparison.state === 'answered' ? comparison.maps.find(each => each.map === map.name) : undefined
     const update = last
-      ? nextUpdate(reader, serving, last, selection, writers)
-      : firstUpdate(reader, serving, selection, digests, finer)
+      ? yield* nextUpdate(reader, serving, last, selection, writers)
+      : yield* firstUpdate(reader, serving, selection, digests, finer)
     if (update !== undefined) updates.push(update)
     holdings.set(map, last?.selection === selection && last.withdrawn === undefined ? last : { selection })
-    return selection.filters
-  })
+    for (const filter of selection.filters) if (windowIdOf(filter) === undefined) filters.push(filter)
+  }
   const isServed = ({ id, cut }: Filter): boolean => served.has(id) && isSameCut(cut, served.get(id)?.cut)
   return {
     updates,
@@ -205,50 +211,57 @@ function selectRows(serving: Serving, isNamed: boolean, writers: Set<ReplicaId>)
 export type NextPatch =
   /** Without portions, only the stream has changed. */
   | { readonly kind: 'patch'; readonly portions: readonly Unsent[]; readonly stream: Stream }
-  /** The patch waits for an index, for rows of the upstream, for hashes, or for room in the connection. */
-  | { readonly kind: 'later' }
+  /** The first patch needs finer hashes. */
+  | { readonly kind: 'compare'; readonly request: RowsMessage }
   /** The step does not affect the follower. */
   | { readonly kind: 'nothing' }
 
-/** Makes the next patch of a stream, or first requests the hashes that it needs. */
-export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stream): NextPatch {
-  const { context, peer } = sending
-  if (step.waiting.has(peer)) return { kind: 'later' }
+/** Returns the work for the next patch of a stream. Undefined if that waits for rows of the upstream, or for hashes. */
+export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stream): Slices<NextPatch> | undefined {
+  const { context, peer, isNamed } = sending
+  if (stream.comparison.state === 'requested') return undefined
   const serving = servingOf(sending, step, sink, stream)
-  const writers = new Set(stream.unsent.ids)
-  const selected = selectRows(serving, sending.isNamed, writers)
-  if (selected === undefined) return { kind: 'later' }
+  const wanted: Wanted[] = []
+  for (const map of stream.maps) {
+    const reader = readerOf(context, peer, map)
+    const filters = (!isNamed && stream.holdings.get(map)?.selection.wanted) || servableFilters(serving, reader)
+    if (filters === undefined) return undefined
+    wanted.push([reader, filters])
+  }
+  return patchSlices(serving, step, wanted)
+}
 
+function* patchSlices(serving: Serving, step: Step, wanted: readonly Wanted[]): Slices<NextPatch> {
+  const { context, peer, stream, selector } = serving
+  const writers = new Set(stream.unsent.ids)
+  const selected = yield* selectRows(serving, wanted, writers)
   const { updates, served, holdings } = selected
   const request = comparisonFor(serving, updates)
-  if (request !== undefined) {
-    send<RowsMessage>(context, peer, { to: 'rows', body: request })
-    return { kind: 'patch', portions: [], stream: { ...stream, comparison: { state: 'requested' } } }
-  }
+  if (request !== undefined) return { kind: 'compare', request: { to: 'rows', body: request } }
 
   const { mode, maps, isDue, hasPatch } = stream
   const hasSameFilters = served === stream.served
   if (mode === 'offer' && !isDue && !haveChanged(maps, step) && hasSameFilters) return { kind: 'nothing' }
   if (mode === 'next' && hasPatch && updates.length + writers.size === 0 && hasSameFilters) {
     if (!isDue && holdings === stream.holdings) return { kind: 'nothing' }
-    return { kind: 'patch', portions: [], stream: { ...stream, holdings, base: undefined, isDue: false } }
+    return { kind: 'patch', portions: [], stream: { ...stream, holdings, base: undefined, isDue: isPartial(holdings) } }
   }
 
   if (mode !== 'offer' && !hasPatch) for (const id of extraWriters(step.now, peer, stream)) writers.add(id)
   for (const id of neighborWriters(serving, step.now.seen)) writers.add(id)
   const diffed = withRowDiffs(step.type, stream.base ?? step.before, step.now, updates, step.editBytesMax)
   const content = diffed
-    ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
-    : contentFor(step, updates, writers)
+    ? yield* buildContent(selector, { ...step, gain: diffed.delta }, diffed.updates, writers)
+    : yield* contentFor(selector, step, updates, writers)
   const { seen: needed } = syncWith(context, step.of, peer).replica
-  const end = patchEndOf(sending, step, stream, selected, needed, content.edits)
+  const end = patchEndOf(serving, step, stream, selected, needed, content.edits)
   const portions = unsentPortions(step.of, stream.round, content, end)
   return { kind: 'patch', portions, stream: streamAfter(stream, selected, needed, step.now) }
 }
 
 /** @param needed The dots that anti-entropy has for the follower. The patch waits for them. */
 function patchEndOf(
-  sending: Sending,
+  serving: Serving,
   { of, now, cached }: Step,
   stream: Stream,
   { updates, served }: Selected,
@@ -258,14 +271,14 @@ function patchEndOf(
   const { mode, maps } = stream
   const cleared = updates.flatMap(update => update.cleared ?? [])
   // Anti-entropy forwards these dots in a later message. Waiting for it would show the other fields before their rows.
-  const adopted = sending.context.adopted?.[of] ?? emptyContext()
+  const adopted = serving.context.adopted?.[of] ?? emptyContext()
   return {
     mode,
-    position: cached.length > 0 ? sending.context.rows[of].position : countDots(now.seen),
+    position: cached.length > 0 ? serving.context.rows[of].position : countDots(now.seen),
     needs: subtractContexts(needed, joinContexts(stream.needed, adopted)),
     edits,
     dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
-    cleared: mode === 'first' ? cleared.concat(withheld(sending, of, maps)) : cleared,
+    cleared: mode === 'first' ? cleared.concat(withheld(serving, of, maps)) : cleared,
     added: newIn(served, mode === 'next' ? stream.served : noFilters),
     removed: mode === 'next' ? onlyIn(stream.served, served) : [],
   }
@@ -290,6 +303,10 @@ function unsentPortions(of: DataClass, round: number, { portions, delta }: Patch
   })
 }
 
+/** Returns true if some new windows are left to the next patch. */
+export const isPartial = (holdings: Stream['holdings']): boolean =>
+  [...holdings.values()].some(({ selection }) => selection.isPartial)
+
 /** Returns a stream after a patch that leads to the version `now`. */
 function streamAfter(
   { round, maps, mode, sent, unsent, series }: Stream,
@@ -305,7 +322,7 @@ function streamAfter(
     served,
     holdings,
     base: undefined,
-    isDue: false,
+    isDue: isPartial(holdings),
     needed,
     unsent: emptyContext(),
     sent: joinContexts(sent, dotsBy(now.seen, unsent.ids)),
@@ -316,27 +333,39 @@ function streamAfter(
 }
 
 /** Clears the private maps that this schema lacks. The follower's rows may be those of an earlier user. */
-function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
+function withheld({ context, peer }: Serving, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
   const partial = partialMaps(fieldSet(hiddenFor(context, peer)), of)
   return partial.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
 }
 
 const sharedRowsMax = 64
 const portionBytes = 64 * 1024
+/** Adding a row to a portion costs about as much as testing this many. */
+const packCost = 4
 
-function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
+function* contentFor(
+  selector: Selector,
+  step: Step,
+  updates: readonly RowUpdate[],
+  writers: Set<ReplicaId>,
+): Slices<PatchContent> {
   if (updates.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax))
-    return buildContent(step, updates, writers)
+    return yield* buildContent(selector, step, updates, writers)
   const keysOf = (entries: readonly Entry[]): string[] => entries.map(([key]) => key)
   const rows = updates.map(({ map, isStripped, whole, edits }) => [map.at, isStripped, keysOf(whole), keysOf(edits)])
   const name = JSON.stringify([rows, ...writers])
-  const content = step.made.get(name) ?? buildContent(step, updates, writers)
+  const content = step.made.get(name) ?? (yield* buildContent(selector, step, updates, writers))
   step.made.set(name, content)
   return content
 }
 
 /** Splits the whole rows into portions, and encodes the edits. The last portion has the dots of `writers`. */
-function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
+function* buildContent(
+  { sliceRows }: Selector,
+  { type, now, gain }: Step,
+  updates: readonly RowUpdate[],
+  writers: Set<ReplicaId>,
+): Slices<PatchContent> {
   const portions: PatchContent['portions'][number][] = []
   let table: Table = []
   let edited: Table = []
@@ -349,12 +378,15 @@ function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], 
       from = to
       bytes = 0
     }
-    whole.forEach(([key, cell], at) => {
+    let at = 0
+    yield* eachInSlices(whole, sliceRows, ([key, cell]) => {
       const size = key.length + bytesOf(map.cell, cell)
       // A long row has its own portion, whose bytes then stay the same if another row is withdrawn after a break.
       if (size >= portionBytes && bytes > 0) endPortion(at)
       bytes += size
-      if (bytes >= portionBytes) endPortion(at + 1)
+      at++
+      if (bytes >= portionBytes) endPortion(at)
+      return packCost
     })
     table = withCells(table, map, champOf(whole.slice(from)))
     edited = withCells(edited, map, champOf(edits))

@@ -66,7 +66,8 @@ export function receivePortion(
  * then sends that filter next, and both patches together leave its rows in place.
  */
 function isCrossed(context: RowsContext, { from, portions, edits, end }: Patch): boolean {
-  if (!end?.removed.some(({ id }) => context.rows.asked?.filters.has(id))) return false
+  const { rows } = context
+  if (!end?.removed.some(filter => rows.asked?.filters.has(filter.id) && !rows.uncounted.has(filter.id))) return false
   const hasNews = edits !== undefined || end.added.length > 0 || portions.some(({ seen }) => hasDots(seen))
   return !hasNews && isAuthorityPeer(contactOf(context, from))
 }

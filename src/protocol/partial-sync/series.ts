@@ -51,7 +51,7 @@ function effectOf(to: string, body: RowsBody): NodeEffect {
   return { kind: 'send', to, message }
 }
 
-interface Queued {
+export interface Queued {
   readonly stream: Stream
   readonly queue: Sink['queue']
 }

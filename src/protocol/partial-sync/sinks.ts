@@ -32,6 +32,8 @@ const newSink: Sink = {
   want: undefined,
   wanted: noFilters,
   refused: [],
+  idle: new Map(),
+  uncounted: [],
   streams: undefined,
   queue: [],
   isHeld: false,
@@ -44,6 +46,9 @@ export function setSink(context: RowsContext, peer: string, changes: Partial<Sin
   const sink = { ...(sinks.get(peer) ?? newSink), ...changes }
   setRows(context, { sinks: sinks.with(peer, sink), due: due.includes(peer) ? due : [...due, peer] })
 }
+
+/** Returns true while a follower's first patch waits for rows of this store's upstream, for hashes or for its job. */
+export const isLoading = ({ streams }: Sink): boolean => classes.some(of => streams?.[of]?.mode === 'first')
 
 /** Only an earlier release sends more filters than fit. Those wait until they do, as far as there is memory. */
 function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
@@ -77,7 +82,11 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
   setWanted(context, peer, filtersOf(want.filters))
 }
 
-export function receiveFilters(context: RowsContext, peer: string, { added, removed }: FilterChange): void {
+export function receiveFilters(
+  context: RowsContext,
+  peer: string,
+  { added, removed }: FilterChange,
+): void {
   const wanted = new Map(context.rows.sinks.get(peer)?.wanted)
   for (const { id } of removed) wanted.delete(id)
   for (const filter of added) wanted.set(filter.id, filter)

@@ -13,6 +13,7 @@ import { isPlainEdit } from '../replicated/partial-copies'
 import type { ReadRule } from '../selection/rights'
 import { eachMoved, eachRow, has, type Selection } from '../selection/selection'
 import type { Selector } from '../selection/selector'
+import { eachInSlices, type Slices } from '../selection/slices'
 import type { Cells, Change } from '../selection/version'
 import type { Digests, PatchEnd, RowHashes } from '../wire/row-messages'
 import { bucketOf, cellsIn, digestsOf, type RowMap, rowBuckets, withoutPast } from './fields'
@@ -69,19 +70,31 @@ const updateOf = (map: RowMap, isStripped: boolean, whole: Entry[]): RowUpdate =
 
 const formOf = ({ map, isStripped }: Reader, cell: unknown): unknown => (isStripped ? withoutPast(map, cell) : cell)
 
+/** Hashing a row costs about as much as testing this many. */
+const hashCost = 4
+
+function* digestsInSlices(span: PatchSpan, map: RowMap, rows: Entry[], count: number): Slices<Map<number, number>> {
+  const digests = new Map<number, number>()
+  yield* eachInSlices(rows, span.selector.sliceRows, row => {
+    digestsOf(map, [row], count, digests)
+    return hashCost
+  })
+  return digests
+}
+
 /** Returns the rows in the buckets whose hashes differ from those of the follower. */
-export function firstUpdate(
+export function* firstUpdate(
   reader: Reader,
   span: PatchSpan,
   selection: Selection,
   held?: Digests,
   finer?: RowHashes,
-): RowUpdate {
+): Slices<RowUpdate> {
   const { map, isStripped } = reader
   const all: Entry[] = []
-  eachRow(span.selector, span.change.to, selection, (cell, key) => all.push([key, formOf(reader, cell)]))
+  yield* eachRow(span.selector, span.change.to, selection, (cell, key) => all.push([key, formOf(reader, cell)]))
   const count = held?.hashes.length ?? 1
-  const digests = held && digestsOf(map, all, count)
+  const digests = held && (yield* digestsInSlices(span, map, all, count))
   const differing = new Set(held?.hashes.flatMap((hash, at) => (hash === (digests?.get(at) ?? 0) ? [] : at)) ?? [0])
   const compared = new Set(finer?.buckets)
   for (const at of compared) differing.delete(at)
@@ -89,7 +102,7 @@ export function firstUpdate(
   const cleared = [{ map: map.name, count, buckets: [...differing] }]
   if (finer === undefined) return { ...updateOf(map, isStripped, rowsIn(differing)), cleared }
   const rows = rowsIn(compared)
-  const ours = digestsOf(map, rows, rowBuckets)
+  const ours = yield* digestsInSlices(span, map, rows, rowBuckets)
   const theirs = new Map(finer.hashes.map(({ bucket, hash }) => [bucket, hash]))
   const differs = (bucket: number): boolean => ours.get(bucket) !== theirs.get(bucket)
   const lacking = rows.filter(([key]) => differs(bucketOf(key, rowBuckets)))
@@ -112,13 +125,13 @@ export interface Holding {
  *
  * @param writers gains the writers of deletions, so that the follower's next stamps are later.
  */
-export function nextUpdate(
+export function* nextUpdate(
   reader: Reader,
   { selector, change, gain }: PatchSpan,
   { selection: before, withdrawn }: Holding,
   after: Selection,
   writers: Set<ReplicaId>,
-): RowUpdate | undefined {
+): Slices<RowUpdate | undefined> {
   const { map, isStripped } = reader
   const cells = change.to.cellsOf(map.name)
   let update: RowUpdate | undefined
@@ -128,7 +141,7 @@ export function nextUpdate(
     else addChanged(update, reader, gain, key, was, now)
   }
   // Withdrawn rows are left to the loop below.
-  eachMoved(selector, change, before, after, (key, was, now) => withdrawn?.has(key) || add(key, was, now))
+  yield* eachMoved(selector, change, before, after, (key, was, now) => withdrawn?.has(key) || add(key, was, now))
   for (const key of withdrawn ?? []) {
     const cell = champGet(cells, key)
     if (has(change.to, after, key, cell)) add(key, undefined, cell)

@@ -1,5 +1,6 @@
 /** An index: a lazy `sortBy` view of one property of a map. It follows its map in slices. */
 
+import { memoByIdentity } from '../../core/base/memo'
 import { bTreeBisect, bTreeItems } from '../../core/collections/b-tree-search'
 import { champUpdate, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
@@ -20,6 +21,8 @@ export interface RowIndex {
   /** The cells that `tree` has. */
   cells: Cells
   tree: ItemTree
+  /** True once it has had all rows of some version. Searches wait for that, but not for later changes. */
+  isBuilt: boolean
   /** The changes that are still needed to reach a later version. */
   backlog: { readonly target: Cells; readonly changes: ChangedCell[] } | undefined
 }
@@ -44,7 +47,7 @@ export function emptyIndex({ name, rowIn }: MapInfo, path: Path, isOfClient: boo
   const sorted = stepOf(sortBy((cell: unknown, key: string) => indexRank(rowIn(cell, key), path))) as Step
   const series = newSeries(false)
   const sort = (cells: Cells): ItemTree => (sorted(withRows(series, cells)) as SortedTable).tree
-  return { field: name, isOfClient, sort, cells: emptyChamp(), tree: emptyTree(), backlog: undefined }
+  return { field: name, isOfClient, sort, cells: emptyChamp(), tree: emptyTree(), isBuilt: false, backlog: undefined }
 }
 
 /** Moves an index toward a version by at most `rowsMax` rows, and returns their number. */
@@ -59,6 +62,7 @@ export function advanceIndex(index: RowIndex, target: Cells, rowsMax: number): n
       ? slice.reduce((cells, { key, now }) => champUpdate(cells, key, () => now, owner), index.cells)
       : backlog.target
     index.tree = index.sort(index.cells)
+    index.isBuilt ||= index.backlog === undefined
     count += slice.length
   }
   return count
@@ -81,7 +85,28 @@ export interface Candidates {
 }
 
 /** Returns the cells that may meet a condition on the property of an index. */
-export function lookUp({ tree }: RowIndex, { values = new Set(), bounds }: Condition): Candidates {
+export type LookUp = (condition: Condition) => Candidates
+
+const changedBetween = /* @__PURE__ */ memoByIdentity((from: Cells) =>
+  memoByIdentity((to: Cells) => changedCells(from, to)),
+)
+
+/** Searches any version of a map. Each row that the index has in another version is a candidate. */
+export function lookUpIn({ tree, cells: indexed }: RowIndex, cells: Cells): LookUp {
+  if (indexed === cells) return condition => lookUp(tree, condition)
+  const changed = changedBetween(indexed)(cells)
+  return condition => {
+    const found = lookUp(tree, condition)
+    const each: Candidates['each'] = visit => {
+      const keys = new Set(changed.map(({ key }) => key))
+      for (const { key, now } of changed) visit(now, key)
+      found.each((cell, key) => keys.has(key) || visit(cell, key))
+    }
+    return { size: found.size + changed.length, each }
+  }
+}
+
+function lookUp(tree: ItemTree, { values = new Set(), bounds }: Condition): Candidates {
   const spanOf = (first: unknown, last: unknown, includesLast = true): readonly [number, number] => [
     bTreeBisect(tree, ({ rank }) => compareRanks(rank, first) >= 0),
     bTreeBisect(tree, ({ rank }) => compareRanks(rank, last) >= Number(includesLast)),

@@ -67,6 +67,28 @@ export interface Interest {
   readonly loading: readonly Filter[]
 }
 
+/** Replaces `interest` from level 7 on, if some of its windows have no subscriber. */
+export interface IdleInterest extends Omit<Interest, 'kind'> {
+  readonly kind: 'idle interest'
+  /** Their ids. */
+  readonly idle: readonly string[]
+}
+
+/** Asks for windows without a subscriber, from level 7 on. It follows `want` or `filters`, which do not add them. */
+export interface IdleChange {
+  readonly kind: 'idle'
+  /** The hashes name the rows that the follower holds. They are left out if the upstream has sent those itself. */
+  readonly added: readonly { readonly filter: Filter; readonly keyHashes: readonly number[] }[]
+  /** The ids of the windows that have gained a subscriber, or have ended. */
+  readonly removed: readonly string[]
+}
+
+/** Names more idle windows that the upstream does not count. That holds as long as they are idle. */
+export interface Uncounted {
+  readonly kind: 'uncounted'
+  readonly ids: readonly string[]
+}
+
 /** A portion of a patch, which brings the rows of the eventual or the causal maps up to a version of its sender. */
 export interface PatchPortion {
   readonly kind: 'patch'
@@ -174,6 +196,9 @@ export type RowsBody =
   | Compare
   | Compared
   | Parents
+  | IdleInterest
+  | IdleChange
+  | Uncounted
 
 export interface RowsMessage extends InTransfer {
   readonly to: 'rows'
@@ -189,10 +214,12 @@ const text: Format<string> = {
   },
 }
 
-const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
+const filter: Format<Filter> = {
   write: (to, { id }) => to.head.value(id),
   read: from => parseFilter(text.read(from)),
-})
+}
+
+const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf(filter)
 
 /** Filters with their cuts. Earlier releases have no windows, so they read and write the same bytes. */
 export const loadedFilters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
@@ -270,6 +297,9 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
     ),
   },
   parents: { parents: parentMaps },
+  'idle interest': { loaded: filters, loading: filters, idle: listOf(text) },
+  idle: { added: listOf(recordOf({ filter, keyHashes: listOf(number) })), removed: listOf(text) },
+  uncounted: { ids: listOf(text) },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

@@ -100,6 +100,7 @@ export function applySteps(slots: readonly Slot[], steps: unknown, isSchema: boo
       return changed.set(slot, {
         ...slot,
         label,
+        ...(label !== slot.label && { formerLabels: [...(slot.formerLabels ?? []), slot.label] }),
         ...(step.kind === 'removed' ? { isRemoved: true } : changeOf(slot, step)),
       })
     })
@@ -224,5 +225,5 @@ function changeOf(slot: Slot, step: Exclude<Step, Added | Removed>): Partial<Slo
 
 function wrapped({ type, typeWith }: Slot, lensOf: (old: AnyCrdt) => AnyCrdt): Partial<Slot> {
   const wrap = memoByIdentity(lensOf)
-  return { type: wrap(type), ...(typeWith && { typeWith: sources => wrap(typeWith(sources)) }) }
+  return { type: wrap(type), formerLabels: [], ...(typeWith && { typeWith: sources => wrap(typeWith(sources)) }) }
 }

@@ -63,6 +63,8 @@ export interface Slot {
   readonly name: string
   /** Its latest name. */
   readonly label: string
+  /** The earlier names under which it had the same values. Filters of older clients use them. */
+  readonly formerLabels?: readonly string[]
   /** The type that the application sees. */
   readonly type: AnyCrdt
   readonly isRemoved?: boolean

@@ -4,7 +4,7 @@ import { once } from '../../core/base/memo'
 import { champGet } from '../../core/collections/champ'
 import { splitRowReason } from '../../protocol/base/change-filter'
 import { isReadable, mayRead, parentKeyOf, type Rights, rightsIn } from '../../protocol/selection/rights'
-import { advanceIndex } from '../../protocol/selection/row-index'
+import { advanceIndex, type RowIndex, tryToUpdate } from '../../protocol/selection/row-index'
 import { cellsWithKeys, childrenOf, type Indexes, searchIn } from '../../protocol/selection/search'
 import { liveRow, type Version } from '../../protocol/selection/version'
 import { type Rules, unreadableRowReason } from '../../runtime/access/rule-check'
@@ -95,7 +95,11 @@ const scansMax = 32
 function keyWithChildren(guard: RowGuard, version: Version, map: Field, keys: ReadonlySet<string>): string | undefined {
   const rule = guard.ruleOf(map)
   const { rowIn } = version.infoOf(map.name)
-  const search = searchIn(guard.indexesOf(map), version, true)
+  const search = searchIn(guard.indexesOf(map), version)
+  const cells = version.cellsOf(map.name)
+  const { byPath, sliceRows } = search.indexes
+  const ownIndexes = (): RowIndex[] => [...byPath.values()].filter(({ field }) => field === map.name)
+  for (const index of ownIndexes()) tryToUpdate(index, cells, sliceRows)
   // New keys should have no children, so the index is always better than a scan.
   const parents = { ...cellsWithKeys(search, rule.parent?.rule.field as string, keys), size: 0 }
   let found: string | undefined
@@ -104,9 +108,7 @@ function keyWithChildren(guard: RowGuard, version: Version, map: Field, keys: Re
     const parent = row === undefined ? undefined : parentKeyOf(rule, key, row, cell)
     if (parent !== undefined && keys.has(parent)) found = parent
   })
-  const cells = version.cellsOf(map.name)
-  for (const index of search.awaitsIndex ? search.indexes.byPath.values() : [])
-    if (index.field === map.name && index.backlog)
-      advanceIndex(index, cells, Math.max(search.indexes.sliceRows, Math.ceil(cells.size / scansMax)))
+  for (const index of ownIndexes())
+    if (index.backlog) advanceIndex(index, cells, Math.max(sliceRows, Math.ceil(cells.size / scansMax)))
   return found
 }

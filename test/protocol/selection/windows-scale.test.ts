@@ -5,7 +5,7 @@ import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import * as cache from '../../../src/protocol/partial-sync/cache'
-import * as selectors from '../../../src/protocol/partial-sync/selectors'
+import * as turns from '../../../src/protocol/partial-sync/turns'
 import * as filters from '../../../src/protocol/selection/filter'
 import * as indexes from '../../../src/protocol/selection/row-index'
 import { memoryBudget } from '../../../src/rooms/memory-budget'
@@ -196,7 +196,7 @@ test(
         for (let at = from; at < to; at++) issues.set(`${at}`, { team: 'a', created: at, title: '' })
       })
     add(0, 1100)
-    const work = vi.spyOn(selectors, 'scheduleWork').mockReturnValue()
+    const work = vi.spyOn(turns, 'scheduleWork').mockReturnValue()
     onTestFinished(() => work.mockRestore())
     const line = Object.assign(w.at.line(), { capacity: { up: 20_000, down: 20_000, hiddenBytes: 0 } })
     const { issues, teams } = await w.open(schema, { replica: 'ann', peers: [line] })
@@ -206,7 +206,7 @@ test(
     work.mockRestore()
     add(1100, 1101)
     await w.pass(20_000)
-    expect([...seen]).toEqual(['1101 1101'])
+    expect([...seen]).toEqual(['1100 1100', '1101 1101'])
   }),
 )
 

@@ -2,6 +2,7 @@
 
 import { champEntries } from '../../../src/core/collections/champ'
 import { compareIn, type Filter, isSameCut, matches, rankOf } from '../../../src/protocol/selection/filter'
+import { testableFilter } from '../../../src/protocol/selection/filter-set'
 import { mayRead, type Rights } from '../../../src/protocol/selection/rights'
 import type { Selection } from '../../../src/protocol/selection/selection'
 import { liveRow, type Version } from '../../../src/protocol/selection/version'
@@ -11,7 +12,11 @@ export type Rows = Omit<Version, 'field'>
 
 /** Returns true if each window that the selection has counted has the right cut. */
 export function hasTrueCuts(rows: Rows, { filters, counts, rights }: Selection): boolean {
-  return filters.every(filter => !counts.has(filter.id) || isSameCut(filter.cut, trueCut(rows, rights, filter)))
+  return filters.every(
+    filter =>
+      !counts.has(filter.id) ||
+      isSameCut(filter.cut, trueCut(rows, rights, testableFilter(rows.infoOf(filter.field), filter))),
+  )
 }
 
 function trueCut(rows: Rows, rights: Rights, filter: Filter): Filter['cut'] {

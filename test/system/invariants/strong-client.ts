@@ -113,7 +113,10 @@ const ofSelections = {
   'Each selection has exactly the rows and the cut that its filter selects in `version`.': ofClient(
     (client, peer, { version }, _, old) =>
       (version === old?.version && client === old.clients.get(peer)) ||
-      [...client.selections.values()].every(each => hasTrueRows(version, each) && hasTrueCuts(version, each.selection)),
+      [...client.selections.values()].every(each => {
+        const own = client.update?.from ?? version
+        return hasTrueRows(own, each) && hasTrueCuts(own, each.selection)
+      }),
   ),
   'Each selection has the name of a map, or of a filter in `filters`.': ofClient(({ selections, filters }) =>
     [...selections.keys()].every(name => name === mapOf(name) || filters.has(name)),

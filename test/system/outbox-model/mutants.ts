@@ -96,10 +96,15 @@ export const mutants: readonly Mutant[] = [
     name: 'a total keeps counting the rows that have left',
     seed: 6_000_064,
     kind: 'wrong total',
-    apply: replacing(counts, 'countAfter', real => (old, ...rest) => {
-      const count = real(old, ...rest)
-      return { ...count, total: Math.max(count.total, old.count.total) }
-    }),
+    apply: replacing(
+      counts,
+      'countAfter',
+      real =>
+        function* (old, ...rest) {
+          const count = yield* real(old, ...rest)
+          return { ...count, total: Math.max(count.total, old.count.total) }
+        },
+    ),
   },
   {
     name: 'child rows stay when their parent becomes hidden',

@@ -10,6 +10,7 @@ import { InvariantError } from '../../../core/base/error'
 import { type AnyChamp, champEach, champGet } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import { isReadable, type ReadRule, rightsIn } from '../../../protocol/selection/rights'
+import { atOnce } from '../../../protocol/selection/slices'
 import { changeBetween, liveRow, type Version } from '../../../protocol/selection/version'
 import type { TypedField } from '../../membership/field-types'
 import { decodePatch } from '../../row-log/patch'
@@ -116,9 +117,11 @@ function trueDigest(
 /** Returns true if a client has the rows that it may read of this version of a map. */
 function hasSelection({ selected, life }: Known, { key }: Served, peer: string, use: FieldUse, to: Version): boolean {
   const register = selected.get(key)
-  const own = register?.clients.get(peer)?.selections.get(use.name)
+  const client = register?.clients.get(peer)
+  const own = client?.selections.get(use.name)
   if (register === undefined || own?.id !== use.digest) return false
-  return rowsAfter(register.selector, changeBetween(register.version, to), own, life).rows === own.sent
+  const change = changeBetween(client?.update?.from ?? register.version, to)
+  return atOnce(rowsAfter(register.selector, change, own, life)).rows === own.sent
 }
 
 /** Returns the keys that some patches write. `verdictOn` denies a patch that cannot be decoded. */

@@ -11,6 +11,7 @@ import { type Cut, type Filter, isSameCut, listIdOf } from '../../../protocol/se
 import type { ReadRule } from '../../../protocol/selection/rights'
 import { eachMoved, eachRow, type Selection, select } from '../../../protocol/selection/selection'
 import type { Selector } from '../../../protocol/selection/selector'
+import type { Slices } from '../../../protocol/selection/slices'
 import { type Change, changeBetween, type Version } from '../../../protocol/selection/version'
 import { withBlobs } from '../../../protocol/wire/blobs'
 import { encode } from '../../../replica/encode'
@@ -68,22 +69,32 @@ export function refusalsInRegister(filters: readonly Filter[]): ReadonlyMap<stri
   return refusals
 }
 
-export function selectRows(selector: Selector, version: Version, rule: ReadRule, filter: Filter): SelectedRows {
-  const selection = select(selector, changeBetween(version, version), rule, [filter])
+export function* selectRows(
+  selector: Selector,
+  version: Version,
+  rule: ReadRule,
+  filter: Filter,
+): Slices<SelectedRows> {
+  const selection = yield* select(selector, changeBetween(version, version), rule, [filter])
   const owner = {}
   let rows: AnyChamp = emptyChamp()
-  eachRow(selector, version, selection, (cell, key) => {
+  yield* eachRow(selector, version, selection, (cell, key) => {
     rows = champUpdate(rows, key, () => cell, owner)
   })
   return { selection, rows, sent: emptyChamp(), id: 0 }
 }
 
 /** Returns the rows after a change of their register. */
-export function rowsAfter(selector: Selector, change: Change, before: SelectedRows, salt: number): SelectedRows {
+export function* rowsAfter(
+  selector: Selector,
+  change: Change,
+  before: SelectedRows,
+  salt: number,
+): Slices<SelectedRows> {
   const { rights, wanted, set } = before.selection
-  const selection = select(selector, change, rights.rule, wanted, before.selection)
+  const selection = yield* select(selector, change, rights.rule, wanted, before.selection)
   let { rows } = before
-  eachMoved(selector, change, before.selection, selection, (key, _, cell) => {
+  yield* eachMoved(selector, change, before.selection, selection, (key, _, cell) => {
     // A map that has arrived whole from another member has copies of the same rows.
     if (!isSameRow(set.info.shownType, key, champGet(rows, key), cell, salt)) rows = champUpdate(rows, key, () => cell)
   })

@@ -10,6 +10,7 @@ import type { Filter } from '../../../protocol/selection/filter'
 import type { ReadRules } from '../../../protocol/selection/rights'
 import type { Selection } from '../../../protocol/selection/selection'
 import type { Selector } from '../../../protocol/selection/selector'
+import type { Job } from '../../../protocol/selection/slices'
 import type { NodeState } from '../../../protocol/state/node-state'
 import type { WithLive } from '../../live/part'
 import { connectionOf, isVoter } from '../../membership/operations'
@@ -34,6 +35,13 @@ export interface ServedRows extends SelectedRows {
   readonly comparison?: Comparison
 }
 
+/** Work on a client's selections that takes several turns (`updates.ts`). */
+export interface Update extends Job<ReadonlyMap<string, SelectedRows | undefined>> {
+  /** The version that the selections still have, and the one that it leads to. */
+  readonly from: RegisterVersion
+  readonly to: RegisterVersion
+}
+
 /** One client's selections and subscriptions in a register. */
 export interface Client {
   /** Its watched filters, by the names of their selections. A filter has no selection until the client reads it. */
@@ -42,12 +50,14 @@ export interface Client {
    * The selections that it has read from this member.
    *
    * Invariant: Each selection has exactly the rows and the cut that its filter selects in `version`. The member updates
-   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads.
+   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads. During an
+   * `update`, they have its version `from`, and the client's reads wait.
    *
    * Invariant: Each selection has the name of a map, or of a filter in `filters`. So the limit on filters bounds the
    * selections too. The name of a map stands for all its readable rows.
    */
   readonly selections: ReadonlyMap<string, ServedRows>
+  readonly update: Update | undefined
   /** True if it watches the whole register, and a read rule decides about its notices. */
   readonly isWatching: boolean
   /** True if it has read from this member, and so relies on its notices. */
@@ -59,6 +69,8 @@ interface Interest {
   readonly peer: string
   readonly name: string
   readonly selection: Selection
+  /** The number of that client's selections. */
+  readonly count: number
 }
 
 /** An index of all clients' subscriptions in a register. */
@@ -78,6 +90,8 @@ export interface SelectedRegister {
   /** Its indexes, which outlast the clients. */
   readonly selector: Selector
   readonly isWorkTimed: boolean
+  /** The clients with an `update`, in the order of their next turns. */
+  readonly turns: readonly string[]
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
   /**

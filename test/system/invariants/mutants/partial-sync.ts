@@ -92,8 +92,8 @@ export const partialSyncMutants: Mutants<typeof invariants> = {
   'Unless its sink is held, a stream in the mode `next` serves only filters that the sink wants.': {
     name: 'a server ignores that a filter has ended',
     path: 'protocol/partial-sync/patch.ts',
-    original: '!isNamed && stream.holdings.get(reader.map)?.selection.wanted',
-    mutated: 'stream.holdings.get(reader.map)?.selection.wanted',
+    original: '!isNamed && stream.holdings.get(map)?.selection.wanted',
+    mutated: 'stream.holdings.get(map)?.selection.wanted',
     run: movingWindow,
   },
   'Each window that this store counts has the right cut for `base`, or else for the current version.': {

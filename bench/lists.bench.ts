@@ -1,0 +1,161 @@
+/**
+ * What one client's filters cost the others: the server's longest pause while that client opens, recounts and closes
+ * them, in a room with 50,000 issues under a read rule. The server has its own process.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { addWinsSet, eventual, lwwMap, lwwRegister, orMap, strong, struct } from 'meldkit'
+import { rooms } from 'meldkit/rooms'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { type ListQuery, open, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
+import {
+  args,
+  guarantee,
+  reportToParent,
+  role,
+  runForEachGuarantee,
+  scale,
+  type Usage,
+  withServer,
+} from './row-processes'
+import { meteredSocket } from './shared/metered-socket'
+
+const text = lwwRegister('')
+const number = lwwRegister(0)
+const Issue = struct({ team: text, title: text, priority: number, created: number, labels: addWinsSet<string>() })
+const issueMap = orMap(Issue, { onConflict: 'delete' })
+const group = { group: 'tracker' }
+const eventualSchema = { issues: eventual(issueMap), teams: eventual(lwwMap<string[]>()) }
+const strongSchema = { issues: strong(issueMap, group), teams: strong(lwwMap<string[]>(), group) }
+// Both have the same rows and edits.
+const schema = (guarantee === 'strong' ? strongSchema : eventualSchema) as typeof eventualSchema
+const rules = rulesOf<typeof schema, string>(schema, {
+  issues: { readRows: ({ user, value }) => ({ where: { team: value.teams.get(user) ?? [] } }) },
+})
+
+type Tracker = Store<typeof schema>
+type Query = ListQuery<ReturnType<typeof Issue.view>>
+
+/** Resolves once the server has saved a change. */
+async function saved(result: ReturnType<Tracker['issues']['change']>): Promise<void> {
+  const outcome = await ('reached' in result ? result.reached('majority') : (result as never))
+  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
+}
+
+async function serve(rows: number): Promise<void> {
+  const server = await rooms(schema, {
+    port: 0,
+    host: '127.0.0.1',
+    rules,
+    storage: () => memoryStorage(),
+    authorize: ({ credentials }) => ({ user: credentials, write: true, strong: true }),
+    limits: { fieldBytesMax: 2 ** 32, storeBytesMax: 2 ** 32 },
+  })
+  const { issues, teams } = await server.open('tracker')
+  for (let from = 0; from < rows; from += 1000)
+    await saved(
+      issues.change(edit => {
+        for (let at = from; at < from + 1000; at++) {
+          const issue = edit.at(`i${at}`)
+          issue.team.set(at % 2 ? 'web' : 'app')
+          issue.title.set(`Fix the login of café ${at}`)
+          issue.priority.set(at % 4)
+          issue.created.set(at)
+          issue.labels.add(at % 3 ? 'bug' : 'docs')
+        }
+      }),
+    )
+  for (const user of ['ann', 'bob']) await saved(teams.change(edit => void edit.set(user, ['app', 'web'])))
+  reportToParent(server.address()?.port)
+}
+
+interface Loaded {
+  readonly value: ReadonlyMap<string, unknown>
+  readonly isComplete: boolean
+  readonly total?: number | undefined
+  readonly reason?: string
+}
+
+const times = <Item>(length: number, make: (at: number) => Item): Item[] => Array.from({ length }, (_, at) => make(at))
+
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await sleep(20)
+}
+
+async function measure(rows: number, port: number, usage: () => Promise<Usage>): Promise<void> {
+  const table: Record<string, object> = {}
+  async function row(name: string, run: () => Promise<unknown>): Promise<void> {
+    await sleep(500)
+    const before = await usage()
+    // The monitor misses a pause before its first tick.
+    await sleep(20)
+    await run()
+    await sleep(20)
+    const { cpuMs, pauseMs } = await usage()
+    table[name] = { 'server CPU, ms': Math.round(cpuMs - before.cpuMs), 'longest pause, ms': Math.round(pauseMs) }
+  }
+  function join(credentials: string): Promise<Tracker> {
+    const peers = [meteredSocket(`ws://127.0.0.1:${port}/tracker`).transport]
+    return open(schema, { peers, credentials, onDemand: ['issues'], keepRows: '1s' })
+  }
+  async function show(store: Tracker, queries: readonly Query[]): Promise<{ all: () => Loaded[]; leave: () => void }> {
+    const handles = queries.map(query => store.issues.rows(query) as RowsHandle<Loaded>)
+    const stops = handles.map(handle => handle.subscribe(() => {}))
+    const all = (): Loaded[] => handles.map(({ value }) => value)
+    await until(() => all().every(({ isComplete }) => isComplete))
+    return { all, leave: () => stops.forEach(stop => void stop()) }
+  }
+  async function opening(name: string, queries: readonly Query[]): Promise<void> {
+    const store = await join('ann')
+    await row(name, () => show(store, queries))
+    await store.close()
+  }
+
+  const [ann, bob] = [await join('ann'), await join('bob')]
+  const order = { sortBy: ['created', 'priority'], descending: [true, false], limit: 20 } as const
+  const windows = times(100, (at): Query => ({ where: { created: { $not: -1 - at } }, ...order }))
+  await row('the first window, which builds an index', () => show(bob, [{ ...order, limit: 100 }]))
+  let shown = await show(ann, [])
+  const haveTotal = (total: number): Promise<void> => until(() => shown.all().every(each => each.total === total))
+  await row('a client opens 100 windows', async () => {
+    shown = await show(ann, windows)
+  })
+  await row('their first 100 rows are deleted', async () => {
+    await saved(bob.issues.change(edit => void times(100, at => edit.delete(`i${rows - 1 - at}`))))
+    await haveTotal(rows - 100)
+  })
+  await row('its user leaves one of two teams', async () => {
+    await saved(bob.teams.change(edit => void edit.set('ann', ['app'])))
+    await haveTotal((rows - 100) / 2)
+  })
+  await ann.close()
+  await saved(bob.teams.change(edit => void edit.set('ann', ['app', 'web'])))
+
+  const reader = await join('ann')
+  const scans = times(
+    900,
+    (at): Query => ({ where: { created: { $not: { $gt: at }, $gte: at }, title: { $not: '' } } }),
+  )
+  await row('a client opens 900 filters', async () => {
+    shown = await show(reader, scans.slice(0, 450).concat(times(450, at => ({ prefix: `i${10_000 + at}` }))))
+  })
+  await row('it closes them', async () => {
+    shown.leave()
+    await (guarantee === 'strong' ? sleep(3000) : until(() => reader.issues.value.size === 0))
+  })
+  await reader.close()
+  const search = (at: number): Query => ({
+    where: { title: { $search: `cafe ${at}` }, labels: { $has: 'bug' } },
+    ...order,
+  })
+  await opening('a client opens 20 searches', times(20, search))
+  await opening('a client opens a window of 5,000 rows', [{ ...order, limit: 5000 }])
+  await opening('a client opens a filter with all rows', [{}])
+  console.log(`${rows} issues`)
+  console.table(table)
+  await bob.close()
+}
+
+if (role === 'serve') await serve(Number(args[0]))
+else if (guarantee === undefined) await runForEachGuarantee()
+else await withServer(50_000 * scale, (port, usage) => measure(50_000 * scale, port, usage))

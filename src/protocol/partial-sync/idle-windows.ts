@@ -1,0 +1,97 @@
+/**
+ * Keeps the windows that nobody shows from costing a count. A follower marks them as *idle*. Its upstream serves one as
+ * usual while that is cheap. Otherwise it reports the window as *uncounted*, and updates only the rows that the follower
+ * holds (`../selection/stand-ins.ts`). The window is then incomplete until it has a subscriber again.
+ */
+
+import { champEntries } from '../../core/collections/champ'
+import type { NodeEffect } from '../kernel/node-event'
+import { contactOf, isFollower } from '../kernel/outbox-context'
+import { compareIn, type Filter, type Filters, matches, rankOf } from '../selection/filter'
+import { heldHashOf, windowIdOf } from '../selection/stand-ins'
+import { liveRow } from '../selection/version'
+import type { IdleChange, RowsMessage, Uncounted } from '../wire/row-messages'
+import { cellsIn, type RowMap, type RowsSettings } from './fields'
+import { receiveFilters, setSink } from './sinks'
+import { onlyIn, type RowsContext, type Sink, setRows, streamsOf } from './state'
+
+/** Returns the message that leads from some idle windows to others, or undefined if they are the same. */
+export function idleChange(
+  context: RowsContext,
+  settings: RowsSettings,
+  round: number,
+  before: Filters,
+  idle: Filters,
+): IdleChange | undefined {
+  const added = onlyIn(idle, before).map(filter => {
+    const map = settings.maps.find(({ name }) => name === filter.field) as RowMap
+    const cache = context.rows[map.of]
+    // The upstream knows the rows of a window that it has sent in this handshake.
+    const isKnown = cache.round === round && cache.loaded.has(filter.id)
+    return { filter, keyHashes: isKnown ? [] : heldKeys(context, map, filter).map(heldHashOf) }
+  })
+  const removed = onlyIn(before, idle).map(({ id }) => id)
+  return added.length + removed.length > 0 ? { kind: 'idle', added, removed } : undefined
+}
+
+/** Returns the keys of the first rows of a window, among those that this store holds. */
+function heldKeys({ rows }: RowsContext, map: RowMap, filter: Filter): string[] {
+  const cells = filter.limit === 0 ? [] : [...champEntries(cellsIn(rows[map.of].table, map))]
+  return cells
+    .flatMap(([key, cell]) => {
+      const row = liveRow(map, cell, key)
+      return row !== undefined && matches(filter, key, row) ? { key, rank: rankOf(filter, key, row) } : []
+    })
+    .sort((a, b) => compareIn(filter, a, b))
+    .slice(0, filter.limit)
+    .map(({ key }) => key)
+}
+
+export function receiveIdle(context: RowsContext, peer: string, { added, removed }: IdleChange): void {
+  receiveFilters(context, peer, { kind: 'filters', added: added.map(({ filter }) => filter), removed: [] })
+  const sink = context.rows.sinks.get(peer)
+  // An edge server need not hold the rows of its client, so it loads such a window like any other.
+  if (sink === undefined || (isFollower(context) && !contactOf(context, peer).event.isTab)) return
+  const idle = new Map(sink.idle)
+  for (const id of removed) idle.delete(id)
+  for (const { filter, keyHashes } of added) idle.set(filter.id, keyHashes.slice(0, filter.limit ?? 0))
+  setSink(context, peer, {
+    idle: withinLimits(sink, idle),
+    uncounted: sink.uncounted.filter(id => !removed.includes(id)),
+  })
+}
+
+/** The hashes stay in memory. The limits of a client's windows add up to no more than this. */
+const hashesMax = 50_000
+
+function withinLimits({ wanted }: Sink, idle: Sink['idle']): Sink['idle'] {
+  let hashes = 0
+  return new Map(
+    [...idle].filter(([id, { length }]) => {
+      hashes += length
+      return wanted.has(id) && hashes <= hashesMax
+    }),
+  )
+}
+
+/** Returns the message for the windows of a sink that have got a stand-in since its last one, if there are any. */
+export function uncountedNews(
+  peer: string,
+  sink: Sink,
+): { readonly effect: NodeEffect; readonly all: string[] } | undefined {
+  if (sink.idle.size === 0) return undefined
+  const all = streamsOf(sink)
+    .flatMap(({ holdings }) => [...holdings.values()].flatMap(({ selection }) => selection.filters))
+    .flatMap(filter => windowIdOf(filter) ?? [])
+    .filter(id => sink.idle.has(id))
+  const ids = all.filter(id => !sink.uncounted.includes(id))
+  const message: RowsMessage = { to: 'rows', body: { kind: 'uncounted', ids } }
+  return ids.length > 0 ? { effect: { kind: 'send', to: peer, message }, all } : undefined
+}
+
+/** A window that has gained a subscriber meanwhile is counted anyway. */
+export function receiveUncounted(context: RowsContext, from: string, { ids }: Uncounted): void {
+  const { asked, uncounted } = context.rows
+  if (from !== context.outbox.upstream) return
+  setRows(context, { uncounted: new Set([...uncounted, ...ids.filter(id => asked?.idle.has(id))]) })
+}
