@@ -303,7 +303,7 @@ function unsentPortions(of: DataClass, round: number, { portions, delta }: Patch
   })
 }
 
-/** Returns true if some new windows are left to the next patch. */
+/** Returns true if some new filters are left to the next patch. */
 export const isPartial = (holdings: Stream['holdings']): boolean =>
   [...holdings.values()].some(({ selection }) => selection.isPartial)
 

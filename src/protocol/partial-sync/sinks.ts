@@ -82,11 +82,7 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
   setWanted(context, peer, filtersOf(want.filters))
 }
 
-export function receiveFilters(
-  context: RowsContext,
-  peer: string,
-  { added, removed }: FilterChange,
-): void {
+export function receiveFilters(context: RowsContext, peer: string, { added, removed }: FilterChange): void {
   const wanted = new Map(context.rows.sinks.get(peer)?.wanted)
   for (const { id } of removed) wanted.delete(id)
   for (const filter of added) wanted.set(filter.id, filter)

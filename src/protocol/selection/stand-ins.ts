@@ -24,9 +24,6 @@ const prefix = 'held '
 export const windowIdOf = ({ id }: Filter): string | undefined =>
   id.startsWith(prefix) ? id.slice(prefix.length) : undefined
 
-export const standInOf = (filters: readonly Filter[], { id }: Filter): Filter | undefined =>
-  filters.find(each => windowIdOf(each) === id)
-
 /** The rows are those of the window's last count, or else those with the client's hashes. */
 export function standInFor(window: Filter, version: Version, last?: Count, hashes: readonly number[] = []): Filter {
   const keys = new Set(last?.first.slice(0, window.limit).map(({ key }) => key))
