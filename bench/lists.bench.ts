@@ -57,7 +57,7 @@ async function serve(rows: number): Promise<void> {
       issues.change(edit => {
         for (let at = from; at < from + 1000; at++) {
           const issue = edit.at(`i${at}`)
-          issue.team.set(at % 2 ? 'web' : 'app')
+          issue.team.set(at % 2 || at >= rows - 1000 ? 'web' : 'app')
           issue.title.set(`Fix the login of café ${at}`)
           issue.priority.set(at % 4)
           issue.created.set(at)
@@ -65,7 +65,8 @@ async function serve(rows: number): Promise<void> {
         }
       }),
     )
-  for (const user of ['ann', 'bob']) await saved(teams.change(edit => void edit.set(user, ['app', 'web'])))
+  await saved(teams.change(edit => void edit.set('ann', ['web'])))
+  await saved(teams.change(edit => void edit.set('bob', ['app', 'web'])))
   reportToParent(server.address()?.port)
 }
 
@@ -122,22 +123,19 @@ async function measure(rows: number, port: number, usage: () => Promise<Usage>):
   })
   await row('their first 100 rows are deleted', async () => {
     await saved(bob.issues.change(edit => void times(100, at => edit.delete(`i${rows - 1 - at}`))))
+    await haveTotal(rows / 2 + 500 - 100)
+  })
+  await row('its user joins the other team', async () => {
+    await saved(bob.teams.change(edit => void edit.set('ann', ['app', 'web'])))
     await haveTotal(rows - 100)
   })
-  await row('its user leaves one of two teams', async () => {
-    await saved(bob.teams.change(edit => void edit.set('ann', ['app'])))
-    await haveTotal((rows - 100) / 2)
-  })
   await ann.close()
-  await saved(bob.teams.change(edit => void edit.set('ann', ['app', 'web'])))
 
   const reader = await join('ann')
-  const scans = times(
-    900,
-    (at): Query => ({ where: { created: { $not: { $gt: at }, $gte: at }, title: { $not: '' } } }),
-  )
-  await row('a client opens 900 filters', async () => {
-    shown = await show(reader, scans.slice(0, 450).concat(times(450, at => ({ prefix: `i${10_000 + at}` }))))
+  // No index serves a prefix. On a strong map, each filter is a separate scan.
+  const scans = times(guarantee === 'strong' ? 100 : 900, (at): Query => ({ prefix: `i${10_000 + at}` }))
+  await row(`a client opens ${scans.length} filters`, async () => {
+    shown = await show(reader, scans)
   })
   await row('it closes them', async () => {
     shown.leave()

@@ -54,10 +54,11 @@ export function receiveIdle(context: RowsContext, peer: string, { added, removed
   if (sink === undefined || (isFollower(context) && !contactOf(context, peer).event.isTab)) return
   const idle = new Map(sink.idle)
   for (const id of removed) idle.delete(id)
+  const uncounted = sink.uncounted.filter(id => idle.has(id))
   for (const { filter, keyHashes } of added) idle.set(filter.id, keyHashes.slice(0, filter.limit ?? 0))
   setSink(context, peer, {
     idle: withinLimits(sink, idle),
-    uncounted: sink.uncounted.filter(id => !removed.includes(id)),
+    uncounted,
   })
 }
 

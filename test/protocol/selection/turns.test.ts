@@ -141,11 +141,13 @@ test(
         times(6, at => issues.delete(`i${left + at}`))
         teams.set('left', [`${left}`])
       })
-      await w.pass(3)
+      await w.pass(1)
     }
     const whileChanging = shown.length
     await w.pass(1000)
     expect(shown.filter(each => new Set(each.split(' ')).size > 1)).toEqual([])
+    // Some changes have arrived during a count, and then together.
+    expect(shown.length).toBeLessThan(45)
     expect([whileChanging > 0, summary(list)]).toEqual([true, 'i99 i98 i97 of 100'])
   }),
 )

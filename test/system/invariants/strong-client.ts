@@ -114,7 +114,7 @@ const ofSelections = {
     (client, peer, { version }, _, old) =>
       (version === old?.version && client === old.clients.get(peer)) ||
       [...client.selections.values()].every(each => {
-        const own = client.update?.from ?? version
+        const own = each.base ?? version
         return hasTrueRows(own, each) && hasTrueCuts(own, each.selection)
       }),
   ),

@@ -117,10 +117,9 @@ function trueDigest(
 /** Returns true if a client has the rows that it may read of this version of a map. */
 function hasSelection({ selected, life }: Known, { key }: Served, peer: string, use: FieldUse, to: Version): boolean {
   const register = selected.get(key)
-  const client = register?.clients.get(peer)
-  const own = client?.selections.get(use.name)
+  const own = register?.clients.get(peer)?.selections.get(use.name)
   if (register === undefined || own?.id !== use.digest) return false
-  const change = changeBetween(client?.update?.from ?? register.version, to)
+  const change = changeBetween(own.base ?? register.version, to)
   return atOnce(rowsAfter(register.selector, change, own, life)).rows === own.sent
 }
 

@@ -109,10 +109,11 @@ export function receiveHeldRows(context: SelectionContext, from: string, message
   const { key, name, id, salt, differences } = message
   const own = clientOf(context, key, from).selections.get(name)
   if (own?.comparison?.id !== id || own.comparison.salt !== salt) return
-  const { comparison, selection, rows } = own
+  const { comparison, ...rest } = own
+  const { selection } = own
   const isUsable = differences !== undefined && bytesOf(differences) <= listedBytesMax
   const next = isUsable
-    ? { selection, rows, id, sent: heldRows(selection.set.info.shownType, comparison.rows, comparison, differences) }
+    ? { ...rest, id, sent: heldRows(selection.set.info.shownType, comparison.rows, comparison, differences) }
     : { ...own, comparison: { ...comparison, untilMs: -Infinity } }
   setSelection(context, key, from, name, next)
   resumeRequests(context, key, from)

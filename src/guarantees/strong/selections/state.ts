@@ -33,12 +33,14 @@ interface Comparison extends BucketHashes {
 /** A selection, with the comparison that its client's read waits for. */
 export interface ServedRows extends SelectedRows {
   readonly comparison?: Comparison
+  /** The version that it still has, if an update would have taken long. The client's next read ends that. */
+  readonly base?: RegisterVersion | undefined
 }
 
-/** Work on a client's selections that takes several turns (`updates.ts`). */
-export interface Update extends Job<ReadonlyMap<string, SelectedRows | undefined>> {
-  /** The version that the selections still have, and the one that it leads to. */
-  readonly from: RegisterVersion
+/** The work on one selection that a read waits for (`updates.ts`). */
+export interface Update extends Job<SelectedRows> {
+  readonly name: string
+  /** The version that it leads to. */
   readonly to: RegisterVersion
 }
 
@@ -50,8 +52,8 @@ export interface Client {
    * The selections that it has read from this member.
    *
    * Invariant: Each selection has exactly the rows and the cut that its filter selects in `version`. The member updates
-   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads. During an
-   * `update`, they have its version `from`, and the client's reads wait.
+   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads. One with a
+   * `base` has that version instead, and its client has been notified.
    *
    * Invariant: Each selection has the name of a map, or of a filter in `filters`. So the limit on filters bounds the
    * selections too. The name of a map stands for all its readable rows.

@@ -1,18 +1,16 @@
 /**
- * Keeps each client's selections up to date, and notifies only the clients whose rows have changed. Clients take turns
- * at long work, and their reads wait for it.
+ * Keeps each client's selections up to date, and notifies only the clients whose rows have changed. A long update is
+ * left to the client's next read, which waits while the clients take turns.
  *
  * Another member's notice does not name the changed rows. So this member reads the register, and compares.
  */
 
 import { getOrAdd } from '../../../core/base/objects'
-import { emptyChamp } from '../../../core/collections/champ'
 import { send, setTimer } from '../../../protocol/kernel/effects'
-import type { Filter } from '../../../protocol/selection/filter'
-import type { ReadRule } from '../../../protocol/selection/rights'
+import { filterOf } from '../../../protocol/selection/filter'
 import { isAffected } from '../../../protocol/selection/selection'
-import { advanceIndexes, follow, hasLateIndex, type Selector, turnRowsOf } from '../../../protocol/selection/selector'
-import { runTurn, type Slices } from '../../../protocol/selection/slices'
+import { advanceIndexes, follow, hasLateIndex, turnRowsOf } from '../../../protocol/selection/selector'
+import { type Job, runTurn } from '../../../protocol/selection/slices'
 import { type Change, changeBetween } from '../../../protocol/selection/version'
 import { isVoter, newAttempt, ownId } from '../../membership/operations'
 import { versionsKnownTo } from '../register/field-data'
@@ -22,13 +20,14 @@ import { resumeRequests } from '../rows/row-server'
 import { acceptedValue, acceptorOf, type StrongSettings } from '../state/strong-state'
 import type { StrongMessage } from '../wire/messages'
 import { lookSame, rowsAfter, type SelectedRows, selectRows } from './selected-rows'
-import { clientOf, notify, notifyOfAll, setClient, setRegister } from './server'
+import { clientOf, notify, notifyOfAll, setClient, setRegister, setSelection } from './server'
 import {
   type Client,
   type Interests,
   readersOf,
   type SelectedRegister,
   type SelectionContext,
+  type ServedRows,
   type Update,
 } from './state'
 import { type RegisterVersion, registerVersion } from './version'
@@ -47,6 +46,43 @@ function interestsOf({ clients }: SelectedRegister, fields: Fields, key: string)
   }
 }
 
+/**
+ * Updates some selections of a client, and notifies it of the changes that it can see. Those that do not fit in one
+ * turn stay behind.
+ *
+ * @param changed the fields that differ.
+ */
+function updateClient(
+  context: SelectionContext,
+  key: string,
+  peer: string,
+  { change, changed }: { readonly change: Change; readonly changed: readonly string[] },
+  affected: readonly string[],
+): void {
+  const { selector, version } = context.selected.get(key) as SelectedRegister
+  const client = clientOf(context, key, peer)
+  const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
+  const names = client.isWatching ? changed.filter(isUnruled) : []
+  const selections = new Map(client.selections)
+  let rowsLeft = turnRowsOf(selector) + affected.length * rowsPerSelection
+  for (const name of affected) {
+    const before = selections.get(name) as ServedRows
+    if (before.base !== undefined) continue
+    const job: Job<SelectedRows> = { slices: rowsAfter(selector, change, before, context.life) }
+    const isReadable = version.map(mapOf(name)) !== undefined
+    if (isReadable) rowsLeft -= runTurn(job, rowsLeft)
+    const after = job.done?.result
+    if (isReadable) selections.set(name, after ?? { ...before, base: change.from as RegisterVersion })
+    else selections.delete(name)
+    if (after === undefined || !lookSame(before, after)) names.push(name)
+  }
+  if (names.length > 0) notify(context, key, peer, client, names)
+  if (affected.length > 0) setClient(context, key, peer, { selections })
+}
+
+/** A small change costs each selection about this much. It should leave none behind, however many there are. */
+const rowsPerSelection = 16
+
 /** Moves all selections and indexes of a register to another version. */
 function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
   const register = context.selected.get(key)
@@ -63,85 +99,40 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
   for (const { peer, name, selection, count } of interests.selections)
     if (version.map(selection.set.info.name) === undefined || isAffected(change, selection, count))
       getOrAdd(affected, peer, () => []).push(name)
-  for (const [peer, names] of affected) {
-    const client = clientOf(context, key, peer)
-    const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
-    const unruled = client.isWatching ? changed.filter(isUnruled) : []
-    // A client that is behind gets this change with its next update.
-    if (names.length > 0 && !client.update) {
-      const slices = updatedRows(selector, change, version, client, names, context.life)
-      runUpdate(context, key, peer, { slices, from: register.version, to: version }, turnRowsOf(selector), unruled)
-    } else notify(context, key, peer, client, unruled)
-  }
+  for (const [peer, names] of affected) updateClient(context, key, peer, { change, changed }, names)
 }
 
-/** The new rows of some selections. Those of a map that can no longer be decoded are undefined. */
-type Updated = Map<string, SelectedRows | undefined>
-
-function* updatedRows(
-  selector: Selector,
-  change: Change,
-  to: RegisterVersion,
-  { selections }: Client,
-  names: readonly string[],
-  salt: number,
-): Slices<Updated> {
-  const updated: Updated = new Map()
-  for (const name of names) {
-    const before = selections.get(name) as SelectedRows
-    updated.set(name, to.map(mapOf(name)) && (yield* rowsAfter(selector, change, before, salt)))
-    yield 1
-  }
-  return updated
-}
-
-/** Starts a new selection for a client without an update. Returns the cost so far. */
-export function addSelection(
-  context: SelectionContext,
-  { key, from: peer }: { readonly key: string; readonly from: string },
-  [name, rule, filter]: readonly [string, ReadRule, Filter],
-  rowsMax: number,
-): number {
+/** Returns the work that makes a selection, or brings one up to date that is behind. */
+export function updateOf(context: SelectionContext, key: string, peer: string, name: string): Update {
   const { selector, version } = context.selected.get(key) as SelectedRegister
-  function* added(): Slices<Updated> {
-    return new Map([[name, yield* selectRows(selector, version, rule, filter)]])
-  }
-  return runUpdate(context, key, peer, { slices: added(), from: version, to: version }, rowsMax)
+  const { filters, selections } = clientOf(context, key, peer)
+  const before = selections.get(name)
+  const field = mapOf(name)
+  const rule = readersOf(context, peer)?.get(field) ?? { field }
+  const slices = before?.base
+    ? rowsAfter(selector, changeBetween(before.base, version), before, context.life)
+    : selectRows(selector, version, rule, filters.get(name) ?? filterOf(field, {}))
+  return { name, to: version, slices }
 }
 
-/**
- * Works on a client's update, and returns the cost. Once that is done, it notifies the client of the changes that it
- * can see. If the register has changed meanwhile, the next update follows.
- *
- * @param changed other fields to notify the client of.
- */
+/** Works on a client's update, and returns the cost. The selection is behind again if the register changes meanwhile. */
 export function runUpdate(
   context: SelectionContext,
   key: string,
   peer: string,
   update: Update,
   rowsMax: number,
-  changed: readonly string[] = [],
 ): number {
   const cost = runTurn(update, rowsMax)
-  const client = clientOf(context, key, peer)
-  const selections = new Map(client.selections)
-  const names = [...changed]
-  for (const [name, after] of update.done?.result ?? []) {
-    const before = selections.get(name)
-    if (before && (after === undefined || !lookSame(before, after))) names.push(name)
-    // The client may have ended the filter meanwhile, or have reported the rows that it holds.
-    if (after === undefined || (name !== mapOf(name) && !client.filters.has(name))) selections.delete(name)
-    else selections.set(name, { sent: emptyChamp(), id: 0, ...before, selection: after.selection, rows: after.rows })
-  }
-  notify(context, key, peer, client, names)
-  setClient(context, key, peer, { selections, update: update.done ? undefined : update })
-  const { selector, version } = context.selected.get(key) as SelectedRegister
-  if (!update.done || update.to === version) return cost
-  const change = changeBetween(update.to, version)
-  const behind = clientOf(context, key, peer)
-  const slices = updatedRows(selector, change, version, behind, [...selections.keys()], context.life)
-  return cost + runUpdate(context, key, peer, { slices, from: update.to, to: version }, rowsMax - cost)
+  const { name, to, done } = update
+  setClient(context, key, peer, { update: done ? undefined : update })
+  if (done === undefined) return cost
+  const { selection, rows } = done.result
+  const base = to === context.selected.get(key)?.version ? undefined : to
+  // The client may have reported the rows that it holds meanwhile.
+  const before = clientOf(context, key, peer).selections.get(name) ?? done.result
+  setSelection(context, key, peer, name, { ...before, selection, rows, base })
+  return cost
 }
 
 /** Sets a timer for each register with an unfinished update or index. */
