@@ -115,7 +115,10 @@ export interface StoreContext extends StoreHost {
   onChange?: (of: DataClass, before: NodeState) => void
 }
 
-/** The context behind each store, keyed by its `status` method, which copies and proxies of the store share. */
+/**
+ * The context behind each store, keyed by its `status` method, which copies and proxies of the store share. Rows and
+ * live values are keyed by their `subscribe`.
+ */
 export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
 
 /** Returns the context behind a store. Throws for that of another version of Meldkit. */

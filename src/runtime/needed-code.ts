@@ -5,7 +5,8 @@
  * more, or the store closes.
  */
 
-import type { StoreContext } from './context'
+import { inspectable } from '../core/base/inspect'
+import { type StoreContext, storeContexts } from './context'
 import { type Loadable, type Need, suspended } from './lazy'
 import { quietly } from './platform'
 
@@ -44,4 +45,10 @@ export function whenLoaded(context: StoreContext, code: Loadable, work?: () => v
   const own = (): void => work?.()
   waiting.add(own)
   return () => void waiting.delete(own)
+}
+
+/** Freezes a handle that stands in until its code has loaded, and links it to its store. */
+export function placeholder<T extends { readonly subscribe: object }>(context: StoreContext, handle: T): Readonly<T> {
+  storeContexts.set(handle.subscribe, context)
+  return inspectable(handle)
 }

@@ -6,7 +6,7 @@ import { InvariantError } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { failed, mapOutcome, type Outcome, ok } from '../../core/base/outcome'
 import { isAlone } from '../../protocol/base/members'
-import type { StoreContext } from '../../runtime/context'
+import { type StoreContext, storeContexts } from '../../runtime/context'
 import type { Field } from '../../runtime/plan'
 import type { AskOptions } from '../../runtime/receipt'
 import type { Subscribe } from '../../runtime/watchers'
@@ -152,7 +152,7 @@ export function withLive<V>(
     return shown
   }
   const watched = context.watchers.watch(value)
-  return {
+  const handle: LiveHandle<V> = {
     ...tracedMethods(methods),
     get value() {
       return value()
@@ -171,6 +171,8 @@ export function withLive<V>(
       }
     },
   }
+  storeContexts.set(handle.subscribe, context)
+  return handle
 }
 
 function staleCopy<V>(last: LiveValue<V>, reason: string): LiveValue<V> {
