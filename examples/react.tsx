@@ -1,8 +1,9 @@
 // Components that use a store, rendered to HTML as on a server. In a browser they re-render after each change.
 
 import { undoOf } from 'meldkit/edit'
-import { Hydration, useOutcome, useUndo, useView } from 'meldkit/react'
-import { renderToString } from 'react-dom/server'
+import { Hydration, useOutcome, useSuspenseField, useUndo, useView } from 'meldkit/react'
+import { Suspense } from 'react'
+import { renderToStaticMarkup, renderToString } from 'react-dom/server'
 
 // #region start
 
@@ -29,6 +30,18 @@ function Title() {
   return <input value={title} onChange={event => shop.title.change(edit => edit.set(event.target.value))} />
   // #endregion
 }
+
+// #region suspense
+function Heading() {
+  return <h1>{useSuspenseField(shop.title)}</h1>
+}
+
+const heading = (
+  <Suspense fallback="Loading">
+    <Heading />
+  </Suspense>
+)
+// #endregion
 
 function UndoButton() {
   // #region undo
@@ -82,6 +95,7 @@ html // => '<h1>Tea: 1</h1>'
 renderToString(page) === html // => true
 renderToString(<Likes />) // => '<button type="button">0</button>'
 renderToString(<Title />) // => '<input value="Tea"/>'
+renderToStaticMarkup(heading) // => '<h1>Tea</h1>'
 renderToString(<UndoButton />) // => '<button type="button" disabled="">Undo</button>'
 renderToString(<LiveStock />) // => '<b>Checking</b>'
 renderToString(<Stock />) // => '<b>pending</b>'

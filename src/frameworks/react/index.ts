@@ -9,4 +9,5 @@ export type { Live, Sources, ValuesOf, WithClientStatus, WithStatus } from '../l
 export { Hydration, type HydrationProps } from './hydration'
 export { type UndoControls, useTextarea, useUndo } from './use-editing'
 export { usePendingCalls, useReadOnly, useRoom, useStatus } from './use-store'
+export { useSuspenseField, useSuspenseRoom } from './use-suspense'
 export { type Asked, type Pending, useDatum, useField, useOutcome, useView } from './use-view'
