@@ -9,4 +9,13 @@ export { inspect } from './inspect'
 export { subscribeLog } from './log'
 export { isOffline, setOffline } from './offline'
 export { snapshotOf } from './snapshot'
-export type { InspectedField, InspectedRejection, InspectedStore, LogEntry, PendingWork, StoreSnapshot } from './types'
+export type {
+  FullSnapshot,
+  InspectedField,
+  InspectedFilter,
+  InspectedRejection,
+  InspectedStore,
+  LogEntry,
+  PendingWork,
+  StoreSnapshot,
+} from './types'

@@ -23,6 +23,10 @@ export const counted = (count: number, noun: string): string =>
 /** Returns the local time of day. */
 export const timeText = (timeMs: number): string => new Date(timeMs).toTimeString().slice(0, 8)
 
+/** Returns the local day and time, such as `Jan 09 18:46:06`. */
+export const dateText = (timeMs: number): string =>
+  `${new Date(timeMs).toDateString().slice(4, 10)} ${timeText(timeMs)}`
+
 /** Writes a path as in JavaScript, such as `cards["a b"].title`. */
 export function pathText([field, ...keys]: readonly Scalar[]): string {
   const isName = (key: Scalar): boolean => typeof key === 'string' && /^[a-z_]\w{0,59}$/i.test(key)

@@ -2,12 +2,13 @@
 
 import { type Context, contextOf } from './context'
 import { fieldsIn } from './fields'
+import { filtersIn, inspectedFilter } from './filters'
 import { outcomesOf } from './outcomes'
 import { byTime, firstOf, listedMax, pendingCallsIn, pendingChangesIn } from './pending'
-import type { InspectedStore, PendingWork, StoreSnapshot } from './types'
+import type { FullSnapshot, InspectedStore, PendingWork, StoreSnapshot } from './types'
 
 /**
- * Returns the fields, pending work, rejections and connections of a store, as the inspector shows them.
+ * Returns the fields, filters, pending work, rejections and connections of a store, as the inspector shows them.
  *
  * It loads nothing and copies no values. It also works after the store has closed.
  *
@@ -25,10 +26,11 @@ import type { InspectedStore, PendingWork, StoreSnapshot } from './types'
  *
  * @see docs/debugging.md
  */
-export function snapshotOf(store: InspectedStore): StoreSnapshot {
+export function snapshotOf(store: InspectedStore): FullSnapshot {
   const context = contextOf('snapshotOf', store)
   const summary = summaryOf(context)
-  return { ...summary, fields: fieldsIn(context, summary.status), pending: pendingWorkIn(context) }
+  const filters = filtersIn(context).map(filter => inspectedFilter(context, filter))
+  return { ...summary, fields: fieldsIn(context, summary.status), filters, pending: pendingWorkIn(context) }
 }
 
 /** The cheap part of a snapshot. The panel reads the rest only while it shows it. */

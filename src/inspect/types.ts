@@ -1,6 +1,7 @@
 /** The data that the inspector's functions take and return. */
 
 import type { Scalar } from '../core/collections/key'
+import type { ListQuery } from '../protocol/selection/query-types'
 import type { StoreStatus } from '../runtime/status'
 import type { Guarantee } from '../schema/catalog'
 
@@ -10,7 +11,7 @@ export interface InspectedStore {
   readonly status: () => StoreStatus
 }
 
-/** The state of a store at one moment, from `snapshotOf`. */
+/** The state of a store at one moment, without its filters. */
 export interface StoreSnapshot {
   /** The status, which has the connections, the storage and the engines. */
   readonly status: StoreStatus
@@ -22,6 +23,32 @@ export interface StoreSnapshot {
   readonly pendingCount: number
   /** The latest 200 rejected changes and failed calls, oldest first. */
   readonly rejections: readonly InspectedRejection[]
+}
+
+/** The state of a store at one moment, from `snapshotOf`. */
+export interface FullSnapshot extends StoreSnapshot {
+  /** The filters of the maps that load on demand: the live ones, and then the kept ones. */
+  readonly filters: readonly InspectedFilter[]
+}
+
+/** A filter that is live because it has subscribers, or is kept after its last one. */
+export interface InspectedFilter {
+  /** The name of the map in the schema. */
+  readonly field: string
+  /** The argument of `rows`, without default values. Its keys and conditions are sorted. */
+  readonly filter: ListQuery
+  /** The number of subscribers in this store. It is 0 for a kept filter. */
+  readonly subscribers: number
+  /** The time at which a kept filter expires, in milliseconds since 1970. A reload can add up to 30 seconds. */
+  readonly keptUntilMs?: number
+  /** The state of its rows. Offline, incomplete rows count as `loading`. */
+  readonly state: 'complete' | 'loading' | 'refused'
+  /** The reason why its rows cannot be loaded. */
+  readonly reason?: string
+  /** The number of its rows that this store holds. */
+  readonly rowCount: number
+  /** The number of matching rows, whatever the limit. Only a complete window has it. */
+  readonly total?: number
 }
 
 /** A field with its value and freshness. */

@@ -83,10 +83,10 @@ test('roomClient adds at most 12,400 bytes to a store with both of its transport
   expect(added).toBeLessThanOrEqual(12_400)
 })
 
-test('the inspector adds at most 15,100 bytes to a store', async () => {
+test('the inspector adds at most 15,400 bytes to a store', async () => {
   const store = `export { open } from './src/store'`
   const added = (await bytesOf(`${store}\nexport * from './src/inspect'`, true)) - (await bytesOf(store, true))
-  expect(added).toBeLessThanOrEqual(15_100)
+  expect(added).toBeLessThanOrEqual(15_400)
 })
 
 test('no other entry point imports the WebRTC transport, not even lazily', async () => {

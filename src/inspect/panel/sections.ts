@@ -1,4 +1,4 @@
-/** The content of the panel's five tabs. */
+/** The content of the panel's tabs. */
 
 import { messageOf } from '../../core/base/error'
 import { failed, type Outcome } from '../../core/base/outcome'
@@ -6,8 +6,9 @@ import { type Field, fieldByLabel } from '../../runtime/plan'
 import type { PeerStatus, StoreStatus } from '../../runtime/status'
 import type { Context } from '../context'
 import { fieldsIn, handlesOf } from '../fields'
+import { filtersIn, inspectedFilter, type ListedFilter } from '../filters'
 import { isSwitchedOff } from '../offline'
-import { counted, lineOf, preview, timeText } from '../preview'
+import { counted, dateText, lineOf, preview, timeText } from '../preview'
 import { pendingWorkIn, type Summary } from '../snapshot'
 import type { InspectedField, LogEntry } from '../types'
 import { type Child, type Tag, tag } from './dom'
@@ -26,6 +27,7 @@ export interface Shown extends Summary {
 
 export const sections = {
   Fields: fieldsSection,
+  Filters: filtersSection,
   Pending: pendingSection,
   Rejections: rejectionsSection,
   Connections: connectionsSection,
@@ -89,13 +91,16 @@ interface Row {
   readonly text: string
   readonly reason?: string | undefined
   readonly detail?: string | undefined
+  /** Returns the parts that are expensive to compute. It is called only for the rows of the current page. */
+  readonly more?: () => Partial<Row>
 }
 
 function listOf(branch: Branch, all: readonly Row[], empty: string): readonly Child[] {
   if (all.length === 0) return [tag('p', {}, note(empty))]
   const rows = all.filter(({ kind, text, reason = '' }) => matches(`${kind} ${text} ${reason}`, branch.query))
   const { from, to, controls } = pageOf(branch, rows.length, pageRows, 'Filter')
-  return [controls, tag('ul', { class: 'list' }, ...rows.slice(from, to).map(rowTag))]
+  const page = rows.slice(from, to).map(row => rowTag({ ...row, ...row.more?.() }))
+  return [controls, tag('ul', { class: 'list' }, ...page)]
 }
 
 function rowTag({ timeMs, kind, tone, text, reason, detail }: Row): Tag {
@@ -107,6 +112,25 @@ function rowTag({ timeMs, kind, tone, text, reason, detail }: Row): Tag {
     tag('div', {}, tag('code', {}, lineOf(text)), reason && tag('strong', {}, lineOf(reason))),
     detail && note(detail),
   )
+}
+
+function filtersSection({ context, branch }: Shown): readonly Child[] {
+  const rows = filtersIn(context).map(listed => ({
+    kind: listed.subscribers > 0 ? 'live' : 'kept',
+    text: `${listed.field.label}.rows(${JSON.stringify(listed.query)})`,
+    more: () => filterFacts(context, listed),
+  }))
+  return listOf(branch, rows, 'No filter loads rows on demand.')
+}
+
+const filterTones = { complete: 'good', loading: 'warn', refused: 'bad' } as const
+
+function filterFacts(context: Context, listed: ListedFilter): Partial<Row> {
+  const { subscribers, keptUntilMs, state, reason, rowCount, total } = inspectedFilter(context, listed)
+  const rows =
+    total === undefined ? counted(rowCount, 'row') : `${rowCount.toLocaleString('en')} of ${counted(total, 'row')}`
+  const use = keptUntilMs === undefined ? counted(subscribers, 'subscriber') : `until ${dateText(keptUntilMs)}`
+  return { tone: filterTones[state], reason, detail: `${state}, ${rows}, ${use}` }
 }
 
 function pendingSection({ context, branch, pendingCount, status }: Shown): readonly Child[] {

@@ -83,6 +83,23 @@ describe('the panel', () => {
     expect([again.root === root, again.texts('button')]).toEqual([false, ['Meldkit']])
   })
 
+  test('lists live and kept filters, and shows their text as text', async () => {
+    const { app, ann, bob } = await shop({ onDemand: ['prices'] })
+    bob.prices.change(prices => ['tea', 'jam'].map(key => prices.set(key, 1)))
+    ann.prices.rows({ limit: 1 }).subscribe(() => {})
+    ann.prices.rows({ prefix: '<b>\u001b' }).subscribe(() => {})()
+    await app.settle()
+    const { all, texts, click } = inspected(ann)
+    click('Filters')
+    expect(texts('.row .badge')).toEqual(['live', 'kept'])
+    expect(texts('.row code')).toEqual(['prices.rows({"limit":1})', 'prices.rows({"prefix":"<b>\\u001b"})'])
+    expect(texts('.row .note')).toEqual([
+      'complete, 1 of 2 rows, 1 subscriber',
+      expect.stringMatching(/^complete, 0 rows, until \w{3} \d\d [\d:]{8}$/),
+    ])
+    expect(all('.row b')).toEqual([])
+  })
+
   test('opens and minimizes, moves the focus, and hides its events from the page', async () => {
     const { root, all, one, click, press } = inspected(await counter(), { open: false })
     const onKey = vi.fn()
@@ -107,9 +124,9 @@ describe('the panel', () => {
   test('has tabs that follow the arrow keys, with one stop for the Tab key', async () => {
     const { texts, one, press } = inspected(await counter())
     for (const [key, name] of [
+      ['ArrowRight', 'Filters'],
       ['ArrowRight', 'Pending'],
-      ['ArrowRight', 'Rejections'],
-      ['ArrowLeft', 'Pending'],
+      ['ArrowLeft', 'Filters'],
       ['End', 'Log'],
       ['ArrowRight', 'Fields'],
       ['ArrowLeft', 'Log'],
