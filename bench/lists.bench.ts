@@ -1,6 +1,6 @@
 /**
- * What one client's filters cost the others: the server's longest pause while that client opens, recounts and closes
- * them, in a room with 50,000 issues under a read rule. The server has its own process.
+ * Measures the server's longest pause while one client opens, recounts and closes
+ * its filters, in a room with 50,000 issues under a read rule. The server has its own process.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -10,8 +10,9 @@ import { knowsWindows } from './earlier-releases'
 import { bucketOf, cellsIn, digestsOf, type RowMap, type RowsSettings, rowBuckets } from './fields'
 import { isCurrent } from './progress'
 import type { Serving } from './servable'
+import type { Stream } from './sink-state'
 import { setSink } from './sinks'
-import { cachedMaps, type RowsContext, rowId, type Stream, setCache } from './state'
+import { cachedMaps, type RowsContext, rowId, setCache } from './state'
 import type { Entry, RowUpdate } from './updates'
 
 export const rowsPerBucket = 8

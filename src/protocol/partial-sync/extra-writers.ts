@@ -8,7 +8,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { hasDots } from '../base/ledger'
 import { ownerOf } from '../kernel/outbox-context'
 import { writersAfter } from '../sync/core/past-writers'
-import type { Stream } from './state'
+import type { Stream } from './sink-state'
 
 /** Returns the writers for the first patch of a handshake. A follower without dots is new, or resets. */
 export const extraWriters = (version: Delta<AnyCrdt>, peer: string, { needed }: Stream): ReplicaId[] => [

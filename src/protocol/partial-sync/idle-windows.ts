@@ -1,7 +1,7 @@
 /**
  * Keeps the windows that nobody shows from costing a count. A follower marks them as *idle*. Its upstream serves one as
- * usual while that is cheap. Otherwise it reports the window as *uncounted*, and updates only the rows that the follower
- * holds (`../selection/stand-ins.ts`). The window is then incomplete until it has a subscriber again.
+ * usual while that is cheap. Otherwise it reports the window as *uncounted*, and updates only the rows that the
+ * follower holds (`../selection/stand-ins.ts`). The window is then incomplete until it has a subscriber again.
  */
 
 import { champEntries } from '../../core/collections/champ'
@@ -12,10 +12,11 @@ import { heldHashOf, windowIdOf } from '../selection/stand-ins'
 import { liveRow } from '../selection/version'
 import type { IdleChange, RowsMessage, Uncounted } from '../wire/row-messages'
 import { cellsIn, type RowMap, type RowsSettings } from './fields'
+import type { Sink } from './sink-state'
 import { receiveFilters, setSink } from './sinks'
-import { onlyIn, type RowsContext, type Sink, setRows, streamsOf } from './state'
+import { onlyIn, type RowsContext, setRows, streamsOf } from './state'
 
-/** Returns the message that leads from some idle windows to others, or undefined if they are the same. */
+/** Returns the message for a change of the idle windows, or undefined if they are the same. */
 export function idleChange(
   context: RowsContext,
   settings: RowsSettings,

@@ -5,7 +5,7 @@
  * is reported only if it is still lost after a while, or when the store closes.
  */
 
-import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../base/data-class'
@@ -16,23 +16,7 @@ import { confirmedOf, ledgerIn, ownerOf, upstreamOf } from '../kernel/outbox-con
 import { lostIn } from '../outbox/common/returned-dots'
 import type { Reason } from '../wire/outbox-messages'
 import { eachCell, type RowsSettings } from './fields'
-import { cachedMaps, type RowsContext, setRows } from './state'
-
-/** Rows of one map that the server has lost, and refuses for one reason. */
-export interface LostRows {
-  readonly peer: string
-  readonly of: DataClass
-  readonly field: string
-  readonly reason: string
-  readonly rows: readonly LostRow[]
-}
-
-interface LostRow {
-  readonly key: string
-  readonly value: unknown
-  /** The dots of its lost content. */
-  readonly dots: CausalContext
-}
+import { cachedMaps, type LostRow, type LostRows, type RowsContext, setRows } from './state'
 
 const graceMs = 30_000
 

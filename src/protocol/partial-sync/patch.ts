@@ -30,7 +30,7 @@ import { type Change, changeBetween } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { hiddenFor, syncWith } from '../state/partial-state'
 import { bytesOf } from '../sync/core/item-size'
-import type { PatchEnd, RowsMessage } from '../wire/row-messages'
+import type { PatchEnd } from '../wire/row-messages'
 import { comparisonFor } from './compare'
 import { extraWriters } from './extra-writers'
 import {
@@ -49,17 +49,8 @@ import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
 import { ensureSelector, servedOf, versionOf } from './selectors'
 import { type Serving, servableFilters } from './servable'
-import {
-  cachedMaps,
-  filtersOf,
-  newIn,
-  noFilters,
-  onlyIn,
-  type RowsContext,
-  type Sink,
-  type Stream,
-  type Unsent,
-} from './state'
+import type { NextPatch, Sink, Stream, Unsent } from './sink-state'
+import { cachedMaps, filtersOf, newIn, noFilters, onlyIn, type RowsContext } from './state'
 import {
   type Entry,
   firstUpdate,
@@ -207,14 +198,6 @@ function* selectRows(serving: Serving, wanted: readonly Wanted[], writers: Set<R
     holdings: maps.every(map => holdings.get(map) === stream.holdings.get(map)) ? stream.holdings : holdings,
   }
 }
-
-export type NextPatch =
-  /** Without portions, only the stream has changed. */
-  | { readonly kind: 'patch'; readonly portions: readonly Unsent[]; readonly stream: Stream }
-  /** The first patch needs finer hashes. */
-  | { readonly kind: 'compare'; readonly request: RowsMessage }
-  /** The step does not affect the follower. */
-  | { readonly kind: 'nothing' }
 
 /** Returns the work for the next patch of a stream. Undefined if that waits for rows of the upstream, or for hashes. */
 export function makePatch(sending: Sending, step: Step, sink: Sink, stream: Stream): Slices<NextPatch> | undefined {

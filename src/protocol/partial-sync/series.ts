@@ -20,16 +20,8 @@ import type { Resume, RowsBody, RowsMessage } from '../wire/row-messages'
 import { knowsSeries } from './earlier-releases'
 import { cellsIn, eachCell, type RowMap, type RowsSettings, stateOf } from './fields'
 import { versionOf } from './selectors'
-import {
-  filtersOf,
-  type PinnedPatch,
-  type RowsContext,
-  type Series,
-  type Sink,
-  type Stream,
-  setRows,
-  type Unsent,
-} from './state'
+import type { PinnedPatch, Series, Sink, Stream, Unsent } from './sink-state'
+import { filtersOf, type RowsContext, setRows } from './state'
 import { type Reader, readerOf } from './updates'
 
 /** Both sides forget a series that was not in use for this long. */

@@ -26,7 +26,8 @@ import type { FilterChange, Resume, Want } from '../wire/row-messages'
 import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { sendParents } from './parents'
 import { canResume, park, resume } from './series'
-import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
+import type { Sink, Stream } from './sink-state'
+import { filtersOf, noFilters, type RowsContext, setRows } from './state'
 
 const newSink: Sink = {
   want: undefined,

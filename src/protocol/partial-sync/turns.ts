@@ -1,7 +1,7 @@
 /**
- * Gives followers turns at long work. A patch that needs more than one turn waits in its follower's queue as a job, like
- * a long patch on a slow connection. It is still made for the version of the step that began it. So it ends however fast
- * the rows change, and the messages behind it have the other fields of that version.
+ * Gives followers turns at long work. A patch that needs more than one turn waits in its follower's queue as a job,
+ * like a long patch on a slow connection. It is still made for the version of the step that began it. So it ends
+ * however fast the rows change, and the messages behind it have the other fields of that version.
  */
 
 import { classes, type DataClass } from '../base/data-class'
@@ -9,11 +9,11 @@ import { setTimer } from '../kernel/effects'
 import { advanceIndexes, hasLateIndex, turnRowsOf } from '../selection/selector'
 import { runTurn } from '../selection/slices'
 import type { RowsSettings } from './fields'
-import type { NextPatch } from './patch'
 import { ensureSelector, versionOf } from './selectors'
 import { pin, type Queued } from './series'
+import type { NextPatch, PatchJob, Sink, Stream } from './sink-state'
 import { isLoading, setSink } from './sinks'
-import { type PatchJob, type RowsContext, type Sink, type Stream, setRows } from './state'
+import { type RowsContext, setRows } from './state'
 
 /** Returns the patch that a sink waits for: that of one class, or else the first. */
 export const jobIn = (sink: Sink | undefined, of?: DataClass): PatchJob | undefined =>
@@ -32,7 +32,7 @@ export function queuedBy(context: RowsContext, peer: string, job: PatchJob): Que
   return pin(context, peer, step, next.kind === 'patch' ? next : { stream, portions: [] }, hasLongFields)
 }
 
-/** Works on a job. Once that is done, its portions take its place in the queue. */
+/** Works on a job. Once that is done, its portions replace it in the queue. */
 export function runJob(context: RowsContext, peer: string, job: PatchJob, rowsMax: number): void {
   runTurn(job, rowsMax)
   if (!job.done) return

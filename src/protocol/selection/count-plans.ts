@@ -1,4 +1,4 @@
-/** Finds the cheapest way to the count of a window: from an earlier count, as a sum of shared ones, or row by row. */
+/** Chooses the cheapest method to count a window: from an earlier count, as a sum of shared ones, or row by row. */
 
 import { memoByIdentity } from '../../core/base/memo'
 import { type Count, type Counted, countAfter, countAll, fills, sumOf, type Window } from './count'

@@ -16,7 +16,7 @@ export type IdleWindows = ReadonlyMap<string, readonly number[]>
 /** A hash has this many digits of the trie, with five bits each. A collision only keeps one more matching row. */
 const hashDigits = 6
 
-export const heldHashOf = (key: string): number => hashKey(key, 0) & (32 ** hashDigits - 1)
+export const heldHashOf = (key: string): number => hashKey(key, 0) & ((1 << (5 * hashDigits)) - 1)
 
 const prefix = 'held '
 

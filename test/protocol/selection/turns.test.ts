@@ -1,4 +1,4 @@
-// One client's long work, between real stores: it is done in slices, and others go first.
+// One client's long work, between real stores: it is done in slices, and other clients do not wait for it.
 // The work is counted in calls of the read rule. `npm run bench -- lists.bench` measures time.
 
 import { eventual, lwwMap, lwwRegister, orMap, strong, struct } from 'meldkit'

@@ -1,5 +1,5 @@
 // The invariants of partial sync. The reasons stand at the fields, in
-// src/protocol/partial-sync/state.ts and src/protocol/state/partial-state.ts.
+// src/protocol/partial-sync/state.ts, sink-state.ts beside it, and src/protocol/state/partial-state.ts.
 
 import { contextLeq, contextsDisjoint, sameContexts } from '../../../src/clocks/causal-context'
 import { getOf } from '../../../src/clocks/replica-map'
@@ -11,15 +11,9 @@ import { confirmedOf, findContact, syncedOf } from '../../../src/protocol/kernel
 import { staleHashOf } from '../../../src/protocol/kernel/row-hooks'
 import { cellsIn, type RowMap } from '../../../src/protocol/partial-sync/fields'
 import { servedOf } from '../../../src/protocol/partial-sync/selectors'
+import type { Sink, Stream } from '../../../src/protocol/partial-sync/sink-state'
 import { filtersIn } from '../../../src/protocol/partial-sync/sinks'
-import {
-  type Cache,
-  rowId,
-  type Sink,
-  type Stream,
-  streamsOf,
-  type WithRows,
-} from '../../../src/protocol/partial-sync/state'
+import { type Cache, rowId, streamsOf, type WithRows } from '../../../src/protocol/partial-sync/state'
 import { omittedFor } from '../../../src/protocol/replicated/kept-writers'
 import { basicOf, type Filter, type Filters, withoutLimit } from '../../../src/protocol/selection/filter'
 import { type Cells, changedCells } from '../../../src/protocol/selection/version'
@@ -252,5 +246,9 @@ export const partialSync: Area = {
     const { rows, partial, eventual, causal, outbox } = node
     return rows || partial.copies.size > 0 ? [rows, partial, eventual, causal, outbox] : []
   },
-  statedIn: ['protocol/partial-sync/state.ts', 'protocol/state/partial-state.ts'],
+  statedIn: [
+    'protocol/partial-sync/state.ts',
+    'protocol/partial-sync/sink-state.ts',
+    'protocol/state/partial-state.ts',
+  ],
 }

@@ -52,8 +52,8 @@ export interface Client {
    * The selections that it has read from this member.
    *
    * Invariant: Each selection has exactly the rows and the cut that its filter selects in `version`. The member updates
-   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads. One with a
-   * `base` has that version instead, and its client has been notified.
+   * them with each change, and notifies the client if they differ. `sent` stays behind until the client reads. One with
+   * a `base` has that version instead, and its client has been notified.
    *
    * Invariant: Each selection has the name of a map, or of a filter in `filters`. So the limit on filters bounds the
    * selections too. The name of a map stands for all its readable rows.

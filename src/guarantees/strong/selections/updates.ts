@@ -115,7 +115,9 @@ export function updateOf(context: SelectionContext, key: string, peer: string, n
   return { name, to: version, slices }
 }
 
-/** Works on a client's update, and returns the cost. The selection is behind again if the register changes meanwhile. */
+/**
+ * Works on a client's update, and returns the cost. The selection is behind again if the register changes meanwhile.
+ */
 export function runUpdate(
   context: SelectionContext,
   key: string,
