@@ -29,10 +29,10 @@ function faultOf({ filter, handle }: Subscription, held: Held, readable: Rows): 
   for (const key of pending) shown.has(key) ? rows.set(key, shown.get(key)) : rows.delete(key)
   const list = listOf(filter, rows)
   if (keys.some((key, at) => key !== list[at] || !hasSameRank(filter, key, rows, shown))) return 'gap'
-  if (!isComplete) return total === undefined ? undefined : 'wrong total'
+  if (!isComplete && total === undefined) return undefined
   // A window shrinks only by the rows that pending changes move past its end.
   const length = Math.min(list.length, filter.limit ?? list.length)
-  if (keys.length > length || keys.length < length - pending.length) return 'gap'
+  if (keys.length > length || (isComplete && keys.length < length - pending.length)) return 'gap'
   // "Pending writes to unloaded rows can miscount until they are decided."
   const unloaded = pending.filter(key => rowText(confirmed.get(key)) !== rowText(readable.get(key)))
   return Math.abs(total! - list.length) <= unloaded.length ? undefined : 'wrong total'
@@ -74,8 +74,8 @@ export class WindowChecks {
     const { keys, total, isComplete } = handle.value
     if (!isWindow(filter) || this.checked.has(handle.value)) return
     this.checked.add(handle.value)
-    // While it loads, a window shows any rows that the store has, unless it continues a complete one.
-    if (!isComplete && !resizedFrom?.value.isComplete) return
+    // While it loads, a window shows any rows that the store has, unless it continues a complete one or has a total.
+    if (!isComplete && total === undefined && !resizedFrom?.value.isComplete) return
     const field = fields.find(({ name }) => name === subscription.field)!
     const held = this.heldIn(running, field)
     if (!isComplete) history.count('window that loads more')
