@@ -6,10 +6,10 @@
 import { memoByIdentity } from '../../../core/base/memo'
 import { getOrAdd } from '../../../core/base/objects'
 import { votersOf } from '../../../protocol/base/members'
-import { knowsTransfers } from '../../../protocol/base/traffic'
+import { knowsPastWriters, knowsTransfers } from '../../../protocol/base/traffic'
 import type { RowsRequest } from '../../../protocol/partial-sync/part'
 import type { RowsState, WithRows } from '../../../protocol/partial-sync/state'
-import { basicOf, type Cut, type Filter, isBasic } from '../../../protocol/selection/filter'
+import { basicOf, type Cut, type Filter, isBasic, needsLevel7 } from '../../../protocol/selection/filter'
 import type { AnyRows } from '../../../protocol/selection/shown-rows'
 import type { StoreContext } from '../../../runtime/context'
 import { soon } from '../../../runtime/platform'
@@ -56,6 +56,9 @@ interface KeptRows {
 
 export const keptRowsOf: (context: StoreContext) => KeptRows = /* @__PURE__ */ memoByIdentity(makeKeptRows)
 
+/** The handshake levels that differ in their filters: 5 knows only basic ones, and 6 knows no operators. */
+type Level = 5 | 6 | 7
+
 interface KeptState {
   readonly context: StoreContext
   readonly maps: Map<string, LoadedMap>
@@ -64,7 +67,7 @@ interface KeptState {
   readonly held: Map<string, Held>
   /** By the ids of the filters. */
   refusals: ReadonlyMap<string, string>
-  hadOldMember: boolean
+  level: Level
   /** The cache of `longestLike`, which each pending window calls after every event. */
   longest: { readonly lastValues: unknown; readonly byList: ReadonlyMap<string, string> } | undefined
 }
@@ -76,12 +79,12 @@ function makeKeptRows(context: StoreContext): KeptRows {
     subscriptions: new Set(),
     held: new Map(),
     refusals: new Map(),
-    hadOldMember: false,
+    level: 7,
     longest: undefined,
   }
   const onChange = (): void => updateAndNotify(kept)
   context.watchers.watch(() => ownFilters(context)).subscribe(onChange)
-  context.watchers.watch(() => hasOldMember(kept)).subscribe(onChange)
+  context.watchers.watch(() => lowestLevel(kept)).subscribe(onChange)
   return {
     addMap(map) {
       kept.maps.set(map.name, map)
@@ -120,7 +123,7 @@ function updateAndNotify(kept: KeptState): void {
 function update(kept: KeptState): boolean {
   const { context, held } = kept
   if (context.isClosed) return false
-  kept.hadOldMember = hasOldMember(kept)
+  kept.level = lowestLevel(kept)
   kept.longest = undefined
   const demand = demanded(kept)
   kept.refusals = refusalsAmong(kept, demand.values())
@@ -157,11 +160,16 @@ function demanded(kept: KeptState): Map<string, Filter> {
   return demand
 }
 
-/** Returns the reasons why some filters exceed the limits of their register, by their ids. */
+const tooNew = 'The server does not know the operators or the order of this filter. Update Meldkit there.'
+
+/** Returns the reasons for the filters that a member does not know, or that exceed a register's limits, by id. */
 function refusalsAmong(kept: KeptState, filters: Iterable<Filter>): ReadonlyMap<string, string> {
+  const unknown = new Map<string, string>()
   const byRegister = new Map<string, Filter[]>()
-  for (const filter of filters) getOrAdd(byRegister, mapOf(kept, filter).key, () => []).push(filter)
-  return new Map([...byRegister.values()].flatMap(each => [...refusalsInRegister(each)]))
+  for (const filter of filters)
+    if (kept.level < 7 && needsLevel7(filter)) unknown.set(filter.id, tooNew)
+    else getOrAdd(byRegister, mapOf(kept, filter).key, () => []).push(filter)
+  return new Map([...unknown, ...[...byRegister.values()].flatMap(each => [...refusalsInRegister(each)])])
 }
 
 function hold(kept: KeptState, name: string, filter: Filter): void {
@@ -182,14 +190,16 @@ function longestLike(kept: KeptState, name: string): string | undefined {
   return kept.longest.byList.get(listIn(name))
 }
 
-/** Without a connection, the answer stays as it was. */
-function hasOldMember({ context, hadOldMember }: KeptState): boolean {
+/** Returns the level that all members have. Without a connection, it stays as it was. */
+function lowestLevel({ context, level }: KeptState): Level {
   const state = context.state()
   const connections = votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
-  return connections.length === 0 ? hadOldMember : !connections.every(knowsTransfers)
+  if (connections.length === 0) return level
+  if (connections.every(knowsPastWriters)) return 7
+  return connections.every(knowsTransfers) ? 6 : 5
 }
 
-const sourceOf = ({ hadOldMember }: KeptState, filter: Filter): Filter => (hadOldMember ? basicOf(filter) : filter)
+const sourceOf = ({ level }: KeptState, filter: Filter): Filter => (level < 6 ? basicOf(filter) : filter)
 
 const mapOf = ({ maps }: KeptState, { field }: Filter): LoadedMap => maps.get(field) as LoadedMap
 
