@@ -77,14 +77,14 @@ type WithRows = { readonly rows?: unknown }
 /** If `source` is a handle that `rows` has returned, returns the server's handle for the same filter. */
 function serverRows(all: ReadonlyMap<WithRows, WithRows>, source: Partial<WithFilter>): unknown {
   const filter = all.size > 0 && !('status' in source) ? source.filter : undefined
-  const rowsOf = (field: WithRows): unknown => {
+  const rowsOf = (field: WithRows, query: unknown): unknown => {
     try {
-      return typeof field?.rows === 'function' ? field.rows(filter) : undefined
+      return typeof field?.rows === 'function' ? field.rows(query) : undefined
     } catch {
       // Not every map accepts every filter.
       return undefined
     }
   }
-  const found = filter && [...all].find(([field]) => rowsOf(field) === source)
-  return found && rowsOf(found[1])
+  const found = filter && [...all].find(([field]) => rowsOf(field, filter) === source)
+  return found && rowsOf(found[1], source.filterWith?.(parent => serverSideIn(all, parent)) ?? filter)
 }

@@ -68,6 +68,28 @@ test('filtered rows are hydrated with the rows of the server', async () => {
   expect(errors).toEqual([])
 })
 
+test('child rows are hydrated with the list of the server', async () => {
+  const schema = { seats: eventual(lwwMap<number>()), tables: eventual(lwwMap<number>()) }
+  function Seats({ store }: { store: Store<typeof schema> }) {
+    const { value } = useField(store.seats.rows({ keys: store.tables.rows({ limit: 1 }) as never }))
+    return <b>{[...value.values()].join()}</b>
+  }
+  const [store, server] = [await open(schema), await open(schema)]
+  onTestFinished(async () => void (await Promise.all([store.close(), server.close()])))
+  server.tables.change(tables => tables.set('B', 1))
+  server.seats.change(seats => seats.set('B', 2))
+  store.tables.change(tables => tables.set('A', 1))
+  store.seats.change(seats => seats.set('A', 4))
+  const errors: unknown[] = []
+  const node = (
+    <Hydration store={store} server={server}>
+      <Seats store={store} />
+    </Hydration>
+  )
+  await shows(await takeOver(html(<Seats store={server} />), node, error => errors.push(error)), '4')
+  expect(errors).toEqual([])
+})
+
 test('without Hydration, React reports the mismatch', async () => {
   vi.spyOn(console, 'error').mockImplementation(() => undefined)
   const { page } = await served()

@@ -9,6 +9,7 @@ import { votersOf } from '../../../protocol/base/members'
 import { knowsPastWriters, knowsTransfers } from '../../../protocol/base/traffic'
 import type { RowsRequest } from '../../../protocol/partial-sync/part'
 import type { RowsState, WithRows } from '../../../protocol/partial-sync/state'
+import type { Ending } from '../../../protocol/partial-sync/subscriptions'
 import { basicOf, type Cut, type Filter, isBasic, needsLevel7 } from '../../../protocol/selection/filter'
 import type { AnyRows } from '../../../protocol/selection/shown-rows'
 import type { StoreContext } from '../../../runtime/context'
@@ -45,7 +46,7 @@ interface Held {
 interface KeptRows {
   /** Also holds the selections of the map whose filters come from the storage or from another tab. */
   readonly addMap: (map: LoadedMap) => void
-  readonly subscribe: (map: LoadedMap, filter: Filter) => () => void
+  readonly subscribe: (map: LoadedMap, filter: Filter) => (ending: Ending) => void
   /** Returns the filter to load. An earlier release gets the conditions that it knows. */
   readonly sourceOf: (filter: Filter) => Filter
   readonly heldValue: (name: string) => LiveValue<LoadedRows> | undefined
@@ -98,19 +99,19 @@ function makeKeptRows(context: StoreContext): KeptRows {
   }
 }
 
-function subscribe(kept: KeptState, map: LoadedMap, filter: Filter): () => void {
+function subscribe(kept: KeptState, map: LoadedMap, filter: Filter): (ending: Ending) => void {
   const subscription = { filter }
   kept.maps.set(map.name, map)
   kept.subscriptions.add(subscription)
   update(kept)
   addSubscribers(kept.context, filter, 1)
-  return () => {
+  return ending => {
     kept.subscriptions.delete(subscription)
-    addSubscribers(kept.context, filter, -1)
+    addSubscribers(kept.context, filter, ending)
   }
 }
 
-function addSubscribers(context: StoreContext, filter: Filter, count: 1 | -1): void {
+function addSubscribers(context: StoreContext, filter: Filter, count: 1 | Ending): void {
   const request: RowsRequest = { kind: 'rows', counts: [[filter, count]] }
   if (!context.isClosed) context.currentNode().shell.insist(`rows ${count} ${filter.id}`, request)
 }
@@ -219,7 +220,9 @@ export interface KnownRows {
 export interface KnownRowsSource {
   readonly read: () => KnownRows
   /** Keeps the rows up to date. Returns a function that ends that. */
-  readonly subscribe: () => () => void
+  readonly subscribe: () => (ending?: Ending) => void
+  /** Returns true if this store does not ask for the rows, for example because it has too many filters. */
+  readonly isRefused?: () => boolean
 }
 
 /** Returns the rows of a filter. Until they have arrived, another selection with the same rows stands in. */
@@ -261,10 +264,11 @@ export function keptSelection(context: StoreContext, map: LoadedMap, filter: Fil
     subscribe() {
       const unsubscribe = kept.subscribe(map, filter)
       count++
-      return () => {
+      return (ending = -1) => {
         if (--count === 0) last = undefined
-        unsubscribe()
+        unsubscribe(ending)
       }
     },
+    isRefused: () => kept.refusalOf(kept.sourceOf(filter)) !== undefined,
   }
 }
