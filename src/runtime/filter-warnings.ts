@@ -1,0 +1,116 @@
+/** Warns during development about filters that cannot do what their author means. Each warning is logged once. */
+
+import { memoByIdentity } from '../core/base/memo'
+import { getOrAdd, isObject } from '../core/base/objects'
+import type { Filter } from '../protocol/selection/filter'
+import { type Path, shapeOf, shownOrStoredAt } from '../protocol/selection/properties'
+import { type AnyRows, shownRowsOf } from '../protocol/selection/shown-rows'
+import type { AnyCrdt } from '../types/contract'
+import type { StoreContext } from './context'
+import { type Field, shownTypeOf } from './plan'
+import { logWarning } from './platform'
+
+declare const process: { readonly env: { readonly NODE_ENV?: string } }
+
+/** The state of the warnings about one map. It ends with its store. */
+interface Checks {
+  hasLooped: boolean
+  /** The properties that filters compare with values, by name. One that has had its warning is undefined. */
+  readonly compared: Map<string, Comparison | undefined>
+  /** The rows that a handle has read last. A filter of a strong map holds only its own. */
+  rows: AnyRows | undefined
+}
+
+interface Comparison {
+  readonly path: Path
+  readonly values: readonly unknown[]
+}
+
+/** Further properties of a map are not checked. */
+const comparedMax = 100
+
+const checksIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Checks>())
+
+const checksOf = (context: StoreContext, { name }: Field): Checks =>
+  getOrAdd(checksIn(context), name, () => ({ hasLooped: false, compared: new Map(), rows: undefined }))
+
+/** Warns about a filter that changes on each render. `names` are its changing conditions. */
+export function warnOfLoop(context: StoreContext, field: Field, names: readonly string[]): void {
+  try {
+    // Bundlers replace this expression, and then drop the warning.
+    if (process.env.NODE_ENV !== 'production' && !checksOf(context, field).hasLooped) {
+      checksOf(context, field).hasLooped = true
+      const changed = names.join(' and ') || 'its order'
+      logWarning(
+        `Meldkit: the filter of ${field.label}.rows changes on each render, in ${changed}. ` +
+          'Each new filter loads again and causes the next render, so the rows never stay complete. ' +
+          'Compute a value such as Date.now() once, for example with useState(Date.now), or round it to the minute.',
+      )
+    }
+  } catch {
+    // Without a bundler or `process`, production is assumed.
+  }
+}
+
+type Select = ReturnType<typeof shownRowsOf>
+
+/** Like `shownRowsOf`. During development, it warns if a filter compares a list with a value. */
+export function checkedRowsOf(context: StoreContext, field: Field, filter: Filter): Select {
+  try {
+    if (process.env.NODE_ENV !== 'production') return withListChecks(context, field, filter)
+  } catch {
+    // Without a bundler or `process`, production is assumed.
+  }
+  return shownRowsOf(filter)
+}
+
+function withListChecks(context: StoreContext, field: Field, filter: Filter): Select {
+  const checks = checksOf(context, field)
+  const select = shownRowsOf(filter, row => checkRow(checks, field, row))
+  let isNew = true
+  return held => {
+    if (isNew) addComparisons(checks, field, shownTypeOf(context.plan, field), filter)
+    isNew = false
+    if (held.shown.size > 0) checks.rows = held.shown
+    return select(held)
+  }
+}
+
+function addComparisons(checks: Checks, field: Field, map: AnyCrdt, { where }: Filter): void {
+  const { compared } = checks
+  const before = compared.size
+  for (const { path, values: given = [] } of where) {
+    const name = path.join('.')
+    // A list that is optional can be null.
+    const values = [...given].filter(value => value !== null)
+    if (values.length === 0 || compared.has(name) || compared.size >= comparedMax) continue
+    compared.set(name, { path, values })
+    if (isDeclaredList(map, path)) warnOfList(checks, field, { path, values })
+  }
+  if (compared.size > before) for (const row of checks.rows?.values() ?? []) checkRow(checks, field, row)
+}
+
+function isDeclaredList(map: AnyCrdt, path: Path): boolean {
+  let shape = shapeOf(shapeOf(map)?.children[0]?.[1])
+  for (const name of path) shape = shapeOf(shape?.children.find(([label]) => label === name)?.[1])
+  return /(Set|[lL]ist)$/.test(shape?.tag ?? '')
+}
+
+/** The row of an `mvMap` is an array of values. */
+function checkRow(checks: Checks, field: Field, row: unknown): void {
+  for (const comparison of checks.compared.values())
+    if (comparison && (Array.isArray(row) ? row : [row]).some(each => isList(shownOrStoredAt(each, comparison.path))))
+      warnOfList(checks, field, comparison)
+}
+
+const isList = (value: unknown): boolean => isObject(value) && Symbol.iterator in value
+
+function warnOfList({ compared }: Checks, { label }: Field, { path, values }: Comparison): void {
+  const name = path.join('.')
+  compared.set(name, undefined)
+  const operand = JSON.stringify(values.length === 1 ? values[0] : values.slice(0, 3))
+  logWarning(
+    `Meldkit: ${label}.rows compares where.${name} with a value, but that property is a list or set, ` +
+      `so it never matches. To find the rows that contain the value, write ${path.at(-1)}: { $has: ${operand} }.`,
+  )
+}
