@@ -40,7 +40,7 @@ export default {
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
-    ...['AnyQuery', 'AnyRow', 'Equalities', 'IfOrdered', 'SortPath', 'ValueOfRow', 'Where'],
+    ...['AnyQuery', 'AnyRow', 'Equalities', 'IfOrdered', 'KeysOfRows', 'ListWhere', 'SortPath', 'ValueOfRow', 'Where'],
     ...['IfAmong', 'KeyPath', 'MapNames', 'RuleFilter', 'RuleWithValue', 'StrongNames', 'WithValue'],
     'NodeDataChannel',
     'Usable',

@@ -79,7 +79,7 @@ type RuleWithValue<Argument, Value, Answer> = <Role extends 'rule' = never>(
   }[Role],
 ) => Answer
 
-type RuleFilter<Row> = RowQuery<Row> & { readonly sortBy?: never; readonly descending?: never; readonly limit?: never }
+type RuleFilter<Row> = RowQuery<Row> & { readonly [Option in 'sortBy' | 'descending' | 'ignoreCase' | 'limit']?: never }
 
 type MapNames<Value> = {
   [Name in keyof Value]: Value[Name] extends ReadonlyMap<string, unknown> ? Name : never

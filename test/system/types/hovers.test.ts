@@ -130,3 +130,25 @@ describe('a mistake in a schema', () => {
     expect(errors[0]).toContain(message)
   })
 })
+
+describe('a misspelled property of sortBy', () => {
+  test.each([
+    "store.issues.rows({ sortBy: 'name' })",
+    "store.issues.rows({ where: { title: { $search: 'a' } }, sortBy: 'name', limit: 5 })",
+    "store.issues.rows({ sortBy: ['priority', 'name'], descending: [true, false] })",
+    "store.sold.rows({ where: { priority: 1 }, sortBy: ['name'] })",
+    "const query: ListQuery<Issue> = { sortBy: ['priority', 'name'] }",
+    "const query: ListQuery<Issue> = { sortBy: 'name' }",
+  ])('gets one line that lists the properties: %s', line => {
+    const errors = errorsOf(`
+      import { eventual, lwwMap, strong } from 'meldkit'
+      import type { ListQuery, Store } from 'meldkit/store'
+      type Issue = { title: string; priority: number; labels: string[]; position: { rank: string } }
+      const schema = { issues: eventual(lwwMap<Issue>()), sold: strong(lwwMap<Issue>()) }
+      declare const store: Store<typeof schema>
+      ${line}`)
+    expect(errors).toEqual([expect.stringMatching(/^Type '"name"' is not assignable[^\n]*$/)])
+    for (const path of ['"title"', '"priority"', '"position.rank"']) expect(errors[0]).toContain(path)
+    expect(errors[0]).not.toContain('labels')
+  })
+})
