@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { rangeContext, replicaId } from 'meldkit'
 import { expect, test } from 'vitest'
 import { filtersOf } from '../../../src/protocol/partial-sync/state'
-import { filterOf, isCovered, matches } from '../../../src/protocol/selection/filter'
+import { type Filter, filterOf, isCovered, matches } from '../../../src/protocol/selection/filter'
 import { readBlobs, withBlobs } from '../../../src/protocol/wire/blobs'
 import { type RowsBody, rowsCodec } from '../../../src/protocol/wire/row-messages'
 import { byDepth } from '../../support/depth'
@@ -13,14 +13,18 @@ import { damaged, splices, unlessRefused, withChecksum } from '../outbox/damage'
 import { keysOf, rowStory } from '../partial-sync/stories'
 
 const window = filterOf('cards', { where: { at: { n: { $gt: 1 } }, is: [1, 'a'] }, sortBy: 'at.n', limit: 5 })
+const list = filterOf('cards', { sortBy: ['n', 'at.n'], descending: [true, false], ignoreCase: true, limit: 5 })
 const filters = [
   window,
   filterOf('cards', { keys: ['b', 'a'] }),
   filterOf('cards', { prefix: 'é', where: { n: 1, is: null } }),
+  filterOf('cards', { where: { a: { $has: [1, 'a'], $not: { $search: 'é' } }, b: { $isNull: false, $not: null } } }),
+  list,
 ]
 const loaded = [
   ...filters,
   ...[{ key: 'a', rank: null }, undefined].map(last => ({ ...window, cut: { last, rest: 9 } })),
+  { ...list, cut: { last: { key: 'a', rank: [null, 'b'] }, rest: 9 } },
 ]
 const dots = rangeContext(replicaId('ann', 2), 1, 9)
 const bytes = Uint8Array.of(1, 2, 3)
@@ -58,14 +62,24 @@ const bodies: readonly RowsBody[] = [
     end: { ...end, dropped: [{ map: 'cards', keys: ['a'] }], cleared: [{ map: 'cards', count: 4, buckets: [3] }] },
   },
 ]
+/** The test of an operator is a function, which its id stands for. */
+const withoutTests = (body: RowsBody): RowsBody => {
+  const comparable = (filter: Filter) => ({
+    ...filter,
+    where: filter.where.map(each => ({ ...each, operator: each.operator?.id })),
+  })
+  const lists = Object.entries(body).filter(([, value]) => Array.isArray(value) && value[0]?.where)
+  const end = 'end' in body && body.end && { end: withoutTests(body.end as never) }
+  return { ...body, ...end, ...Object.fromEntries(lists.map(([name, all]) => [name, all.map(comparable)])) }
+}
 const write = (body: RowsBody) => withBlobs(to => rowsCodec.write(to, { to: 'rows', body }))
 const read = (all: Uint8Array) => readBlobs(all, {}, from => rowsCodec.read(from, {}, undefined)).body
 
 test.each(bodies)('the message $kind reads back, and its damaged bytes are refused or valid', body => {
-  expect(read(write(body))).toEqual(body)
+  expect(withoutTests(read(write(body)))).toEqual(withoutTests(body))
   const property = fc.property(splices, all => {
     const other = unlessRefused(() => read(damaged(write(body), all)))
-    if (other !== undefined) expect(read(write(other))).toEqual(other)
+    if (other !== undefined) expect(withoutTests(read(write(other)))).toEqual(withoutTests(other))
   })
   fc.assert(property, { numRuns: byDepth(300, 3000, 100_000) })
 })
@@ -73,7 +87,16 @@ test.each(bodies)('the message $kind reads back, and its damaged bytes are refus
 test('filters that cover another one select all of its rows', () => {
   const key = fc.constantFrom('', 'a', 'ab', 'b')
   const row = fc.record({ x: fc.nat(1), y: fc.nat(1) }, { requiredKeys: [] })
-  const condition = fc.constantFrom<unknown>(0, 1, [0, 1], [], { $gt: 0 }, { $lt: 1 }, { $gt: 0, $lt: 1 })
+  const condition = fc.oneof(
+    { arbitrary: fc.constantFrom<unknown>(0, 1, [0, 1], [], { $gt: 0 }, { $lt: 1 }, { $gt: 0, $lt: 1 }), weight: 2 },
+    fc.constantFrom<unknown>(
+      { $not: 0 },
+      { $not: [0, 1] },
+      { $not: { $gt: 0 } },
+      { $lt: 1, $not: 0 },
+      { $isNull: true },
+    ),
+  )
   const where = fc.record({ x: condition, y: condition }, { requiredKeys: [] })
   const filter = fc
     .record({ keys: fc.array(key), prefix: key, where }, { requiredKeys: [] })
