@@ -13,7 +13,6 @@ import {
   type RowWindow,
   rulesOf,
   type Store,
-  type WindowQuery,
 } from 'meldkit/store'
 import { feedTable } from '../../rooms/feeds/feed-table'
 import type { Browser } from '../../support/world/browser'
@@ -26,6 +25,8 @@ import { recordReport } from './calls'
 import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
+import { listFeaturesOf } from './list-schedule'
+import type { Query } from './queries'
 import { RoomClients } from './room-clients'
 import { mapRulesOf } from './room-rules'
 import { checkAuthor, recordLostRows } from './row-rules'
@@ -46,12 +47,12 @@ export type AnyStore = Pick<
 interface Handle {
   readonly value: never
   readonly change: (recipe: (edit: never) => void) => Receipt
-  readonly rows: (filter: WindowQuery) => Subscription['handle']
+  readonly rows: (filter: Query) => Subscription['handle']
 }
 
 interface Interest {
   readonly field: string
-  readonly filter: WindowQuery
+  readonly filter: Query
 }
 
 export interface Subscription extends Interest {
@@ -332,12 +333,13 @@ export class Cluster {
       }
   }
 
-  subscribe(running: Running, field: string, given: WindowQuery): void {
+  subscribe(running: Running, field: string, given: Query): void {
     const { by, user } = running.instance
     const keys = given.keys?.length === 0 ? createdKeys(this.history, field).slice(-3) : []
     for (const key of keys) this.history.knownKeys.add(keyOf(user, key))
     const interest = { field, filter: keys.length > 0 ? { keys } : given }
     this.interests.set(by, [...(this.interests.get(by) ?? []), interest])
+    for (const feature of listFeaturesOf(given)) this.history.count(`filter with ${feature}`)
     this.listen(running, interest)
   }
 

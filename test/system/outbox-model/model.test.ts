@@ -23,6 +23,7 @@ import {
   firstSeedWithEditors,
   firstSeedWithFeed,
   firstSeedWithLines,
+  firstSeedWithLists,
   firstSeedWithPurges,
   firstSeedWithRows,
   firstSeedWithSleep,
@@ -213,6 +214,18 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   })
 })
+
+test.skipIf(only !== undefined)(
+  'schedules with operators and several sort properties satisfy the oracle',
+  { timeout: 60_000 * byDepth(4, 28, 2000), tags: ['search'] },
+  async () => {
+    const result = await search(seedsFrom(firstSeedWithLists, byDepth(4, 28, 2000)))
+    expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+    const features = ['$has', '$search', '$isNull', '$not', 'several sort properties', 'ignoreCase']
+    const wanted = [...features.map(each => `filter with ${each}`), 'cut window', 'cut window with pending changes']
+    expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
+  },
+)
 
 describe.skipIf(only !== undefined)('schedules with tabs that sleep', () => {
   /** The first few have all that the second test lists. */

@@ -15,6 +15,7 @@ import * as savedReports from '../../../src/protocol/outbox/server/saved-reports
 import * as rowCache from '../../../src/protocol/partial-sync/cache'
 import * as rowUpdates from '../../../src/protocol/partial-sync/updates'
 import * as counts from '../../../src/protocol/selection/count'
+import * as filters from '../../../src/protocol/selection/filter'
 import * as rights from '../../../src/protocol/selection/rights'
 import * as search from '../../../src/protocol/selection/search'
 import * as shownRows from '../../../src/protocol/selection/shown-rows'
@@ -30,7 +31,13 @@ import { Ownership } from '../../../src/store/ownership'
 import * as spareFinder from '../../../src/store/spare-finder'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
-import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSleep, firstSeedWithSwitches } from './schedule'
+import {
+  firstSeedOfSeveral,
+  firstSeedWithFeed,
+  firstSeedWithLists,
+  firstSeedWithSleep,
+  firstSeedWithSwitches,
+} from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -91,6 +98,16 @@ export const mutants: readonly Mutant[] = [
       const uncut = real(filter)
       return held => ({ ...uncut({ ...held, cut: undefined }), total: right(held).total })
     }),
+  },
+  {
+    name: 'a window sorts only by its first property',
+    seed: firstSeedWithLists,
+    kind: 'gap',
+    apply: replacing(
+      filters,
+      'compareIn',
+      real => (filter, a, b) => real({ ...filter, descending: filter.descending.slice(0, 1) }, a, b),
+    ),
   },
   {
     name: 'a total keeps counting the rows that have left',

@@ -1,12 +1,11 @@
 // Checks which rows the stores of a schedule receive, keep and show.
 
-import type { WindowQuery } from 'meldkit/store'
 import { type Cluster, handleOf, type Running } from './cluster'
 import { countsIn } from './edits'
 import { Facts } from './facts'
 import { type Change, changeText, createdKeys, type History, type Instance, keyOf, mayRead, rolesOf } from './history'
 import { kinds } from './kinds'
-import { isWindow, listOf, type Rows, selects } from './queries'
+import { isWindow, listOf, type Query, type Rows, selects } from './queries'
 import { canRead, checkJudgments, readableRows, roleFor, viewpointsOf } from './room-rules'
 import { mayReadOwner } from './row-rules'
 import type { Field, Role, Schedule } from './schedule'
@@ -19,7 +18,7 @@ interface Sighting {
   readonly atMs: number
   readonly counts: ReadonlyMap<string, Counts>
   /** The filters that were complete, by field. */
-  readonly complete: readonly (readonly [field: string, filter: WindowQuery])[]
+  readonly complete: readonly (readonly [field: string, filter: Query])[]
 }
 
 const rowsIn = ({ store }: Running, field: string): Rows => handleOf(store, field).value
@@ -111,7 +110,7 @@ export class RowChecks {
       const { name } = map
       if (!mayRead(role, name)) return rowsIn(tab, name).size > 0 ? [`${by} has rows of the hidden ${name}`] : []
       const readable = readableRows({ fields: this.fields, maps, user, role }, map)
-      const keysOf = (filter: WindowQuery) => listOf(filter, readable).slice(0, filter.limit)
+      const keysOf = (filter: Query) => listOf(filter, readable).slice(0, filter.limit)
       const own = tab.subscriptions.filter(({ field }) => field === name)
       const filters = onDemand?.includes(name) ? own.map(({ filter }) => filter) : [{}]
       const held = rowsIn(tab, name)

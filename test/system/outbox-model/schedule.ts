@@ -1,6 +1,5 @@
 // A schedule is plain data that is generated from a seed. Any subset of its steps is valid, so it can be shrunk.
 
-import type { WindowQuery } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import type { Thresholds } from '../../../src/store/make-node'
 import type { Capacity } from '../../support/world/network'
@@ -8,6 +7,8 @@ import { withAge } from './age-schedule'
 import { type AppStep, withApp, withPurges } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
+import { withLists } from './list-schedule'
+import type { Query } from './queries'
 import { rowFieldsOf, withRows } from './row-schedule'
 import { type SleepStep, withSleep } from './sleep-schedule'
 import { withSwitches } from './switches'
@@ -47,6 +48,8 @@ export const firstSeedWithSleep = 8_000_001
 export const firstSeedWithPurges = 9_000_001
 /** Seeds from this one on have past visitors and very low thresholds. They extend schedules of all earlier kinds. */
 export const firstSeedWithAge = 10_000_001
+/** Seeds from this one on give the filters of a schedule with windows operators and several sort properties. */
+export const firstSeedWithLists = 11_000_001
 const extendedByAge = [
   ...[1, firstSeedWithRows, firstSeedOfSeveral, firstSeedWithSwitches, firstSeedWithLines, firstSeedOfApps],
   ...[firstSeedWithWindows, firstSeedWithSleep, firstSeedWithPurges, firstSeedWithRows + 500_000],
@@ -167,7 +170,7 @@ export type Step =
   /** Connects a tab to exactly these servers. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
-  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: WindowQuery }
+  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: Query }
   /** Adds `rows` to the limit of each window of a tab. */
   | { readonly do: 'resize'; readonly by: string; readonly rows: number }
   /** Ends the subscriptions of a tab to a field. */
@@ -339,6 +342,10 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   let drawn = 0
   const below = (count: number): number => randomBits(salt, 0, drawn++) % count
   const dice: Dice = { below, pick: items => items[below(items.length)]!, has: name => features.includes(name) }
+  if (seed >= firstSeedWithLists) {
+    const plain = scheduleOf(firstSeedWithWindows + ((seed - firstSeedWithLists) % 1_000_000), features)
+    return withLists({ ...plain, seed }, dice)
+  }
   if (seed >= firstSeedWithAge) {
     const [at, { length }] = [seed - firstSeedWithAge, extendedByAge]
     const young = scheduleOf(extendedByAge[at % length]! + (Math.floor(at / length) % 100_000), features)

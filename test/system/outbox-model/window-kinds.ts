@@ -47,16 +47,24 @@ const setMember =
       token: recorder.token(),
     })
 
-const setComment = (edit: MapEdit<Comment>, key: string, card: string, recorder: Recorder): void =>
-  edit.set(recorder.slot(key), { card, at: any(positions, recorder), token: recorder.token() })
+/** @param more draws further properties of a comment. */
+function commentsWith(more: (recorder: Recorder) => object): Kind {
+  const set = (edit: MapEdit<Comment>, key: string, card: string, recorder: Recorder): void =>
+    edit.set(recorder.slot(key), { card, at: any(positions, recorder), token: recorder.token(), ...more(recorder) })
+  return mapOf<Comment>(true, {
+    add: (edit, _, recorder) => recorder.anyRow(card => set(edit, any(commentKeys, recorder), card, recorder)),
+    move: (edit, value, recorder) => recorder.some([...value], ([key, { card }]) => set(edit, key, card, recorder)),
+  })
+}
+
+/** Some are equal without case and accents, and some change their order. */
+const titles = [{}, ...['bear', 'Bär', 'BAR', 'Straße', 'strasse', 'Été', 'Zebra', null].map(title => ({ title }))]
+const tags = [{}, ...[[], ['bug'], ['ui', 'bug'], ['bug', 7], ['ui'], 'bug'].map(tags => ({ tags }))]
 
 export const windowKinds: Readonly<Record<string, Kind>> = {
   lwwMembers: mapOf(false, { add: setMember(), ...Object.fromEntries(userNames.map(name => [name, setMember(name)])) }),
-  lwwComments: mapOf<Comment>(true, {
-    add: (edit, _, recorder) => recorder.anyRow(card => setComment(edit, any(commentKeys, recorder), card, recorder)),
-    move: (edit, value, recorder) =>
-      recorder.some([...value], ([key, { card }]) => setComment(edit, key, card, recorder)),
-  }),
+  lwwComments: commentsWith(() => ({})),
+  lwwTagged: commentsWith(recorder => ({ ...any(titles, recorder), ...any(tags, recorder) })),
   lwwPins: mapOf(true, {
     add: (edit, _, recorder) => edit.set(recorder.slot(any(commentKeys, recorder)), { token: recorder.token() }),
   }),
