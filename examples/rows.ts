@@ -5,7 +5,7 @@ import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 
 type Order = { owner: string; item: string; until: number }
-type Card = { column: string; title: string }
+type Card = { column: string; title: string; labels?: string[] }
 type User = { id: string; isStaff: boolean }
 
 const schema = { orders: eventual(lwwMap<Order>()), cards: eventual(lwwMap<Card>()) }
@@ -42,7 +42,7 @@ await app.advance('5s')
 bob.orders.value.size // => 1
 
 ann.cards.change(cards => {
-  cards.set('c1', { column: 'todo', title: 'Buy tea' })
+  cards.set('c1', { column: 'todo', title: 'Buy tea', labels: ['shop'] })
   cards.set('c2', { column: 'done', title: 'Boil water' })
 })
 
@@ -56,12 +56,28 @@ todo.value.value.get('c1')?.title // => 'Buy tea'
 phone.cards.value.has('c2') // => false
 // #endregion
 
+// #region operators
+const found = phone.cards.rows({
+  where: { labels: { $has: 'shop' }, column: { $not: 'done' }, title: { $search: 'TEA buy' } },
+})
+found.subscribe(({ value }) => console.log(value.size))
+await app.settle()
+Array.from(found.value.value.keys()) // => ['c1']
+// #endregion
+
 // #region window
 const first = phone.cards.rows({ where: { column: ['todo', 'done'] }, sortBy: 'title', limit: 1 })
 first.subscribe(({ keys, total }) => console.log(`${keys.length} of ${total}`))
 await app.settle()
 first.value.keys // => ['c2']
 first.value.total // => 2
+// #endregion
+
+// #region order
+const board = phone.cards.rows({ sortBy: ['column', 'title'], descending: [true, false], ignoreCase: true, limit: 50 })
+board.subscribe(({ keys }) => console.log(keys))
+await app.settle()
+board.value.keys // => ['c1', 'c2']
 // #endregion
 
 unsubscribe()
