@@ -63,13 +63,13 @@ const bodies: readonly RowsBody[] = [
   },
 ]
 /** The test of an operator is a function, which its id stands for. */
-const withoutTests = (body: RowsBody): RowsBody => {
+const withoutTests = (body: object): object => {
   const comparable = (filter: Filter) => ({
     ...filter,
     where: filter.where.map(each => ({ ...each, operator: each.operator?.id })),
   })
   const lists = Object.entries(body).filter(([, value]) => Array.isArray(value) && value[0]?.where)
-  const end = 'end' in body && body.end && { end: withoutTests(body.end as never) }
+  const end = 'end' in body && body.end ? { end: withoutTests(body.end) } : {}
   return { ...body, ...end, ...Object.fromEntries(lists.map(([name, all]) => [name, all.map(comparable)])) }
 }
 const write = (body: RowsBody) => withBlobs(to => rowsCodec.write(to, { to: 'rows', body }))
