@@ -8,7 +8,11 @@ type Order = { owner: string; item: string; until: number }
 type Card = { column: string; title: string; labels?: string[] }
 type User = { id: string; isStaff: boolean }
 
-const schema = { orders: eventual(lwwMap<Order>()), cards: eventual(lwwMap<Card>()) }
+const schema = {
+  orders: eventual(lwwMap<Order>()),
+  cards: eventual(lwwMap<Card>()),
+  comments: eventual(lwwMap<{ card: string; text: string }>()),
+}
 
 const rules = rulesOf<typeof schema, User>(schema, {
   orders: {
@@ -45,9 +49,13 @@ ann.cards.change(cards => {
   cards.set('c1', { column: 'todo', title: 'Buy tea', labels: ['shop'] })
   cards.set('c2', { column: 'done', title: 'Boil water' })
 })
+ann.comments.change(comments => {
+  comments.set('m1', { card: 'c1', text: 'Green, please' })
+  comments.set('m2', { card: 'c2', text: 'Done' })
+})
 
 // #region load
-const phone = await app.client('shop', { user: 'ann', credentials: 'ann', onDemand: ['cards'] })
+const phone = await app.client('shop', { user: 'ann', credentials: 'ann', onDemand: ['cards', 'comments'] })
 
 const todo = phone.cards.rows({ where: { column: 'todo' } })
 const unsubscribe = todo.subscribe(({ value, isComplete }) => console.log(isComplete ? value.size : 'loading'))
@@ -63,6 +71,13 @@ const found = phone.cards.rows({
 found.subscribe(({ value }) => console.log(value.size))
 await app.settle()
 Array.from(found.value.value.keys()) // => ['c1']
+// #endregion
+
+// #region children
+const listed = phone.comments.rows({ where: { card: todo } })
+listed.subscribe(({ value }) => console.log(value.size))
+await app.settle()
+Array.from(listed.value.value.values(), ({ text }) => text) // => ['Green, please']
 // #endregion
 
 // #region window

@@ -18,6 +18,7 @@ const keepMsDefault = 30_000
 export interface ListedFilter extends Omit<OwnFilter, 'filter'> {
   readonly field: Field
   readonly query: ListQuery
+  readonly isUncounted: boolean
 }
 
 interface MapHandle {
@@ -26,11 +27,13 @@ interface MapHandle {
 
 /** Returns the live filters, and then the kept ones. The most recently used come first. */
 export function filtersIn(context: Context): readonly ListedFilter[] {
-  const own = [...(context.state<Partial<WithRows>>().rows?.own.values() ?? [])].reverse()
+  const { rows } = context.state<Partial<WithRows>>()
+  const own = [...(rows?.own.values() ?? [])].reverse()
   return own
     .flatMap(({ filter, subscribers, usedMs }) => {
       const field = context.plan.fields.find(({ name }) => name === filter.field)
-      return field ? { field, query: withoutDefaults(queryOf(filter.id)), subscribers, usedMs } : []
+      const isUncounted = rows?.uncounted.has(filter.id) === true
+      return field ? { field, query: withoutDefaults(queryOf(filter.id)), subscribers, usedMs, isUncounted } : []
     })
     .sort((a, b) => Math.sign(b.subscribers) - Math.sign(a.subscribers))
 }
@@ -48,7 +51,7 @@ function withoutDefaults({ keys, prefix, where = {}, sortBy, descending, ...rest
 
 /** Reads the rows of a filter, as a component would see them. */
 export function inspectedFilter(context: Context, listed: ListedFilter): InspectedFilter {
-  const { field, query, subscribers, usedMs } = listed
+  const { field, query, subscribers, usedMs, isUncounted } = listed
   const handle = handlesOf(context)(field) as unknown as MapHandle
   const { value, isComplete, reason, total } = handle.rows(query).value
   // Offline, the rows of a strong map have a reason too.
@@ -58,7 +61,7 @@ export function inspectedFilter(context: Context, listed: ListedFilter): Inspect
     filter: query,
     subscribers,
     ...(subscribers === 0 && { keptUntilMs: usedMs + duration(context.options.keepRows ?? keepMsDefault) }),
-    state: isComplete ? 'complete' : isRefused ? 'refused' : 'loading',
+    state: isComplete ? 'complete' : isRefused ? 'refused' : isUncounted ? 'uncounted' : 'loading',
     ...(reason !== undefined && !isComplete && { reason }),
     rowCount: value.size,
     ...(total !== undefined && { total }),

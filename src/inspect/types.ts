@@ -41,8 +41,8 @@ export interface InspectedFilter {
   readonly subscribers: number
   /** The time at which a kept filter expires, in milliseconds since 1970. A reload can add up to 30 seconds. */
   readonly keptUntilMs?: number
-  /** The state of its rows. Offline, incomplete rows count as `loading`. */
-  readonly state: 'complete' | 'loading' | 'refused'
+  /** The state of its rows. Offline, incomplete rows are `loading`. Only a kept window can be `uncounted`. */
+  readonly state: 'complete' | 'loading' | 'refused' | 'uncounted'
   /** The reason why its rows cannot be loaded. */
   readonly reason?: string
   /** The number of its rows that this store holds. */

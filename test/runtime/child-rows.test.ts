@@ -16,7 +16,7 @@ const commentsOf = (store: Tracker, list: object, more = {}) =>
 const summary = ({ value: { value, isComplete } }: List): string =>
   [...value.keys()].sort((a, b) => +a.slice(1) - +b.slice(1)).join(' ') + (isComplete ? '' : '…')
 const counts = (store: Tracker) => ['descriptions', 'comments'].map(field => filtersOn(store, field).length)
-const mergeMs = 301_000
+const mergeMs = 31_000
 
 /** Wraps the body of a test. Afterwards it checks that nothing was reported. */
 const inTracker =

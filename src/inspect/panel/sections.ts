@@ -123,7 +123,7 @@ function filtersSection({ context, branch }: Shown): readonly Child[] {
   return listOf(branch, rows, 'No filter loads rows on demand.')
 }
 
-const filterTones = { complete: 'good', loading: 'warn', refused: 'bad' } as const
+const filterTones = { complete: 'good', loading: 'warn', refused: 'bad', uncounted: 'plain' } as const
 
 function filterFacts(context: Context, listed: ListedFilter): Partial<Row> {
   const { subscribers, keptUntilMs, state, reason, rowCount, total } = inspectedFilter(context, listed)

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { DecodeError } from '../../../src/codec/format'
 import { filtersOf } from '../../../src/protocol/partial-sync/state'
 import { filterOf, isCovered, matches, parseFilter, queryOf } from '../../../src/protocol/selection/filter'
-import { folded } from '../../../src/protocol/selection/operators'
+import { folded } from '../../../src/protocol/selection/folding'
 import { byDepth } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
 

@@ -2,6 +2,7 @@
 // The work is counted in calls of the read rule. `npm run bench -- lists.bench` measures time.
 
 import { eventual, lwwMap, lwwRegister, orMap, strong, struct } from 'meldkit'
+import { snapshotOf } from 'meldkit/inspect'
 import { evolve, inside, mapped, renamed } from 'meldkit/schema'
 import { type RowsHandle, type RowWindow, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -209,8 +210,9 @@ describe('a kept window', () => {
     )
     tested.all = 0
     const line = w.at.line()
-    const ann = await client('ann', options, line)
-    return { ...all, ann, line, options, list: ann.issues.rows(newest(0)) as unknown as Window }
+    const errors: unknown[] = []
+    const ann = await client('ann', { ...options, onError: (error: unknown) => errors.push(error) }, line)
+    return { ...all, ann, errors, options, list: ann.issues.rows(newest(0)) as unknown as Window }
   }
 
   test(
@@ -224,7 +226,8 @@ describe('a kept window', () => {
   test(
     'is otherwise not counted until it has a subscriber, but its rows still change and leave',
     inSlices(async w => {
-      const { ann, list, watch, setTeams } = await kept(w)
+      const { ann, list, errors, watch, setTeams } = await kept(w)
+      expect(snapshotOf(ann).filters).toMatchObject([{ state: 'uncounted', rowCount: 3 }])
       expect([summary(list), list.value.isComplete]).toEqual(['i399 i398 i397 of undefined', false])
       expect(ann.issues.value.get('i398')?.at).toBe(398.5)
       await setTeams('a')
@@ -232,7 +235,7 @@ describe('a kept window', () => {
       const reasons: unknown[] = []
       watch(ann, newest(0)).subscribe(({ reason }) => reasons.push(reason))
       await w.pass(1000)
-      expect([summary(list), new Set(reasons)]).toEqual(['n19 n18 n17 of 220', new Set([undefined])])
+      expect([summary(list), new Set(reasons), errors]).toEqual(['n19 n18 n17 of 220', new Set([undefined]), []])
     }),
   )
 

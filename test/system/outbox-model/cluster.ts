@@ -26,7 +26,7 @@ import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf }
 import { kinds, type Traits } from './kinds'
 import { sizeOptions } from './lines'
 import { listFeaturesOf } from './list-schedule'
-import type { Query } from './queries'
+import type { Children, Query } from './queries'
 import { RoomClients } from './room-clients'
 import { mapRulesOf } from './room-rules'
 import { checkAuthor, recordLostRows } from './row-rules'
@@ -53,9 +53,12 @@ interface Handle {
 interface Interest {
   readonly field: string
   readonly filter: Query
+  readonly children?: Children | undefined
 }
 
 export interface Subscription extends Interest {
+  /** Set for child rows. Their `filter` has the current keys of that list, and they end with it. */
+  readonly parent?: Interest
   readonly handle: RowsHandle<Rows<ReadonlyMap<string, unknown>> & Partial<Pick<RowWindow<unknown>, 'keys' | 'total'>>>
   /** The window that this one has replaced, with another limit. */
   readonly resizedFrom: Subscription['handle'] | undefined
@@ -333,11 +336,11 @@ export class Cluster {
       }
   }
 
-  subscribe(running: Running, field: string, given: Query): void {
+  subscribe(running: Running, field: string, given: Query, children?: Children): void {
     const { by, user } = running.instance
     const keys = given.keys?.length === 0 ? createdKeys(this.history, field).slice(-3) : []
     for (const key of keys) this.history.knownKeys.add(keyOf(user, key))
-    const interest = { field, filter: keys.length > 0 ? { keys } : given }
+    const interest = { field, filter: keys.length > 0 ? { keys } : given, children }
     this.interests.set(by, [...(this.interests.get(by) ?? []), interest])
     for (const feature of listFeaturesOf(given)) this.history.count(`filter with ${feature}`)
     this.listen(running, interest)
@@ -348,30 +351,49 @@ export class Cluster {
     this.interests.set(by, others(this.interests.get(by)))
     const running = this.tabs.get(by)
     if (running === undefined) return
-    for (const { field, end } of running.subscriptions) if (field === name) end()
-    running.subscriptions = others(running.subscriptions)
+    const ends = (each: Subscription) => (each.parent ?? each).field === name
+    for (const { end } of running.subscriptions.filter(ends)) end()
+    running.subscriptions = running.subscriptions.filter(each => !ends(each))
   }
 
   resize(running: Running, rows: number): void {
     const { subscriptions, instance } = running
-    running.subscriptions = subscriptions.filter(({ filter }) => filter.limit === undefined)
-    for (const { field, filter, handle, end } of subscriptions) {
-      if (filter.limit === undefined) continue
+    const stays = (each: Subscription) => (each.parent ?? each).filter.limit === undefined
+    running.subscriptions = subscriptions.filter(stays)
+    for (const { field, filter, children, parent, handle, end } of subscriptions.filter(each => !stays(each))) {
       end()
-      this.listen(running, { field, filter: { ...filter, limit: Math.max(0, filter.limit + rows) } }, handle)
+      if (parent) continue
+      this.listen(running, { field, filter: { ...filter, limit: Math.max(0, filter.limit! + rows) }, children }, handle)
       this.history.count(rows > 0 ? 'raised limit' : 'lowered limit')
     }
-    this.interests.set(instance.by, running.subscriptions)
+    this.interests.set(
+      instance.by,
+      running.subscriptions.filter(({ parent }) => !parent),
+    )
   }
 
-  private listen(running: Running, { field, filter }: Interest, resizedFrom?: Subscription['handle']): void {
-    const handle = handleOf(running.store, field).rows(filter)
-    const notified: Subscription['notified'] = { value: handle.value }
-    const end = handle.subscribe(value => {
-      notified.value = value
-      if (this.tabs.get(running.instance.by) === running) this.witness?.observeWindows(running)
-    })
-    running.subscriptions = [...running.subscriptions, { field, filter, handle, resizedFrom, notified, end }]
+  private listen(running: Running, { field, filter, children }: Interest, resizedFrom?: Subscription['handle']): void {
+    const follow = (name: string, query: Query) => {
+      const handle = handleOf(running.store, name).rows(query)
+      const notified: Subscription['notified'] = { value: handle.value }
+      const end = handle.subscribe(value => {
+        notified.value = value
+        if (this.tabs.get(running.instance.by) === running) this.witness?.observeWindows(running)
+      })
+      return { field: name, handle, notified, end }
+    }
+    const list = { ...follow(field, filter), filter, children, resizedFrom }
+    running.subscriptions = [...running.subscriptions, list]
+    if (children === undefined) return
+    const filterFor = (keys: unknown) => (children.by ? { where: { [children.by]: keys } } : { keys }) as Query
+    const child: Subscription = {
+      ...{ ...follow(children.field, filterFor(list.handle)), parent: list, resizedFrom: undefined },
+      get filter() {
+        return filterFor([...list.handle.value.value.keys()])
+      },
+    }
+    running.subscriptions = [...running.subscriptions, child]
+    this.history.count(`children by ${children.by ? 'a property' : 'their keys'}`)
   }
 
   /** Records the outcomes of a change's receipt. */

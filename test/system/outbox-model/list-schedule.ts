@@ -1,4 +1,4 @@
-// Gives the filters of a schedule with windows operators, several sort properties and `ignoreCase`.
+// Gives the filters of a schedule with windows operators, several sort properties, `ignoreCase` and child rows.
 
 import { isWindow, type Query } from './queries'
 import { columns, owners } from './row-kinds'
@@ -60,7 +60,12 @@ export function withLists(schedule: Schedule, dice: Dice): Schedule {
     if (!lists.has(id)) lists.set(id, dice.below(6) === 0 ? step.filter : drawList(field, step.filter, dice))
     return { ...step, filter: lists.get(id)! }
   })
-  return { ...schedule, fields, steps }
+  const withChildren = (step: Step): Step => {
+    const child = step.do === 'subscribe' && fields.find(({ parent }) => parent?.map === step.field)
+    if (!child || dice.below(2) === 0) return step
+    return { ...step, children: { field: child.name, ...(child.parent!.by && { by: child.parent!.by }) } } as Step
+  }
+  return { ...schedule, fields, steps: steps.map(withChildren) }
 }
 
 /** Returns the names of the operators and orders that a filter uses. */

@@ -216,13 +216,14 @@ describe.skipIf(only !== undefined)('schedules with windows, memberships and chi
 })
 
 test.skipIf(only !== undefined)(
-  'schedules with operators and several sort properties satisfy the oracle',
+  'schedules with operators, several sort properties and child rows satisfy the oracle',
   { timeout: 60_000 * byDepth(4, 28, 2000), tags: ['search'] },
   async () => {
     const result = await search(seedsFrom(firstSeedWithLists, byDepth(4, 28, 2000)))
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
     const features = ['$has', '$search', '$isNull', '$not', 'several sort properties', 'ignoreCase']
     const wanted = [...features.map(each => `filter with ${each}`), 'cut window', 'cut window with pending changes']
+    wanted.push('children by a property', 'children by their keys', 'message behind a job', 'uncounted window')
     expect(wanted.filter(what => !result.statistics.has(what))).toEqual([])
   },
 )

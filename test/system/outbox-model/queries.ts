@@ -7,6 +7,12 @@ export type Rows = ReadonlyMap<string, unknown>
 /** A filter that is plain data. */
 export type Query = Omit<ListQuery, 'keys'> & { readonly keys?: readonly string[] }
 
+/** The map with the child rows of a list, and their property with the parent's key. Default: their own key. */
+export interface Children {
+  readonly field: string
+  readonly by?: string
+}
+
 /** These are all letters beyond ASCII that the model writes. */
 const plainLetters: Readonly<Record<string, string>> = { é: 'e', ä: 'a', ß: 'ss' }
 

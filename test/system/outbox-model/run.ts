@@ -205,7 +205,7 @@ class Run {
         return cluster.start(step.by)
       case 'subscribe':
         if (device!.onDemand?.[device!.version - 1]?.includes(step.field)) history.count('rows on demand')
-        return cluster.with(step.by, running => cluster.subscribe(running, step.field, step.filter))
+        return cluster.with(step.by, running => cluster.subscribe(running, step.field, step.filter, step.children))
       case 'resize':
         return cluster.with(step.by, running => cluster.resize(running, step.rows))
       case 'unsubscribe':

@@ -8,7 +8,7 @@ import { type AppStep, withApp, withPurges } from './app-schedule'
 import { kinds } from './kinds'
 import { withLines } from './lines'
 import { withLists } from './list-schedule'
-import type { Query } from './queries'
+import type { Children, Query } from './queries'
 import { rowFieldsOf, withRows } from './row-schedule'
 import { type SleepStep, withSleep } from './sleep-schedule'
 import { withSwitches } from './switches'
@@ -170,7 +170,13 @@ export type Step =
   /** Connects a tab to exactly these servers. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
-  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: Query }
+  | {
+      readonly do: 'subscribe'
+      readonly by: string
+      readonly field: string
+      readonly filter: Query
+      readonly children?: Children
+    }
   /** Adds `rows` to the limit of each window of a tab. */
   | { readonly do: 'resize'; readonly by: string; readonly rows: number }
   /** Ends the subscriptions of a tab to a field. */

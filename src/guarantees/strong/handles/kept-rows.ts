@@ -10,7 +10,7 @@ import { knowsPastWriters, knowsTransfers } from '../../../protocol/base/traffic
 import type { RowsRequest } from '../../../protocol/partial-sync/part'
 import type { RowsState, WithRows } from '../../../protocol/partial-sync/state'
 import type { Ending } from '../../../protocol/partial-sync/subscriptions'
-import { basicOf, type Cut, type Filter, isBasic, needsLevel7 } from '../../../protocol/selection/filter'
+import { basicOf, type Cut, type Filter, isBasic, needsLevel7, tooNew } from '../../../protocol/selection/filter'
 import type { AnyRows } from '../../../protocol/selection/shown-rows'
 import type { StoreContext } from '../../../runtime/context'
 import { soon } from '../../../runtime/platform'
@@ -160,8 +160,6 @@ function demanded(kept: KeptState): Map<string, Filter> {
   }
   return demand
 }
-
-const tooNew = 'The server does not know the operators or the order of this filter. Update Meldkit there.'
 
 /** Returns the reasons for the filters that a member does not know, or that exceed a register's limits, by id. */
 function refusalsAmong(kept: KeptState, filters: Iterable<Filter>): ReadonlyMap<string, string> {
