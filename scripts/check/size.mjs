@@ -24,13 +24,13 @@ const applications = [
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
     budget: { vite: 113_800, esbuild: 116_100 },
-    cacheBudget: { vite: 513_000, esbuild: 567_000 },
+    cacheBudget: { vite: 542_600, esbuild: 598_400 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
     budget: { vite: 143_200, esbuild: 146_600 },
-    cacheBudget: { vite: 538_000, esbuild: 593_000 },
+    cacheBudget: { vite: 567_500, esbuild: 624_300 },
   },
 ]
 

@@ -4,14 +4,14 @@
  * follower holds (`../selection/stand-ins.ts`). The window is then incomplete until it has a subscriber again.
  */
 
-import { champEntries } from '../../core/collections/champ'
+import { memoByIdentity } from '../../core/base/memo'
 import type { NodeEffect } from '../kernel/node-event'
 import { contactOf, isFollower } from '../kernel/outbox-context'
 import { compareIn, type Filter, type Filters, matches, rankOf } from '../selection/filter'
 import { heldHashOf, windowIdOf } from '../selection/stand-ins'
 import { liveRow } from '../selection/version'
 import type { IdleChange, RowsMessage, Uncounted } from '../wire/row-messages'
-import { cellsIn, type RowMap, type RowsSettings } from './fields'
+import { eachCell, type RowMap, type RowsSettings } from './fields'
 import type { Sink } from './sink-state'
 import { receiveFilters, setSink } from './sinks'
 import { onlyIn, type RowsContext, setRows, streamsOf } from './state'
@@ -24,25 +24,34 @@ export function idleChange(
   before: Filters,
   idle: Filters,
 ): IdleChange | undefined {
+  const rowsIn = memoByIdentity((map: RowMap) => liveRows(context, map))
   const added = onlyIn(idle, before).map(filter => {
     const map = settings.maps.find(({ name }) => name === filter.field) as RowMap
     const cache = context.rows[map.of]
     // The upstream knows the rows of a window that it has sent in this handshake.
     const isKnown = cache.round === round && cache.loaded.has(filter.id)
-    return { filter, keyHashes: isKnown ? [] : heldKeys(context, map, filter).map(heldHashOf) }
+    return { filter, keyHashes: isKnown || filter.limit === 0 ? [] : heldKeys(rowsIn(map), filter).map(heldHashOf) }
   })
   const removed = onlyIn(before, idle).map(({ id }) => id)
   return added.length + removed.length > 0 ? { kind: 'idle', added, removed } : undefined
 }
 
+interface HeldRow {
+  readonly key: string
+  readonly row: unknown
+}
+
+function liveRows({ rows }: RowsContext, map: RowMap): HeldRow[] {
+  const held: HeldRow[] = []
+  eachCell(rows[map.of].table, map, (cell, key) => held.push({ key, row: liveRow(map, cell, key) }))
+  return held.filter(({ row }) => row !== undefined)
+}
+
 /** Returns the keys of the first rows of a window, among those that this store holds. */
-function heldKeys({ rows }: RowsContext, map: RowMap, filter: Filter): string[] {
-  const cells = filter.limit === 0 ? [] : [...champEntries(cellsIn(rows[map.of].table, map))]
-  return cells
-    .flatMap(([key, cell]) => {
-      const row = liveRow(map, cell, key)
-      return row !== undefined && matches(filter, key, row) ? { key, rank: rankOf(filter, key, row) } : []
-    })
+function heldKeys(held: readonly HeldRow[], filter: Filter): string[] {
+  return held
+    .filter(({ key, row }) => matches(filter, key, row))
+    .map(({ key, row }) => ({ key, rank: rankOf(filter, key, row) }))
     .sort((a, b) => compareIn(filter, a, b))
     .slice(0, filter.limit)
     .map(({ key }) => key)

@@ -44,6 +44,8 @@ export function* countOf(
   const { fewRows } = selector
   const next = own && (yield* fromEarlier(counting, own.counted, own.change, fewRows))
   if (next && fills(next, window.filter)) return next
+  const near = yield* fromShared(counting, fewRows)
+  if (near !== undefined) return near
   const rows = yield* plan(counting, search => candidatesOf(search, window.rights, window.filter))
   if (rows.size <= fewRows) return yield* countAll(window, rows, selector)
   const rowsMax = isIdle ? fewRows : rows.size / updateCost
@@ -51,9 +53,9 @@ export function* countOf(
   if (late && fills(late, window.filter)) return late
   const groups = largeGroups(searchIn(selector, window.version), window.rights)
   // A sum of groups is cheaper than an update for a whole group.
-  const shared = yield* fromShared(counting, groups.length > 0 ? Math.min(rowsMax, fewRows) : rowsMax)
-  const count = shared ?? (groups.length > 0 ? yield* fromGroups(counting, groups, rows, rowsMax) : undefined)
-  return count ?? (isIdle ? undefined : yield* countAndShare(counting, rows))
+  const sum = groups.length > 0 ? yield* fromGroups(counting, groups, rows, rowsMax) : undefined
+  if (sum !== undefined || isIdle) return sum
+  return (yield* fromShared(counting, rowsMax)) ?? (yield* countAndShare(counting, rows))
 }
 
 const plan = <Plan>({ selector, window, isIdle }: Counting, find: (search: Search) => Plan): Slices<Plan> =>
