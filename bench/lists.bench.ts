@@ -67,6 +67,8 @@ async function serve(rows: number): Promise<void> {
     )
   await saved(teams.change(edit => void edit.set('ann', ['web'])))
   await saved(teams.change(edit => void edit.set('bob', ['app', 'web'])))
+  // A minute after so many writes, the room looks for data to compact. That pause has nothing to do with filters.
+  if (guarantee !== 'strong') await sleep(62_000)
   reportToParent(server.address()?.port)
 }
 
@@ -116,18 +118,24 @@ async function measure(rows: number, port: number, usage: () => Promise<Usage>):
   const order = { sortBy: ['created', 'priority'], descending: [true, false], limit: 20 } as const
   const windows = times(100, (at): Query => ({ where: { created: { $not: -1 - at } }, ...order }))
   await row('the first window, which builds an index', () => show(bob, [{ ...order, limit: 100 }]))
+  const deleting = (keyAt: (at: number) => number): Promise<void> =>
+    saved(bob.issues.change(edit => void times(100, at => edit.delete(`i${keyAt(at)}`))))
+  await row('100 rows under that window are deleted', async () => {
+    await deleting(at => rows - 1 - at)
+    await until(() => bob.issues.rows({ ...order, limit: 100 }).value.keys.length === 100)
+  })
   let shown = await show(ann, [])
   const haveTotal = (total: number): Promise<void> => until(() => shown.all().every(each => each.total === total))
   await row('a client opens 100 windows', async () => {
     shown = await show(ann, windows)
   })
   await row('their first 100 rows are deleted', async () => {
-    await saved(bob.issues.change(edit => void times(100, at => edit.delete(`i${rows - 1 - at}`))))
-    await haveTotal(rows / 2 + 500 - 100)
+    await deleting(at => rows - 101 - at)
+    await haveTotal(rows / 2 + 500 - 200)
   })
   await row('its user joins the other team', async () => {
     await saved(bob.teams.change(edit => void edit.set('ann', ['app', 'web'])))
-    await haveTotal(rows - 100)
+    await haveTotal(rows - 200)
   })
   await ann.close()
 

@@ -81,7 +81,8 @@ export function tryToUpdate(index: RowIndex, target: Cells, rowsMax: number): bo
 export interface Candidates {
   /** The estimated cost of visiting them, in rows. */
   readonly size: number
-  readonly each: (visit: (cell: unknown, key: string) => void) => void
+  /** Lists them lazily, so that a job keeps no list between its slices. */
+  readonly entries: () => Iterable<readonly [key: string, cell: unknown]>
 }
 
 /** Returns the cells that may meet a condition on the property of an index. */
@@ -97,12 +98,12 @@ export function lookUpIn({ tree, cells: indexed }: RowIndex, cells: Cells): Look
   const changed = changedBetween(indexed)(cells)
   return condition => {
     const found = lookUp(tree, condition)
-    const each: Candidates['each'] = visit => {
+    function* entries(): ReturnType<Candidates['entries']> {
       const keys = new Set(changed.map(({ key }) => key))
-      for (const { key, now } of changed) visit(now, key)
-      found.each((cell, key) => keys.has(key) || visit(cell, key))
+      for (const { key, now } of changed) yield [key, now]
+      for (const entry of found.entries()) if (!keys.has(entry[0])) yield entry
     }
-    return { size: found.size + changed.length, each }
+    return { size: found.size + changed.length, entries }
   }
 }
 
@@ -120,9 +121,9 @@ function lookUp(tree: ItemTree, { values = new Set(), bounds }: Condition): Cand
   }
   return {
     size: spans.reduce((sum, [from, to]) => sum + Math.max(0, to - from), 0),
-    each(visit) {
+    *entries() {
       for (const [from, to] of spans)
-        if (from < to) for (const { row, key } of bTreeItems(tree, from, to)) visit(row, key as string)
+        if (from < to) for (const { row, key } of bTreeItems(tree, from, to)) yield [key as string, row]
     },
   }
 }

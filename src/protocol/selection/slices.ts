@@ -51,7 +51,7 @@ export function* withCost<Result>(slices: Slices<Result>): Slices<readonly [resu
 }
 
 /** Visits some items. `visit` returns the cost of one. */
-export function* eachInSlices<Item>(items: readonly Item[], sliceRows: number, visit: (item: Item) => number): Slices {
+export function* eachInSlices<Item>(items: Iterable<Item>, sliceRows: number, visit: (item: Item) => number): Slices {
   let cost = 0
   for (const item of items) {
     cost += visit(item)

@@ -103,11 +103,13 @@ function keyWithChildren(guard: RowGuard, version: Version, map: Field, keys: Re
   // New keys should have no children, so the index is always better than a scan.
   const parents = { ...cellsWithKeys(search, rule.parent?.rule.field as string, keys), size: 0 }
   let found: string | undefined
-  childrenOf(search, rule, parents).each((cell, key) => {
-    const row = found === undefined ? rowIn(cell, key) : undefined
+  for (const [key, cell] of childrenOf(search, rule, parents).entries()) {
+    const row = rowIn(cell, key)
     const parent = row === undefined ? undefined : parentKeyOf(rule, key, row, cell)
-    if (parent !== undefined && keys.has(parent)) found = parent
-  })
+    if (parent === undefined || !keys.has(parent)) continue
+    found = parent
+    break
+  }
   for (const index of ownIndexes())
     if (index.backlog) advanceIndex(index, cells, Math.max(sliceRows, Math.ceil(cells.size / scansMax)))
   return found
