@@ -6,11 +6,13 @@ import { snapshotOf } from 'meldkit/inspect'
 import { evolve, inside, mapped, renamed } from 'meldkit/schema'
 import { type RowsHandle, type RowWindow, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import * as answers from '../../../src/guarantees/strong/selections/resumed-selection'
 import * as selectors from '../../../src/protocol/selection/selector'
 import { contextBehind } from '../../../src/runtime/context'
 import { slow } from '../../support/depth'
 import { withWrappedNodes } from '../../support/wrapped-nodes'
 import { type Story, story } from '../outbox/stories'
+import { contains } from '../partial-sync/stories'
 
 type Issue = { team: string; at: number }
 type Window = RowsHandle<RowWindow<ReadonlyMap<string, Issue>>>
@@ -127,6 +129,36 @@ describe.each(['eventual', 'strong'] as const)('on %s maps', guarantee => {
     }),
   )
 })
+
+test(
+  'many rows of a strong map are encoded in slices, without those that are hidden meanwhile',
+  inSlices(async w => {
+    const { server, client, watch, write } = await tracker(w, schemas.strong)
+    const line = w.at.line()
+    const frames: Uint8Array[] = []
+    line.onFrame = frame => frames.push(frame.slice())
+    await write(() => server.issues.change(issues => issues.set('<secret>', { team: 'a', at: 0 })))
+    const ann = await client('ann', {}, line)
+    const { answerInSlices } = answers
+    const spy = vi.spyOn(answers, 'answerInSlices').mockImplementation(function* (...given) {
+      const answer = yield* answerInSlices(...given)
+      let isHidden = false
+      const hiding = Promise.resolve().then(() =>
+        server.issues.change(issues => issues.set('<secret>', { team: 'x', at: 0 })),
+      )
+      void hiding.then(() => (isHidden = true))
+      while (!isHidden) yield sliceRows
+      return answer
+    })
+    onTestFinished(() => spy.mockRestore())
+    const all = watch(ann, { where: { at: { $gte: 0 } } })
+    await w.pass(5000)
+    expect([spy.mock.calls.length, all.value.value.size, all.value.isComplete]).toEqual([1, rowCount, true])
+    expect(contains(frames, '<secret>')).toBe(false)
+    await write(() => server.issues.change(issues => issues.delete('i7')))
+    expect(all.value.value.size).toBe(rowCount - 1)
+  }),
+)
 
 test(
   'a window that is counted again changes together with the other fields, however fast the rows change',

@@ -9,6 +9,7 @@ import { heapSize } from '../../../core/base/heap-size'
 import { type AnyChamp, champGet, emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { Scalar } from '../../../core/collections/key'
+import type { Slices } from '../../../protocol/selection/slices'
 import { encode, encodeQuickly } from '../../../replica/encode'
 import type { AnyCrdt } from '../../../types/contract'
 import { patchOfKeys, type Rows, withState } from '../../row-log/patch'
@@ -76,6 +77,24 @@ export function resumedAnswer(type: AnyCrdt, last: SentAnswer, now: Rows, held: 
     pieces.push({ bytes: patchOfKeys(type, now, keys, encodeQuickly), rows, keys })
   const id = pieces.reduce((parent, { bytes }) => idAfter(parent, bytes), base.id)
   return { base, pieces, result: { id, sent: rows } }
+}
+
+/** Encoding a row costs about as much as testing this many. */
+const encodeCost = 2
+
+/** Encodes some rows in slices, as patches to an empty snapshot. `resumedAnswer` then brings that up to date. */
+export function* answerInSlices(type: AnyCrdt, now: Rows, sliceRows: number): Slices<SentAnswer> {
+  const rows: AnyChamp = now.state
+  const base = { id: 0, sent: emptyChamp() }
+  const pieces: Piece[] = [{ bytes: encode(type, withState(base.sent, now)), rows: base.sent }]
+  const all = differingKeys(base.sent, rows)
+  for (let start = 0; start < all.length; start += sliceRows) {
+    const keys = all.slice(start, start + sliceRows)
+    pieces.push({ bytes: patchOfKeys(type, now, keys, encodeQuickly), rows, keys })
+    yield keys.length * encodeCost
+  }
+  // No client has this version, so its id must match none.
+  return { base, pieces, result: { id: Number.NaN, sent: rows } }
 }
 
 function* inGroups(keys: readonly Scalar[], rows: AnyChamp): Generator<readonly Scalar[]> {

@@ -35,10 +35,12 @@ export interface ServedRows extends SelectedRows {
   readonly comparison?: Comparison
   /** The version that it still has, if an update would have taken long. The client's next read ends that. */
   readonly base?: RegisterVersion | undefined
+  /** The first answer about many rows, encoded in advance. It ends when that is sent. */
+  readonly encoded?: SentAnswer
 }
 
 /** The work on one selection that a read waits for (`updates.ts`). */
-export interface Update extends Job<SelectedRows> {
+export interface Update extends Job<ServedRows> {
   readonly name: string
   /** The version that it leads to. */
   readonly to: RegisterVersion

@@ -10,15 +10,17 @@ import { send, setTimer } from '../../../protocol/kernel/effects'
 import { filterOf } from '../../../protocol/selection/filter'
 import { isAffected } from '../../../protocol/selection/selection'
 import { advanceIndexes, follow, hasLateIndex, turnRowsOf } from '../../../protocol/selection/selector'
-import { type Job, runTurn } from '../../../protocol/selection/slices'
+import { type Job, runTurn, type Slices } from '../../../protocol/selection/slices'
 import { type Change, changeBetween } from '../../../protocol/selection/version'
 import { isVoter, newAttempt, ownId } from '../../membership/operations'
+import { withState } from '../../row-log/patch'
 import { versionsKnownTo } from '../register/field-data'
 import { mapOf, type RegisterValue, selectionsPart } from '../register/register-value'
 import { changedData } from '../register/state-diff'
 import { resumeRequests } from '../rows/row-server'
 import { acceptedValue, acceptorOf, type StrongSettings } from '../state/strong-state'
-import type { StrongMessage } from '../wire/messages'
+import type { FieldUse, StrongMessage } from '../wire/messages'
+import { answerInSlices } from './resumed-selection'
 import { lookSame, rowsAfter, type SelectedRows, selectRows } from './selected-rows'
 import { clientOf, notify, notifyOfAll, setClient, setRegister, setSelection } from './server'
 import {
@@ -103,15 +105,22 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
 }
 
 /** Returns the work that makes a selection, or brings one up to date that is behind. */
-export function updateOf(context: SelectionContext, key: string, peer: string, name: string): Update {
+export function updateOf(context: SelectionContext, key: string, peer: string, { name, digest }: FieldUse): Update {
   const { selector, version } = context.selected.get(key) as SelectedRegister
   const { filters, selections } = clientOf(context, key, peer)
   const before = selections.get(name)
   const field = mapOf(name)
   const rule = readersOf(context, peer)?.get(field) ?? { field }
+  function* selected(): Slices<ServedRows> {
+    const own = yield* selectRows(selector, version, rule, filters.get(name) ?? filterOf(field, {}))
+    const map = version.map(field)
+    // A client that has an earlier version gets only the differences.
+    if (map === undefined || digest !== 0 || own.rows.size <= turnRowsOf(selector)) return own
+    return { ...own, encoded: yield* answerInSlices(map.field.type, withState(own.rows, map.rows), selector.sliceRows) }
+  }
   const slices = before?.base
     ? rowsAfter(selector, changeBetween(before.base, version), before, context.life)
-    : selectRows(selector, version, rule, filters.get(name) ?? filterOf(field, {}))
+    : selected()
   return { name, to: version, slices }
 }
 
