@@ -5,35 +5,57 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
+import { send } from '../kernel/effects'
 import type { NodeEffect } from '../kernel/node-event'
 import { contactOf, isFollower } from '../kernel/outbox-context'
 import { compareIn, type Filter, type Filters, matches, rankOf } from '../selection/filter'
 import { heldHashOf, windowIdOf } from '../selection/stand-ins'
 import { liveRow } from '../selection/version'
-import type { IdleChange, RowsMessage, Uncounted } from '../wire/row-messages'
+import type { AskHeld, Held, IdleChange, RowsMessage, Uncounted } from '../wire/row-messages'
 import { eachCell, type RowMap, type RowsSettings } from './fields'
-import type { Sink } from './sink-state'
+import type { Sink, Stream } from './sink-state'
 import { receiveFilters, setSink } from './sinks'
 import { onlyIn, type RowsContext, setRows, streamsOf } from './state'
 
 /** Returns the message for a change of the idle windows, or undefined if they are the same. */
-export function idleChange(
-  context: RowsContext,
-  settings: RowsSettings,
-  round: number,
-  before: Filters,
-  idle: Filters,
-): IdleChange | undefined {
-  const rowsIn = memoByIdentity((map: RowMap) => liveRows(context, map))
-  const added = onlyIn(idle, before).map(filter => {
-    const map = settings.maps.find(({ name }) => name === filter.field) as RowMap
-    const cache = context.rows[map.of]
-    // The upstream knows the rows of a window that it has sent in this handshake.
-    const isKnown = cache.round === round && cache.loaded.has(filter.id)
-    return { filter, keyHashes: isKnown || filter.limit === 0 ? [] : heldKeys(rowsIn(map), filter).map(heldHashOf) }
-  })
+export function idleChange(before: Filters, idle: Filters): IdleChange | undefined {
+  const added = onlyIn(idle, before)
   const removed = onlyIn(before, idle).map(({ id }) => id)
   return added.length + removed.length > 0 ? { kind: 'idle', added, removed } : undefined
+}
+
+export function receiveIdle(context: RowsContext, peer: string, { added, removed }: IdleChange): void {
+  receiveFilters(context, peer, { kind: 'filters', added, removed: [] })
+  const sink = context.rows.sinks.get(peer)
+  // An edge server need not hold the rows of its client, so it loads such a window like any other.
+  if (sink === undefined || (isFollower(context) && !contactOf(context, peer).event.isTab)) return
+  const idle = new Map([...sink.idle].filter(([id]) => sink.wanted.has(id)))
+  for (const id of removed) idle.delete(id)
+  const uncounted = sink.uncounted.filter(id => idle.has(id))
+  for (const { id } of added) if (sink.wanted.has(id)) idle.set(id, [])
+  setSink(context, peer, { idle, uncounted })
+}
+
+/** Returns the ids of the windows that have stand-ins. */
+const standInsOf = (holdings: Stream['holdings']): string[] =>
+  [...holdings.values()].flatMap(({ selection }) => selection.filters.flatMap(filter => windowIdOf(filter) ?? []))
+
+/** Returns the question that a first patch must ask before it keeps the rows of uncounted windows, if it has any. */
+export function askHeld({ wanted }: Sink, stream: Stream, holdings: Stream['holdings']): AskHeld | undefined {
+  if (stream.mode !== 'first' || stream.comparison.state !== 'none') return undefined
+  const ids = standInsOf(holdings).filter(id => wanted.get(id)?.limit !== 0)
+  return ids.length > 0 ? { kind: 'ask held', ids } : undefined
+}
+
+export function answerHeld(context: RowsContext, settings: RowsSettings, from: string, { ids }: AskHeld): void {
+  if (from !== context.outbox.upstream) return
+  const rowsIn = memoByIdentity((map: RowMap) => liveRows(context, map))
+  const windows = [...new Set(ids)].flatMap(id => {
+    const filter = context.rows.asked?.idle.get(id)
+    const map = settings.maps.find(({ name }) => name === filter?.field)
+    return filter && map ? { id, keyHashes: heldKeys(rowsIn(map), filter).map(heldHashOf) } : []
+  })
+  send<RowsMessage>(context, from, { to: 'rows', body: { kind: 'held', windows } })
 }
 
 interface HeldRow {
@@ -57,32 +79,21 @@ function heldKeys(held: readonly HeldRow[], filter: Filter): string[] {
     .map(({ key }) => key)
 }
 
-export function receiveIdle(context: RowsContext, peer: string, { added, removed }: IdleChange): void {
-  receiveFilters(context, peer, { kind: 'filters', added: added.map(({ filter }) => filter), removed: [] })
-  const sink = context.rows.sinks.get(peer)
-  // An edge server need not hold the rows of its client, so it loads such a window like any other.
-  if (sink === undefined || (isFollower(context) && !contactOf(context, peer).event.isTab)) return
-  const idle = new Map(sink.idle)
-  for (const id of removed) idle.delete(id)
-  const uncounted = sink.uncounted.filter(id => idle.has(id))
-  for (const { filter, keyHashes } of added) idle.set(filter.id, keyHashes.slice(0, filter.limit ?? 0))
-  setSink(context, peer, {
-    idle: withinLimits(sink, idle),
-    uncounted,
-  })
-}
-
 /** The hashes stay in memory. The limits of a client's windows add up to no more than this. */
 const hashesMax = 50_000
 
-function withinLimits({ wanted }: Sink, idle: Sink['idle']): Sink['idle'] {
-  let hashes = 0
-  return new Map(
-    [...idle].filter(([id, { length }]) => {
-      hashes += length
-      return wanted.has(id) && hashes <= hashesMax
-    }),
-  )
+export function receiveHeld(context: RowsContext, peer: string, { windows }: Held): void {
+  const sink = context.rows.sinks.get(peer)
+  if (sink === undefined) return
+  const idle = new Map(sink.idle)
+  let room = [...idle.values()].reduce((left, { length }) => left - length, hashesMax)
+  for (const { id, keyHashes } of windows) {
+    if (idle.get(id)?.length !== 0) continue
+    const kept = keyHashes.slice(0, Math.min(room, sink.wanted.get(id)?.limit ?? 0))
+    idle.set(id, kept)
+    room -= kept.length
+  }
+  setSink(context, peer, { idle })
 }
 
 /** Returns the message for the windows of a sink that have got a stand-in since its last one, if there are any. */
@@ -91,10 +102,7 @@ export function uncountedNews(
   sink: Sink,
 ): { readonly effect: NodeEffect; readonly all: string[] } | undefined {
   if (sink.idle.size === 0) return undefined
-  const all = streamsOf(sink)
-    .flatMap(({ holdings }) => [...holdings.values()].flatMap(({ selection }) => selection.filters))
-    .flatMap(filter => windowIdOf(filter) ?? [])
-    .filter(id => sink.idle.has(id))
+  const all = streamsOf(sink).flatMap(({ holdings }) => standInsOf(holdings).filter(id => sink.idle.has(id)))
   const ids = all.filter(id => !sink.uncounted.includes(id))
   const message: RowsMessage = { to: 'rows', body: { kind: 'uncounted', ids } }
   return ids.length > 0 ? { effect: { kind: 'send', to: peer, message }, all } : undefined

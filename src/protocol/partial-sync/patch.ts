@@ -45,6 +45,7 @@ import {
   versionOfCells,
   withCells,
 } from './fields'
+import { askHeld } from './idle-windows'
 import { neighborWriters } from './neighbor-dots'
 import { withRowDiffs } from './row-diffs'
 import { ensureSelector, servedOf, versionOf } from './selectors'
@@ -220,7 +221,12 @@ function* patchSlices(serving: Serving, step: Step, wanted: readonly Wanted[]): 
   const selected = yield* selectRows(serving, wanted, writers)
   const { updates, served, holdings } = selected
   const request = comparisonFor(serving, updates)
-  if (request !== undefined) return { kind: 'compare', request: { to: 'rows', body: request } }
+  const question = askHeld(serving.sink, stream, holdings)
+  if (request || question) {
+    // The answer to `compare` comes last, and ends the wait.
+    const last = request ?? ({ kind: 'compare', of: step.of, round: stream.round, maps: [] } as const)
+    return { kind: 'compare', requests: question ? [question, last] : [last] }
+  }
 
   const { mode, maps, isDue, hasPatch } = stream
   const hasSameFilters = served === stream.served

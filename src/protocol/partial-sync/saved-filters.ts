@@ -7,7 +7,7 @@ import { hashKey } from '../../core/collections/key'
 import { persist } from '../kernel/effects'
 import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
-import { type Filter, parseFilter } from '../selection/filter'
+import { type Filter, type Filters, parseFilter } from '../selection/filter'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
 import type { OwnFilter } from './state'
 
@@ -31,25 +31,30 @@ export function deleteFilter(context: StepContext, filter: Filter): void {
   persist(context, keyOf(filter), undefined)
 }
 
-const decodeFilter = (record: Uint8Array): OwnFilter =>
+const decodeFilter = (record: Uint8Array, parse: typeof parseFilter): OwnFilter =>
   opened(
     record,
     mark,
-    ({ head }) => ({ filter: parseFilter(head.value()), subscribers: 0, usedMs: head.uint() || Infinity }),
+    ({ head }) => ({ filter: parse(head.value()), subscribers: 0, usedMs: head.uint() || Infinity }),
     noLimits,
   )
 
-/** Returns the saved filters. It deletes the records that are damaged or unwanted. */
+/** Returns the saved filters. It deletes the records that are damaged or unwanted. `loaded` are parsed already. */
 export function loadFilters(
   context: StepContext,
   { records, damaged }: NodeStart,
   isWanted: (filter: Filter) => boolean,
+  loaded: Filters = new Map(),
 ): OwnFilter[] {
+  const parse = (id: unknown): Filter => {
+    const known = loaded.get(id as string)
+    return known ? { ...known, cut: undefined } : parseFilter(id)
+  }
   const filters: OwnFilter[] = []
   for (const key of [...records.keys(), ...damaged]) {
     if (!key.startsWith(prefix)) continue
     const record = records.get(key)
-    const saved = record && tryDecode(() => decodeFilter(record))
+    const saved = record && tryDecode(() => decodeFilter(record, parse))
     if (saved !== undefined && isWanted(saved.filter)) filters.push(saved)
     else persist(context, key, undefined)
   }

@@ -11,7 +11,7 @@ import type { Selection } from '../selection/selection'
 import type { Job } from '../selection/slices'
 import type { IdleWindows } from '../selection/stand-ins'
 import type { ClassMessage } from '../wire/node-message'
-import type { PatchEnd, Resume, RowHashes, RowsMessage, Want } from '../wire/row-messages'
+import type { PatchEnd, Resume, RowHashes, RowsBody, Want } from '../wire/row-messages'
 import type { RowMap } from './fields'
 import type { Holding } from './updates'
 
@@ -146,8 +146,8 @@ export interface Unsent {
 export type NextPatch =
   /** Without portions, only the stream has changed. */
   | { readonly kind: 'patch'; readonly portions: readonly Unsent[]; readonly stream: Stream }
-  /** The first patch needs finer hashes. */
-  | { readonly kind: 'compare'; readonly request: RowsMessage }
+  /** The first patch needs finer hashes, or the keys of uncounted windows. */
+  | { readonly kind: 'compare'; readonly requests: readonly RowsBody[] }
   /** The step does not affect the follower. */
   | { readonly kind: 'nothing' }
 

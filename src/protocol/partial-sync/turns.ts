@@ -5,9 +5,10 @@
  */
 
 import { classes, type DataClass } from '../base/data-class'
-import { setTimer } from '../kernel/effects'
+import { send, setTimer } from '../kernel/effects'
 import { advanceIndexes, hasLateIndex, turnRowsOf } from '../selection/selector'
 import { runTurn } from '../selection/slices'
+import type { RowsMessage } from '../wire/row-messages'
 import type { RowsSettings } from './fields'
 import { ensureSelector, versionOf } from './selectors'
 import { pin, type Queued } from './series'
@@ -24,7 +25,7 @@ export function queuedBy(context: RowsContext, peer: string, job: PatchJob): Que
   const { step, stream, hasLongFields } = job
   const next = job.done?.result as NextPatch
   if (next.kind === 'compare') {
-    context.effects.push({ kind: 'send', to: peer, message: next.request })
+    for (const body of next.requests) send<RowsMessage>(context, peer, { to: 'rows', body })
     return { stream: { ...stream, comparison: { state: 'requested' } }, queue: [] }
   }
   // Long messages with other fields start a series, also without a patch.

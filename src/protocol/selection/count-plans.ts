@@ -6,7 +6,7 @@ import { listIdOf } from './filter'
 import { areSameRights } from './rights'
 import type { Candidates } from './row-index'
 import { candidatesOf, hiddenOrRevealed, largeGroups, planned, type Search, searchIn } from './search'
-import { type Selector, type SharedCount, share } from './selector'
+import { type Selector, type SharedCount, share, unshare } from './selector'
 import { type Job, resultOf, type Slices } from './slices'
 import { type Change, changeBetween, type Version } from './version'
 
@@ -65,7 +65,9 @@ const plan = <Plan>({ selector, window, isIdle }: Counting, find: (search: Searc
 function* fromEarlier(counting: Counting, old: Counted, change: Change, rowsMax: number): Slices<Count | undefined> {
   const { rights, filter } = counting.window
   const differing = yield* plan(counting, search => hiddenOrRevealed(search, change, old.rights, rights))
-  if (differing.size + change.changedIn(filter.field).length > rowsMax) return undefined
+  const size = differing.size + change.changedIn(filter.field).length
+  if (size > rowsMax) return undefined
+  if (size === 0) return old.count
   return yield* countAfter({ ...old, filter }, change, rights, differing, counting.selector)
 }
 
@@ -73,11 +75,13 @@ function* fromEarlier(counting: Counting, old: Counted, change: Change, rowsMax:
 function* fromShared(counting: Counting, rowsMax: number): Slices<Count | undefined> {
   const { selector, window } = counting
   const { version, filter } = window
+  const list = listIdOf(filter)
+  if (!selector.byList.has(list)) return undefined
   const changeFrom = memoByIdentity((from: Version) => changeBetween(from, version))
   // A count that fails may have a successor, which another client has started meanwhile.
   for (const failed = new Set<Job<Count>>(); failed.size < comparedMax; ) {
     const start = yield* plan(counting, search => {
-      const usable = selector.recent.filter(each => !failed.has(each.job) && mayFill(counting, each))
+      const usable = (selector.byList.get(list) ?? []).filter(each => !failed.has(each.job) && mayFill(counting, each))
       return cheapest(search, window, usable, changeFrom, rowsMax)
     })
     if (start === undefined) break
@@ -91,7 +95,7 @@ function* fromShared(counting: Counting, rowsMax: number): Slices<Count | undefi
     )) as Count
     const job = { ...start.job, done: { result: count } }
     if (fills(count, start.filter)) share(selector, current, job)
-    else selector.recent = selector.recent.filter(each => each !== start)
+    else unshare(selector, start)
     const own = yield* fromEarlier(counting, { ...current, count }, changeFrom(version), Infinity)
     if (own && fills(own, filter)) return own
     failed.add(start.job).add(job)
@@ -100,7 +104,6 @@ function* fromShared(counting: Counting, rowsMax: number): Slices<Count | undefi
 }
 
 function mayFill({ selector, window: { filter }, isIdle }: Counting, { filter: other, job }: SharedCount): boolean {
-  if (listIdOf(other) !== listIdOf(filter)) return false
   if (job.done) return fills(job.done.result, filter)
   return !isIdle && Number(other.limit) + selector.spareRows >= Number(filter.limit)
 }

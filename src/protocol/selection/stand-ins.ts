@@ -10,7 +10,7 @@ import type { Count } from './count'
 import type { Filter } from './filter'
 import type { Version } from './version'
 
-/** The hashes of the keys that a client holds, by the ids of its idle windows. */
+/** The hashes of the keys that a client holds, by the ids of its idle windows. Empty until it is asked for them. */
 export type IdleWindows = ReadonlyMap<string, readonly number[]>
 
 /** A hash has this many digits of the trie, with five bits each. A collision only keeps one more matching row. */

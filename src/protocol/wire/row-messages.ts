@@ -77,10 +77,21 @@ export interface IdleInterest extends Omit<Interest, 'kind'> {
 /** Asks for windows without a subscriber, from level 7 on. It follows `want` or `filters`, which do not add them. */
 export interface IdleChange {
   readonly kind: 'idle'
-  /** The hashes name the rows that the follower holds. They are left out if the upstream has sent those itself. */
-  readonly added: readonly { readonly filter: Filter; readonly keyHashes: readonly number[] }[]
+  readonly added: readonly Filter[]
   /** The ids of the windows that have gained a subscriber, or have ended. */
   readonly removed: readonly string[]
+}
+
+/** Precedes `compare`, and asks which rows a follower holds in some idle windows. */
+export interface AskHeld {
+  readonly kind: 'ask held'
+  readonly ids: readonly string[]
+}
+
+/** Answers `ask held`, with the hashes of the keys. */
+export interface Held {
+  readonly kind: 'held'
+  readonly windows: readonly { readonly id: string; readonly keyHashes: readonly number[] }[]
 }
 
 /** Names more idle windows that the upstream does not count. That holds as long as they are idle. */
@@ -199,6 +210,8 @@ export type RowsBody =
   | IdleInterest
   | IdleChange
   | Uncounted
+  | AskHeld
+  | Held
 
 export interface RowsMessage extends InTransfer {
   readonly to: 'rows'
@@ -214,12 +227,10 @@ const text: Format<string> = {
   },
 }
 
-const filter: Format<Filter> = {
+const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
   write: (to, { id }) => to.head.value(id),
   read: from => parseFilter(text.read(from)),
-}
-
-const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf(filter)
+})
 
 /** Filters with their cuts. Earlier releases have no windows, so they read and write the same bytes. */
 export const loadedFilters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
@@ -298,8 +309,10 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   },
   parents: { parents: parentMaps },
   'idle interest': { loaded: filters, loading: filters, idle: listOf(text) },
-  idle: { added: listOf(recordOf({ filter, keyHashes: listOf(number) })), removed: listOf(text) },
+  idle: { added: filters, removed: listOf(text) },
   uncounted: { ids: listOf(text) },
+  'ask held': { ids: listOf(text) },
+  held: { windows: listOf(recordOf({ id: text, keyHashes: listOf(number) })) },
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {
