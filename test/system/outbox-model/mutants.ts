@@ -111,7 +111,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a total keeps counting the rows that have left',
-    seed: 6_000_064,
+    seed: 6_000_065,
     kind: 'wrong total',
     apply: replacing(
       counts,

@@ -113,7 +113,7 @@ class Run {
     if (isOver()) return
     history.log('all stores upgrade and reload')
     await this.reloadAll()
-    await this.checkRecovery()
+    await this.checkRecovery(true)
     cluster.sleep?.checkSpares()
     const end = await cluster.with('server', server => {
       this.observe(server)
@@ -377,7 +377,7 @@ class Run {
   }
 
   /** Each store makes one more change of each class. All must arrive, and all stores must agree. */
-  private async checkRecovery(): Promise<void> {
+  private async checkRecovery(isLast = false): Promise<void> {
     const { world, cluster, history, editor } = this
     await world.pass(3000)
     this.countHolds()
@@ -410,7 +410,9 @@ class Run {
           const ownMs = this.boundMs([instance.user])
           if (ms >= ownMs) history.find('unfinished', `${instance.by} has not synced in the ${ownMs} ms for its line`)
         }
-        if (unanswered().length === 0 && differences().length === 0) break
+        // After the last reload, the oracle also needs the final answers that an edge has not passed on yet.
+        const awaitsVerdict = isLast && probes.some(({ answers }) => answers.every(each => each.isProvisional))
+        if (unanswered().length === 0 && differences().length === 0 && !awaitsVerdict) break
       }
       for (const probe of unanswered()) history.find('stalled', `${changeText(probe)} gets no answer`)
       for (const text of differences()) history.find('diverged', text)
