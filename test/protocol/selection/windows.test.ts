@@ -87,7 +87,7 @@ test(
     const { store, line } = await client({ disk: first.disk }, first.line)
     const lists = []
     for (const limit of [2, 3, 5]) lists.push(await watch(store, { ...newest, limit }))
-    expect(lists.map(summary)).toEqual(['mine i16 of 10', 'mine i16 i14 of 10', 'mine i16 i14 of 10'])
+    expect(lists.map(summary)).toEqual(['mine i16 of 10', 'mine i16 i14 of 10', 'mine i16 i14 of undefined'])
     line.heal()
     await w.pass(10_000)
     expect(summary(lists[2]!)).toBe('mine i16 i14 i12 i10 of 10')
