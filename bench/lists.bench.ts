@@ -14,6 +14,7 @@ import {
   reportToParent,
   role,
   runForEachGuarantee,
+  saved,
   scale,
   type Usage,
   withServer,
@@ -35,12 +36,6 @@ const rules = rulesOf<typeof schema, string>(schema, {
 
 type Tracker = Store<typeof schema>
 type Query = ListQuery<ReturnType<typeof Issue.view>>
-
-/** Resolves once the server has saved a change. */
-async function saved(result: ReturnType<Tracker['issues']['change']>): Promise<void> {
-  const outcome = await ('reached' in result ? result.reached('majority') : (result as never))
-  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
-}
 
 async function serve(rows: number): Promise<void> {
   const server = await rooms(schema, {

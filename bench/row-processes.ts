@@ -21,6 +21,16 @@ export const completed = (rows: RowsHandle<{ readonly isComplete: boolean }>): P
     if (rows.value.isComplete) resolve()
   })
 
+type Outcome = { readonly kind: string; readonly reason?: string }
+
+/** Resolves once the server has saved an eventual or a strong change. */
+export async function saved(
+  result: PromiseLike<Outcome> | { readonly reached: (level: 'majority') => PromiseLike<Outcome> },
+): Promise<void> {
+  const outcome = await ('reached' in result ? result.reached('majority') : result)
+  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
+}
+
 const file = process.argv[1] as string
 export const [role, ...args] = process.argv.slice(2)
 export const start = (...all: unknown[]): ChildProcess =>

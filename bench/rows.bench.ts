@@ -20,6 +20,7 @@ import {
   reportToParent,
   role,
   runForEachGuarantee,
+  saved,
   scale,
   start,
   type Usage,
@@ -50,9 +51,7 @@ async function write(
   { orders }: Pick<Store<typeof schema>, 'orders'>,
   recipe: (orders: LwwMapEdit<Order>) => void,
 ): Promise<void> {
-  const result = orders.change(recipe)
-  const outcome = await ('reached' in result ? result.reached('majority') : result)
-  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
+  await saved(orders.change(recipe))
 }
 
 async function serve(rows: number): Promise<void> {

@@ -15,6 +15,7 @@ import {
   reportToParent,
   role,
   runForEachGuarantee,
+  saved,
   scale,
   type Usage,
   withServer,
@@ -51,12 +52,6 @@ const teamsOf = (user: number, rows: number): number[] =>
   [1, 7, 31].map(step => (user * step + step) % (rows / teamRows))
 
 type Tracker = Store<typeof schema>
-
-/** Resolves once the server has saved a change. */
-async function saved(result: ReturnType<Tracker['issues']['change']>): Promise<void> {
-  const outcome = await ('reached' in result ? result.reached('majority') : result)
-  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
-}
 
 async function serve(rows: number): Promise<void> {
   const server = await rooms(schema, {

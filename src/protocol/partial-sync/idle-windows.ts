@@ -8,6 +8,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import { send } from '../kernel/effects'
 import type { NodeEffect } from '../kernel/node-event'
 import { contactOf, isFollower } from '../kernel/outbox-context'
+import { windowKeysMax } from '../selection/budget'
 import { compareIn, type Filter, type Filters, matches, rankOf } from '../selection/filter'
 import { heldHashOf, windowIdOf } from '../selection/stand-ins'
 import { liveRow } from '../selection/version'
@@ -79,14 +80,12 @@ function heldKeys(held: readonly HeldRow[], filter: Filter): string[] {
     .map(({ key }) => key)
 }
 
-/** The hashes stay in memory. The limits of a client's windows add up to no more than this. */
-const hashesMax = 50_000
-
+/** The hashes stay in memory, so they have the limit of a client's windows. */
 export function receiveHeld(context: RowsContext, peer: string, { windows }: Held): void {
   const sink = context.rows.sinks.get(peer)
   if (sink === undefined) return
   const idle = new Map(sink.idle)
-  let room = [...idle.values()].reduce((left, { length }) => left - length, hashesMax)
+  let room = [...idle.values()].reduce((left, { length }) => left - length, windowKeysMax)
   for (const { id, keyHashes } of windows) {
     if (idle.get(id)?.length !== 0) continue
     const kept = keyHashes.slice(0, Math.min(room, sink.wanted.get(id)?.limit ?? 0))

@@ -4,7 +4,7 @@ import type { Filter } from './filter'
 
 /** Each filter without keys costs a test for each changed row. */
 const searchesMax = 1000
-const windowKeysMax = 50_000
+export const windowKeysMax = 50_000
 export const filterBytesMax = 4 * 1024 * 1024
 
 export const bytesOfFilter = ({ id }: Filter): number => id.length + 64
