@@ -191,6 +191,28 @@ test('programs for the filters of 0.3 compile', () => {
   void [first, sorted]
 })
 
+test('a function that takes its type from rows reads the filter as in 0.3', () => {
+  const log = (_keys: readonly string[] | undefined, _text?: string, _descending?: boolean, _limit?: number) => {}
+  const logged: typeof store.sold.rows = filter => {
+    log(filter.keys, filter.prefix)
+    void filter.where?.title
+    return store.sold.rows(filter)
+  }
+  const fake: LocalRows<typeof issues> = {
+    rows(filter) {
+      if ('sortBy' in filter) log(filter.keys, filter.sortBy, filter.descending, filter.limit)
+      return store.issues.rows(filter)
+    },
+  }
+  const capped: typeof store.issues.rows = filter =>
+    store.issues.rows({ ...filter, keys: filter.keys?.slice(0, 5) ?? [] }) as never
+  const plain: typeof store.issues.rows = filter => store.issues.rows(filter satisfies RowQuery<Issue>) as never
+  const first = (...[filter]: Parameters<typeof store.issues.rows>): WindowQuery<Issue> => filter
+  const load: (filter: ListQuery<Issue>) => unknown = store.issues.rows
+  logged({ where: { labels: { $has: 'bug' } }, sortBy: ['priority', 'title'] }).value.keys
+  void [fake, capped, plain, first, load]
+})
+
 test('a union of two maps takes the filters that both do', () => {
   for (const name of ['issues', 'tasks', 'sold'] as const) {
     store[name].rows({ where: { title: 'a' }, sortBy: 'title' }).value.keys
