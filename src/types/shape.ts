@@ -24,9 +24,9 @@ export const shapeOf: (type: AnyCrdt) => string = /* @__PURE__ */ memoByIdentity
 })
 
 /** Returns the hash that identifies a type in messages. */
-export function fingerprintOf(type: AnyCrdt): number {
-  return hashKey(shapeOf(type), 0) >>> 0
-}
+export const fingerprintOf: (type: AnyCrdt) => number = /* @__PURE__ */ memoByIdentity(
+  (type: AnyCrdt) => hashKey(shapeOf(type), 0) >>> 0,
+)
 
 export function isStruct(type: AnyCrdt): boolean {
   return type.tag === 'struct' || type.tag === 'openStruct'

@@ -66,8 +66,8 @@ function digitsOf(key: string, count: number): string {
   return Array.from({ length: count }, (_, level) => ((hash >>> (5 * level)) & 31).toString(32)).join('')
 }
 
-/** A record holds at most about 16 rows. */
-const digitsFor = (rows: number): number => (rows <= 512 ? 1 : rows <= 16_384 ? 2 : 3)
+/** A record holds about 1 to 32 rows. With fewer, a start would spend more time on the records than on their rows. */
+const digitsFor = (rows: number): number => (rows <= 1024 ? 1 : rows <= 32_768 ? 2 : 3)
 
 type Written = { readonly key: string; readonly value: Uint8Array | undefined }
 

@@ -100,13 +100,17 @@ test('rows wait for the write of the confirmed state', () => {
   expect(save({})).toContain(positionKey)
 })
 
-test('more than 512 rows move to smaller records, which replace the old ones', slow, () => {
+test('more than 1,024 rows move to smaller records, which replace the old ones and stay', slow, () => {
   const rows = (length: number) => Object.fromEntries(Array.from({ length }, (_, at) => [at, 1]))
-  const step = saved(rows(512))
+  const step = saved(rows(1024))
   const lengths = () => [...new Set(step.rowKeys().map(key => key.length - 'rows/causal/'.length))]
   expect(lengths()).toEqual([1])
-  step.save({ table: step.tableOf(rows(513), 'second') })
+  step.save({ table: step.tableOf(rows(1025), 'second') })
   expect(lengths()).toEqual([2])
+  // 0.3 writes such records from 513 rows on.
+  step.save({ table: step.tableOf(rows(600), 'third') })
+  expect(lengths()).toEqual([2])
+  expect(reopen(step.records)).toEqual({ ...intact, rows: rows(600) })
 })
 
 describe('after a restart', () => {
