@@ -15,8 +15,10 @@ declare const process: { readonly env: { readonly NODE_ENV?: string } }
 /** The state of the warnings about one map. It ends with its store. */
 interface Checks {
   hasLooped: boolean
-  /** The properties that filters compare with values, by name. One that has had its warning is undefined. */
-  readonly compared: Map<string, Comparison | undefined>
+  /** The names of the properties that filters compare with values. */
+  readonly compared: Set<string>
+  /** The comparisons that have had no warning, and whose property may still turn out to be a list. */
+  readonly open: Set<Comparison>
   /** The rows that a handle has read last. A filter of a strong map holds only its own. */
   rows: AnyRows | undefined
 }
@@ -24,15 +26,19 @@ interface Checks {
 interface Comparison {
   readonly path: Path
   readonly values: readonly unknown[]
+  /** The number of rows in which the property was a single value. */
+  singles: number
 }
 
 /** Further properties of a map are not checked. */
 const comparedMax = 100
+/** A property that was a single value this often is not a list. */
+const singlesMax = 20
 
 const checksIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Checks>())
 
 const checksOf = (context: StoreContext, { name }: Field): Checks =>
-  getOrAdd(checksIn(context), name, () => ({ hasLooped: false, compared: new Map(), rows: undefined }))
+  getOrAdd(checksIn(context), name, () => ({ hasLooped: false, compared: new Set(), open: new Set(), rows: undefined }))
 
 /** Warns about a filter that changes on each render. `names` are its changing conditions. */
 export function warnOfLoop(context: StoreContext, field: Field, names: readonly string[]): void {
@@ -66,28 +72,39 @@ export function checkedRowsOf(context: StoreContext, field: Field, filter: Filte
 
 function withListChecks(context: StoreContext, field: Field, filter: Filter): Select {
   const checks = checksOf(context, field)
-  const select = shownRowsOf(filter, row => checkRow(checks, field, row))
   let isNew = true
+  let hasRows = false
+  const select = shownRowsOf(filter, row => {
+    hasRows = true
+    if (checks.open.size > 0) checkRow(checks, field, row)
+  })
   return held => {
     if (isNew) addComparisons(checks, field, shownTypeOf(context.plan, field), filter)
     isNew = false
-    if (held.shown.size > 0) checks.rows = held.shown
-    return select(held)
+    const selected = select(held)
+    if (hasRows) checks.rows = held.shown
+    return selected
   }
 }
 
 function addComparisons(checks: Checks, field: Field, map: AnyCrdt, { where }: Filter): void {
-  const { compared } = checks
+  const { compared, open } = checks
   const before = compared.size
   for (const { path, values: given = [] } of where) {
     const name = path.join('.')
     // A list that is optional can be null.
     const values = [...given].filter(value => value !== null)
     if (values.length === 0 || compared.has(name) || compared.size >= comparedMax) continue
-    compared.set(name, { path, values })
-    if (isDeclaredList(map, path)) warnOfList(checks, field, { path, values })
+    compared.add(name)
+    const comparison = { path, values, singles: 0 }
+    if (isDeclaredList(map, path)) warnOfList(field, comparison)
+    else open.add(comparison)
   }
-  if (compared.size > before) for (const row of checks.rows?.values() ?? []) checkRow(checks, field, row)
+  if (compared.size === before) return
+  for (const row of checks.rows?.values() ?? []) {
+    if (open.size === 0) break
+    checkRow(checks, field, row)
+  }
 }
 
 function isDeclaredList(map: AnyCrdt, path: Path): boolean {
@@ -97,17 +114,20 @@ function isDeclaredList(map: AnyCrdt, path: Path): boolean {
 }
 
 /** The row of an `mvMap` is an array of values. */
-function checkRow(checks: Checks, field: Field, row: unknown): void {
-  for (const comparison of checks.compared.values())
-    if (comparison && (Array.isArray(row) ? row : [row]).some(each => isList(shownOrStoredAt(each, comparison.path))))
-      warnOfList(checks, field, comparison)
+function checkRow({ open }: Checks, field: Field, row: unknown): void {
+  for (const comparison of open) {
+    const values = (Array.isArray(row) ? row : [row]).map(each => shownOrStoredAt(each, comparison.path))
+    const hasList = values.some(isList)
+    if (hasList) warnOfList(field, comparison)
+    else if (values.some(value => value !== undefined && value !== null)) comparison.singles++
+    if (hasList || comparison.singles >= singlesMax) open.delete(comparison)
+  }
 }
 
 const isList = (value: unknown): boolean => isObject(value) && Symbol.iterator in value
 
-function warnOfList({ compared }: Checks, { label }: Field, { path, values }: Comparison): void {
+function warnOfList({ label }: Field, { path, values }: Comparison): void {
   const name = path.join('.')
-  compared.set(name, undefined)
   const operand = JSON.stringify(values.length === 1 ? values[0] : values.slice(0, 3))
   logWarning(
     `Meldkit: ${label}.rows compares where.${name} with a value, but that property is a list or set, ` +

@@ -1,6 +1,6 @@
 // The warnings about a filter that changes on each render, and about a value that is compared with a list.
 
-import { addWinsSet, eventual, list, lwwRegister, orMap, struct } from 'meldkit'
+import { addWinsSet, eventual, list, lwwMap, lwwRegister, orMap, struct } from 'meldkit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inWorld } from '../support/world/world'
 import { guarantees, newest, nothing, trackerIn } from './lists'
@@ -104,6 +104,18 @@ describe.each(guarantees)('on a map that is %s', guarantee => {
     }),
   )
 })
+
+test('an array is reported after many rows that lack it, and not after many with a value', () =>
+  inWorld({}, async world => {
+    const { issues } = await world.open({ issues: eventual(lwwMap<Record<string, string | string[] | null>>()) })
+    issues.rows({ where: { labels: 'bug', status: 'open' } }).subscribe(nothing)
+    for (let i = 0; i < 50; i++)
+      issues.change(edit => edit.set(`i${i}`, { status: 'open', ...(i % 2 && { labels: null }) }))
+    await world.pass(10)
+    issues.change(edit => edit.set('last', { labels: ['bug'], status: ['open'] }))
+    await world.pass(10)
+    expect(world.warnings).toEqual([expect.stringContaining('compares where.labels')])
+  }))
 
 test.each(['development', 'production'])('a declared set or list needs no rows for its warning (%s)', mode =>
   inWorld({}, async world => {
