@@ -51,6 +51,8 @@ export function* countOf(
   const rowsMax = isIdle ? fewRows : rows.size / updateCost
   const late = own && !next ? yield* fromEarlier(counting, own.counted, own.change, rowsMax) : undefined
   if (late && fills(late, window.filter)) return late
+  // An idle window can only add up shared counts.
+  if (isIdle && !selector.byList.has(listIdOf(window.filter))) return undefined
   const groups = largeGroups(searchIn(selector, window.version), window.rights)
   // A sum of groups is cheaper than an update for a whole group.
   const sum = groups.length > 0 ? yield* fromGroups(counting, groups, rows, rowsMax) : undefined
