@@ -10,7 +10,7 @@ import type { BoundedRead } from '../guarantees/bounded/handle'
 import { shownIn } from '../guarantees/eventual/handle'
 import { type Followed, followedIn, type LiveValue } from '../guarantees/live/handle'
 import { runtimeOf } from '../guarantees/runtimes'
-import type { LoadedRows } from '../guarantees/strong/handles/kept-rows'
+import type { LoadedRows } from '../guarantees/strong/handles/paused-windows'
 import { awaitsServer } from '../protocol/outbox/client/queries'
 import { hasSomeRows } from '../protocol/state/partial-state'
 import { type Field, type LocalField, shownFields } from '../runtime/plan'
@@ -108,7 +108,8 @@ function agreedReading(context: Context, field: Field): Reading {
   const all = [...followedIn(context)].filter(each => each.field.label === field.label)
   const whole = all.find(each => each.field.name === field.name)
   if (whole) return liveReading(whole.value())
-  const worst = all.find(each => each.value().kind !== 'current') ?? all[0]
+  const worst =
+    all.find(each => !each.isPaused() && each.value().kind !== 'current') ?? all.find(each => !each.isPaused())
   if (worst === undefined)
     return { ...liveReading(handlesOf(context)(field).value as LiveValue<unknown>), detail: 'No subscribers.' }
   const { freshness, detail } = liveReading(worst.value())

@@ -32,6 +32,7 @@ export interface Reads<V> {
   readonly field: Field
   readonly source: Source
   readonly read: Read<V>
+  readonly isPaused: () => boolean
   /** The last known value. */
   last: { readonly value: V } | undefined
   /** The mark when the last read began. */
@@ -51,12 +52,19 @@ export interface Reads<V> {
   readonly cleanups: (() => unknown)[]
 }
 
-export function newReads<V>(context: StoreContext, field: Field, read: Read<V>, last: Reads<V>['last']): Reads<V> {
+export function newReads<V>(
+  context: StoreContext,
+  field: Field,
+  read: Read<V>,
+  last: Reads<V>['last'],
+  isPaused: () => boolean,
+): Reads<V> {
   return {
     context,
     field,
     source: sourceOf(context, field),
     read,
+    isPaused,
     last,
     triedAt: undefined,
     readAt: undefined,
@@ -98,8 +106,8 @@ export function stopReads<V>(reads: Reads<V>): void {
 export const isStopped = <V>({ cleanups }: Reads<V>): boolean => cleanups.length === 0
 
 /** Returns the mark: a string that changes with each sign that the value may be outdated. */
-export const markOf = <V>({ context, pageEvents, source }: Reads<V>): string =>
-  `${context.isClosed} ${pageEvents} ${source.mark()}`
+export const markOf = <V>({ context, isPaused, pageEvents, source }: Reads<V>): string =>
+  `${context.isClosed} ${isPaused()} ${pageEvents} ${source.mark()}`
 
 /** Returns why a known value cannot be brought up to date. */
 export const problemOf = <V>({ context, source, failure }: Reads<V>): string | undefined =>
@@ -113,6 +121,7 @@ function readAfter<V>(reads: Reads<V>, ms: number): void {
 
 async function refresh<V>(reads: Reads<V>): Promise<void> {
   const { context, field, source, read } = reads
+  if (reads.isPaused()) return
   if (expectsValue(context.state<WithLive>(), field.name) && reads.tabPauses++ < tabPausesMax)
     return readAfter(reads, pauseMs)
   const at = markOf(reads)

@@ -91,6 +91,8 @@ type BeginRead<V> = () => (data: RegisterValue) => V
 /** A live value with subscribers. A read of several fields can update it. */
 export interface Followed {
   readonly field: Field
+  /** Returns true if it is not read for now. */
+  readonly isPaused: () => boolean
   /** Returns true if no read has succeeded since the last notice. */
   readonly isOutdated: () => boolean
   /** Returns true if none has even been tried. */
@@ -108,12 +110,17 @@ const noSubscribers = 'The field has no subscribers.'
 
 const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending' })
 
-/** Adds `value` and `subscribe` to the methods of a handle. */
+/**
+ * Adds `value` and `subscribe` to the methods of a handle.
+ *
+ * @param isPaused While it returns true, the value is stale, and is not read.
+ */
 export function withLive<V>(
   context: StoreContext,
   field: Field,
   methods: object,
   saveable: Saveable<V>,
+  isPaused: () => boolean = () => false,
 ): LiveHandle<V> {
   const savedStamp = (): number => stampOf(context.state<WithLastValues>(), field.name)
   /** The stamp of this store's last read. */
@@ -158,7 +165,8 @@ export function withLive<V>(
       return value()
     },
     subscribe(listener, options) {
-      if (count === 0 && !context.isClosed) follower = follow(context, field, saveable.read, beginRead, own, value)
+      if (count === 0 && !context.isClosed)
+        follower = follow(context, field, saveable.read, beginRead, own, value, isPaused)
       count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {
@@ -194,6 +202,7 @@ function follow<V>(
   beginRead: BeginRead<V>,
   first: LiveValue<V>,
   shown: () => LiveValue<V>,
+  isPaused: () => boolean,
 ): Follower<V> {
   const read: Read<V> = async options => {
     const receive = beginRead()
@@ -201,10 +210,11 @@ function follow<V>(
     // Nothing would keep a value up to date that is saved after its last subscriber has left.
     return isStopped(reads) ? failed(noSubscribers) : mapOutcome(outcome, receive)
   }
-  const reads: Reads<V> = newReads(context, field, read, first.kind === 'pending' ? undefined : first)
+  const reads: Reads<V> = newReads(context, field, read, first.kind === 'pending' ? undefined : first, isPaused)
   const followed: Followed = {
     field,
     value: shown,
+    isPaused,
     isOutdated: () => reads.readAt !== markOf(reads),
     isUntried: () => reads.triedAt !== markOf(reads),
     beginRead: () => beginJointRead(reads, beginRead),

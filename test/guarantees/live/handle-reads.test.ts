@@ -61,6 +61,7 @@ describe('a subscribed field', () => {
         return answer(options)
       },
       undefined,
+      () => false,
     )
     made.source.stop()
     const source = { mark: () => `${notices.count}`, problem: () => undefined, readMs: () => 400, stop: store.cleanup }

@@ -10,8 +10,7 @@ import { knowsPastWriters, knowsTransfers } from '../../../protocol/base/traffic
 import type { RowsRequest } from '../../../protocol/partial-sync/part'
 import type { RowsState, WithRows } from '../../../protocol/partial-sync/state'
 import type { Ending } from '../../../protocol/partial-sync/subscriptions'
-import { basicOf, type Cut, type Filter, isBasic, needsLevel7, tooNew } from '../../../protocol/selection/filter'
-import type { AnyRows } from '../../../protocol/selection/shown-rows'
+import { basicOf, type Filter, isBasic, needsLevel7, tooNew } from '../../../protocol/selection/filter'
 import type { StoreContext } from '../../../runtime/context'
 import { soon } from '../../../runtime/platform'
 import type { LiveHandle, LiveValue } from '../../live/handle'
@@ -20,23 +19,17 @@ import { connectionOf } from '../../membership/operations'
 import { selectionsPart } from '../register/register-value'
 import type { SelectRequest } from '../selections/part'
 import { limitIn, listIn, longestByList, refusalsInRegister, selectionName } from '../selections/selected-rows'
-
-/** The value of a selection. */
-export interface LoadedRows {
-  readonly rows: AnyRows
-  readonly cut: Cut | undefined
-}
+import { type HeldSelection, type LoadedRows, mustResume, type Pause, pausesFor, valueIn } from './paused-windows'
 
 /** A strong map that loads on demand. */
 export interface LoadedMap {
   readonly name: string
   readonly key: string
   /** Returns the live value of the selection `name`. Only the one that is named after `filter` can have subscribers. */
-  readonly make: (name: string, filter: Filter) => LiveHandle<LoadedRows>
+  readonly make: (name: string, filter: Filter, isPaused?: () => boolean) => LiveHandle<LoadedRows>
 }
 
-interface Held {
-  readonly live: LiveHandle<LoadedRows>
+interface Held extends HeldSelection {
   readonly stop: () => void
   /** True once it has had rows and a connection. */
   isLoaded: boolean
@@ -66,6 +59,7 @@ interface KeptState {
   readonly subscriptions: Set<{ readonly filter: Filter }>
   /** By the names of the selections. */
   readonly held: Map<string, Held>
+  readonly paused: Map<string, Pause>
   /** By the ids of the filters. */
   refusals: ReadonlyMap<string, string>
   level: Level
@@ -79,13 +73,14 @@ function makeKeptRows(context: StoreContext): KeptRows {
     maps: new Map(),
     subscriptions: new Set(),
     held: new Map(),
+    paused: new Map(),
     refusals: new Map(),
     level: 7,
     longest: undefined,
   }
   const onChange = (): void => updateAndNotify(kept)
   context.watchers.watch(() => ownFilters(context)).subscribe(onChange)
-  context.watchers.watch(() => lowestLevel(kept)).subscribe(onChange)
+  context.watchers.watch(() => `${lowestLevel(kept)} ${isConnected(context)} ${dueNames(kept)}`).subscribe(onChange)
   return {
     addMap(map) {
       kept.maps.set(map.name, map)
@@ -120,11 +115,43 @@ function updateAndNotify(kept: KeptState): void {
   if (update(kept)) soon(() => kept.context.watchers.notify())
 }
 
-/** Starts and stops live values. Returns true if it has done either. */
+/** Starts, pauses and stops live values. Returns true if it has done any of that. */
 function update(kept: KeptState): boolean {
-  const { context, held } = kept
+  const { context, held, paused } = kept
   if (context.isClosed) return false
   kept.level = lowestLevel(kept)
+  // A member updates the windows that it has counted, until the connection ends.
+  const settled = new Set(isConnected(context) ? held.keys() : [])
+  let hasChanged = false
+  for (const name of dueNames(kept)) hasChanged = paused.delete(name)
+  // A pause adds a check, and may end shorter windows, which makes room for further ones.
+  for (;;) {
+    const used = usedNames(kept)
+    for (const name of used) hasChanged = paused.delete(name) || hasChanged
+    hasChanged = holdDemanded(kept) || hasChanged
+    const unused = [...held.keys()].filter(name => !settled.has(name) && !used.has(name) && !paused.has(name))
+    const pauses = pausesFor(held, unused)
+    if (pauses.length === 0) return hasChanged
+    for (const [name, pause] of pauses) {
+      paused.set(name, pause)
+      settled.add(name)
+    }
+    hasChanged = true
+  }
+}
+
+const dueNames = ({ held, paused }: KeptState): string[] =>
+  [...paused].flatMap(([name, pause]) => (mustResume(held, name, pause) ? name : []))
+
+/** Returns the names of the selections that have a subscriber, or that check a paused window. */
+function usedNames(kept: KeptState): ReadonlySet<string> {
+  const subscribed = Array.from(kept.subscriptions, ({ filter }) => sourceOf(kept, filter))
+  return new Set([...subscribed, ...[...kept.paused.values()].flatMap(({ check }) => check ?? [])].map(selectionName))
+}
+
+/** Starts and stops live values. Returns true if it has done either. */
+function holdDemanded(kept: KeptState): boolean {
+  const { context, held } = kept
   kept.longest = undefined
   const demand = demanded(kept)
   kept.refusals = refusalsAmong(kept, demand.values())
@@ -138,6 +165,7 @@ function update(kept: KeptState): boolean {
   // These come first, because members apply the same limits.
   for (const [name, { stop }] of ended) {
     held.delete(name)
+    kept.paused.delete(name)
     stop()
   }
   for (const [name, filter] of added) hold(kept, name, filter)
@@ -146,17 +174,22 @@ function update(kept: KeptState): boolean {
 
 /** Returns the filters to load by name, in order of precedence. A new filter displaces only unused ones. */
 function demanded(kept: KeptState): Map<string, Filter> {
+  const { held, paused } = kept
   const used = Array.from(kept.subscriptions, ({ filter }) => sourceOf(kept, filter))
-  const running = used.filter(filter => kept.held.has(selectionName(filter)))
+  const running = used.filter(filter => held.has(selectionName(filter)))
   const demand = new Map([...running, ...used].map(filter => [selectionName(filter), filter]))
   const own = [...ownFilters(kept.context).values()].filter(({ filter }) => kept.maps.has(filter.field))
-  const longest = longestByList(loadedNames(kept))
+  const longest = longestByList(loadedNames(kept).filter(name => !paused.has(name)))
+  const longestPaused = longestByList([...paused.keys()])
   for (const { filter } of own.reverse()) {
     const source = sourceOf(kept, filter)
     const name = selectionName(source)
-    // Each "load more" leaves a window behind that the next one contains.
-    const isContained = limitIn(longest.get(listIn(name)) ?? '') > limitIn(name)
-    if (!demand.has(name) && !isContained) demand.set(name, source)
+    // Each "load more" leaves a window behind that the next one contains. A paused one may have older rows.
+    const isIn = (among: typeof longest): boolean => limitIn(among.get(listIn(name)) ?? '') > limitIn(name)
+    if (demand.has(name) || isIn(longest) || (isIn(longestPaused) && !valueIn(held, name))) continue
+    demand.set(name, source)
+    const check = paused.get(name)?.check
+    if (check) demand.set(selectionName(check), check)
   }
   return demand
 }
@@ -172,13 +205,13 @@ function refusalsAmong(kept: KeptState, filters: Iterable<Filter>): ReadonlyMap<
 }
 
 function hold(kept: KeptState, name: string, filter: Filter): void {
-  const live = mapOf(kept, filter).make(name, filter)
+  const live = mapOf(kept, filter).make(name, filter, () => kept.paused.has(name))
   const stop = live.subscribe(({ kind, reason }) => {
     if (held.isLoaded || kind === 'pending' || reason !== undefined) return
     held.isLoaded = true
-    if (filter.limit !== undefined) updateAndNotify(kept)
+    if (filter.limit) updateAndNotify(kept)
   })
-  const held: Held = { live, stop, isLoaded: false }
+  const held: Held = { filter, live, stop, isLoaded: false }
   kept.held.set(name, held)
 }
 
@@ -189,10 +222,16 @@ function longestLike(kept: KeptState, name: string): string | undefined {
   return kept.longest.byList.get(listIn(name))
 }
 
+function memberConnections(context: StoreContext): NonNullable<ReturnType<typeof connectionOf>>[] {
+  const state = context.state()
+  return votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
+}
+
+const isConnected = (context: StoreContext): boolean => memberConnections(context).length > 0
+
 /** Returns the level that all members have. Without a connection, it stays as it was. */
 function lowestLevel({ context, level }: KeptState): Level {
-  const state = context.state()
-  const connections = votersOf(state.members).flatMap(name => connectionOf(state, name) ?? [])
+  const connections = memberConnections(context)
   if (connections.length === 0) return level
   if (connections.every(knowsPastWriters)) return 7
   return connections.every(knowsTransfers) ? 6 : 5

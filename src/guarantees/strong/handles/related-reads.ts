@@ -81,7 +81,9 @@ async function readTogether(
     each.key === key && relatedMaps.includes(each.name) ? each.name : [],
   )
   function withDue(some: readonly Followed[]): readonly Followed[] {
-    const due = [...followedIn(context)].filter(each => maps.includes(mapOf(each.field.name)) && joins(each))
+    const due = [...followedIn(context)].filter(
+      each => maps.includes(mapOf(each.field.name)) && !each.isPaused() && joins(each),
+    )
     return [...new Map([...some, ...due].map(each => [each.field.name, each])).values()].slice(0, valuesMax)
   }
   for (let served = withDue([first]); ; served = withDue(served)) {

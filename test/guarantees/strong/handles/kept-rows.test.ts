@@ -164,7 +164,13 @@ describe('a read of a map with a parent rule', () => {
         received.push(data)
         updated.add(field.name)
       }
-      followedIn(context).add({ field, isOutdated, isUntried: () => false, beginRead } as unknown as Followed)
+      followedIn(context).add({
+        field,
+        isOutdated,
+        isUntried: () => false,
+        isPaused: () => false,
+        beginRead,
+      } as unknown as Followed)
     }
     const read = (at = 0, alone: Outcome<never> = failed('Alone.')) =>
       readRelated(context, fields[at] as never, {}, async () => alone)
