@@ -80,7 +80,7 @@ function makeKeptRows(context: StoreContext): KeptRows {
   }
   const onChange = (): void => updateAndNotify(kept)
   context.watchers.watch(() => ownFilters(context)).subscribe(onChange)
-  context.watchers.watch(() => `${lowestLevel(kept)} ${isConnected(context)} ${dueNames(kept)}`).subscribe(onChange)
+  context.watchers.watch(() => `${lowestLevel(kept)} ${isConnected(context)}`).subscribe(onChange)
   return {
     addMap(map) {
       kept.maps.set(map.name, map)
@@ -123,15 +123,16 @@ function update(kept: KeptState): boolean {
   // A member updates the windows that it has counted, until the connection ends.
   const settled = new Set(isConnected(context) ? held.keys() : [])
   let hasChanged = false
-  for (const name of dueNames(kept)) hasChanged = paused.delete(name)
   // A pause adds a check, and may end shorter windows, which makes room for further ones.
   for (;;) {
     const used = usedNames(kept)
     for (const name of used) hasChanged = paused.delete(name) || hasChanged
     hasChanged = holdDemanded(kept) || hasChanged
+    const resumed = [...paused].filter(([name, pause]) => mustResume(held, name, pause))
+    for (const [name] of resumed) paused.delete(name)
     const unused = [...held.keys()].filter(name => !settled.has(name) && !used.has(name) && !paused.has(name))
     const pauses = pausesFor(held, unused)
-    if (pauses.length === 0) return hasChanged
+    if (resumed.length + pauses.length === 0) return hasChanged
     for (const [name, pause] of pauses) {
       paused.set(name, pause)
       settled.add(name)
@@ -139,9 +140,6 @@ function update(kept: KeptState): boolean {
     hasChanged = true
   }
 }
-
-const dueNames = ({ held, paused }: KeptState): string[] =>
-  [...paused].flatMap(([name, pause]) => (mustResume(held, name, pause) ? name : []))
 
 /** Returns the names of the selections that have a subscriber, or that check a paused window. */
 function usedNames(kept: KeptState): ReadonlySet<string> {
@@ -206,10 +204,12 @@ function refusalsAmong(kept: KeptState, filters: Iterable<Filter>): ReadonlyMap<
 
 function hold(kept: KeptState, name: string, filter: Filter): void {
   const live = mapOf(kept, filter).make(name, filter, () => kept.paused.has(name))
+  const isResuming = ([other, pause]: readonly [string, Pause]): boolean =>
+    (other === name || pause.check?.id === filter.id) && mustResume(kept.held, other, pause)
   const stop = live.subscribe(({ kind, reason }) => {
-    if (held.isLoaded || kind === 'pending' || reason !== undefined) return
-    held.isLoaded = true
-    if (filter.limit) updateAndNotify(kept)
+    const hasLoaded = !held.isLoaded && kind !== 'pending' && reason === undefined && !kept.paused.has(name)
+    held.isLoaded ||= hasLoaded
+    if ((hasLoaded && filter.limit) || [...kept.paused].some(isResuming)) updateAndNotify(kept)
   })
   const held: Held = { filter, live, stop, isLoaded: false }
   kept.held.set(name, held)

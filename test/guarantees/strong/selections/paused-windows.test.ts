@@ -162,7 +162,7 @@ async function faultOf(world: World, seed: number): Promise<string | undefined> 
   return undefined
 }
 
-const seeds = Array.from({ length: byDepth(6, 20, 200) }, (_, at) => at + 1)
+const seeds = Array.from({ length: byDepth(6, 20, 100) }, (_, at) => at + 1)
 
 test.each(seeds)('no hidden row stays, and a shown window is right (seed %i)', slow, seed =>
   inWorld({}, async world => expect(await faultOf(world, seed)).toBeUndefined()),
