@@ -1,6 +1,7 @@
 // Kept windows of a large strong map are not counted on a new connection, and their hidden rows still leave.
 
 import { lwwMap, strong } from 'meldkit'
+import { snapshotOf } from 'meldkit/inspect'
 import { rulesOf, type Store } from 'meldkit/store'
 import { afterEach, expect, test, vi } from 'vitest'
 import * as paused from '../../../../src/guarantees/strong/handles/paused-windows'
@@ -83,6 +84,12 @@ test.each([false, true])('a reload counts only the window that is shown (child r
     expect(await visit(await reload(store), 1500)).toBe('stale: i1499 i1498 of 1500')
   }),
 )
+
+test('the inspector does not report a paused window as a running read', () =>
+  inWorld({}, async world => {
+    const { first, reload } = await tracker(world)
+    expect(snapshotOf(await reload(first)).fields[0]).toMatchObject({ name: 'issues', freshness: 'current' })
+  }))
 
 test('a running window stays current until its connection ends, and is not counted on the next one', () =>
   inWorld({}, async world => {
