@@ -158,6 +158,7 @@ describe.each(['eventual', 'strong'] as const)('offline, children in a map that 
 
 test(
   'strong children load while their list changes faster than the server answers',
+  slow,
   inTracker('eventual', 'strong', async ({ tab, show, line }, world) => {
     const store = await tab()
     const list = newest(store, 100)

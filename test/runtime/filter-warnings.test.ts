@@ -2,6 +2,7 @@
 
 import { addWinsSet, eventual, list, lwwMap, lwwRegister, orMap, struct } from 'meldkit'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { inWorld } from '../support/world/world'
 import { guarantees, newest, nothing, trackerIn } from './lists'
 
@@ -39,7 +40,9 @@ function inProduction(): void {
 }
 
 describe.each(guarantees)('on a map that is %s', guarantee => {
-  test.each(['development', 'production'])('a filter that changes on each render slows down in %s', mode =>
+  const depth = guarantee === 'eventual' ? {} : slow
+
+  test.each(['development', 'production'])('a filter that changes on each render slows down in %s', depth, mode =>
     inWorld({}, async world => {
       const store = await (await trackerIn(world, guarantee)).tab()
       if (mode === 'production') inProduction()
@@ -57,7 +60,7 @@ describe.each(guarantees)('on a map that is %s', guarantee => {
     }),
   )
 
-  test('typing, a slider, "load more", a cursor and a handle per row are no loop', () =>
+  test('typing, a slider, "load more", a cursor and a handle per row are no loop', slow, () =>
     inWorld({}, async world => {
       const { tab, add } = await trackerIn(world, guarantee)
       for (let i = 10; i < 25; i++) await add(i)
@@ -84,7 +87,8 @@ describe.each(guarantees)('on a map that is %s', guarantee => {
       })
       await world.pass(3000)
       expect([limit, after, world.warnings]).toEqual([25, 23, []])
-    }))
+    }),
+  )
 
   test.each(['before', 'after'])('an array that arrives %s a filter compares it with a value is reported once', when =>
     inWorld({}, async world => {

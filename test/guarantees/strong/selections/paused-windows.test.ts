@@ -85,13 +85,14 @@ test.each([false, true])('a reload counts only the window that is shown (child r
   }),
 )
 
-test('the inspector does not report a paused window as a running read', () =>
+test('the inspector does not report a paused window as a running read', slow, () =>
   inWorld({}, async world => {
     const { first, reload } = await tracker(world)
     expect(snapshotOf(await reload(first)).fields[0]).toMatchObject({ name: 'issues', freshness: 'current' })
-  }))
+  }),
+)
 
-test('a running window stays current until its connection ends, and is not counted on the next one', () =>
+test('a running window stays current until its connection ends, and is not counted on the next one', slow, () =>
   inWorld({}, async world => {
     const { first, visit, set, counted, line } = await tracker(world)
     await set(1499.5, 'ENG')
@@ -103,13 +104,14 @@ test('a running window stays current until its connection ends, and is not count
     await world.pass(60_000)
     expect([summary(screen(first, 1500).value), counted()]).toEqual(['stale: i1499.5 i1499 of 1501', 0])
     expect(await visit(first, 1500)).toBe('current: i1499.7 i1499.5 of 1502')
-  }))
+  }),
+)
 
 test.each([
   ['SEC', 'before'],
   ['SEC', 'after'],
   ['deleted', 'after'],
-] as const)('a row that becomes %s %s a reload leaves the disk, and only its window is counted', (how, when) =>
+] as const)('a row that becomes %s %s a reload leaves the disk, and only its window is counted', slow, (how, when) =>
   inWorld({}, async world => {
     const { first, tab, set, counted, saved } = await tracker(world)
     await world.close(first)
@@ -122,7 +124,7 @@ test.each([
   }),
 )
 
-test('a paused window stands in for shorter ones, except for one with newer rows', () =>
+test('a paused window stands in for shorter ones, except for one with newer rows', slow, () =>
   inWorld({}, async world => {
     const { first, reload, visit, set, counted, line } = await tracker(world)
     for (const limit of [3, 4]) await visit(first, 1500, limit)
@@ -134,7 +136,8 @@ test('a paused window stands in for shorter ones, except for one with newer rows
     await world.pass(60_000)
     line.cut()
     expect(await visit(await reload(store), 1500, 2)).toBe('stale: i1499.5 i1499 of 1501')
-  }))
+  }),
+)
 
 /** Tabs come and go, the line breaks, and rows are hidden. Returns the first wrong result. */
 async function faultOf(world: World, seed: number): Promise<string | undefined> {
