@@ -177,7 +177,10 @@ export interface PeerStatus {
 
 /** The save and sync state of an eventual or causal field. When in doubt, `isSaved` and `isSynced` are false. */
 export interface FieldStatus {
-  /** True if the current value is in the storage. Without a storage, memory counts as saved. */
+  /**
+   * True if the current value is in the storage. Without a storage, memory counts as saved. So do others' changes that
+   * the server has just sent, which a client saves within half a second.
+   */
   readonly isSaved: boolean
   /**
    * True if the server has the current value, and no changes are known to be missing locally. Without a server, any

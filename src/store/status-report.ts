@@ -33,7 +33,7 @@ import { type NodeStatus, status as nodeStatus } from '../protocol/status'
 import { namesHeld } from '../protocol/sync/core/leaf-fields'
 import { loadedTransfers } from '../runtime/connections/framing'
 import { contextBehind, type StoreContext } from '../runtime/context'
-import { onDisk } from '../runtime/persistence/on-disk'
+import { countsAsSaved } from '../runtime/persistence/on-disk'
 import { labelOf, shownFields } from '../runtime/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../runtime/status'
 import { byClass } from '../schema/schema'
@@ -226,7 +226,7 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   const { peers } = node[of].sync
   const replica = shownOf(node, of)
   const state = replica.state as StructState
-  if (marks.saved !== state && contextLeq(replica.seen, onDisk(source.currentNode(), of))) marks.saved = state
+  if (marks.saved !== state && countsAsSaved(source.currentNode(), of)) marks.saved = state
   if (marks.synced === state) return
   const { follower } = node.outbox[of]
   if (follower !== undefined && awaitsServer(node)) {

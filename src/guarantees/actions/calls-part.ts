@@ -14,6 +14,7 @@ import { cancelTimer, send, setTimer } from '../../protocol/kernel/effects'
 import { savedOf, shownOf } from '../../protocol/kernel/outbox-context'
 import type { Part, StepContext } from '../../protocol/kernel/part'
 import type { NodeOptions } from '../../protocol/state/node-state'
+import { endDelay } from '../../protocol/storage/delayed-writes'
 import { isBehindChanges, moveFence } from './call-order'
 import { addCall, adoptCalls, finish, hasEdits, isNews, isSyncing, tabsOf, takesNotices } from './call-results'
 import {
@@ -365,13 +366,15 @@ function storeCalls(context: CallsContext): void {
   }
 }
 
-/** Writes finish in order, so one in flight counts. */
+/** Writes finish in order, so one in flight counts. Asks for the write of the causes that are still queued. */
 function hasSavedCauses(context: StepContext, { after }: Entry): boolean {
   return classes.every(of => {
     let unsaved = subtractContexts(shownOf(context, of).seen, savedOf(context, of))
     for (const disk of [context[of].disk, context.outbox[of].disk])
       if (disk?.writing) unsaved = subtractContexts(unsaved, disk.writing.seen)
-    return after === undefined || contextsDisjoint(after[of], unsaved)
+    if (after === undefined || contextsDisjoint(after[of], unsaved)) return true
+    endDelay(context, of)
+    return false
   })
 }
 

@@ -36,6 +36,7 @@ import { type Filter, type Filters, isBasic } from '../selection/filter'
 import type { Cells } from '../selection/version'
 import type { NodeState } from '../state/node-state'
 import { schemasOf } from '../state/schema-state'
+import { endDelay } from '../storage/delayed-writes'
 import { checked, noLimits, opened, tryDecode } from '../wire/blobs'
 import { type Format, listOf, number, recordOf, text } from '../wire/formats'
 import { loadedFilters, staleRows } from '../wire/row-messages'
@@ -194,7 +195,12 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
   const cache = context.rows[of]
   const { disk } = cache
   const isSaved = savedNames.every(name => cache[name] === disk.saved?.[name])
-  if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
+  if (isSaved || settings[of].isVolatile) return
+  if (context[of].disk.gathered !== undefined) {
+    // An offline start should find the filters that were just loaded.
+    if (cache.loaded !== disk.saved?.loaded) endDelay(context, of)
+    return
+  }
   const { records, disk: next } = changedRecords(context, settings, of, disk)
   for (const { key, value } of records) persist(context, key, value)
   setCache(context, of, { disk: next })

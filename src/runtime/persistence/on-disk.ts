@@ -1,8 +1,9 @@
 /** Defines "saved" for receipts, the status and `close`. */
 
-import type { CausalContext } from '../../clocks/causal-context'
+import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
 import type { DataClass } from '../../protocol/base/data-class'
-import { savedOf } from '../../protocol/kernel/outbox-context'
+import { hasDots } from '../../protocol/base/ledger'
+import { confirmedOf, savedOf, shownOf } from '../../protocol/kernel/outbox-context'
 import type { WithTabs } from '../../protocol/state/tab-state'
 import type { NodeInstance } from '../context'
 
@@ -12,4 +13,25 @@ import type { NodeInstance } from '../context'
  */
 export function onDisk({ shell: { state }, lastSaved }: NodeInstance, of: DataClass): CausalContext {
   return ((state as Partial<WithTabs>).tabs?.saved ?? lastSaved)?.[of] ?? savedOf(state, of)
+}
+
+/**
+ * Returns true if all visible changes are saved, except for others' changes that the server has just sent. A client
+ * saves those a little later (`protocol/storage/delayed-writes.ts`), and the status must not flicker meanwhile.
+ */
+export function countsAsSaved(instance: NodeInstance, of: DataClass): boolean {
+  const { shell, disk } = instance
+  const { state } = shell
+  const saved = onDisk(instance, of)
+  const { seen } = shownOf(state, of)
+  if (contextLeq(seen, saved)) return true
+  const { follower, disk: outboxDisk } = state.outbox[of]
+  if (follower === undefined) return false
+  if (disk.found !== undefined)
+    return disk.failure === undefined && !disk.isReleased && !outboxDisk.isDirty && outboxDisk.writing === undefined
+  const { tabs } = state as Partial<WithTabs>
+  if (!(tabs && hasDots(saved) && [...tabs.siblings.values()].some(({ isHolder }) => isHolder))) return false
+  const unsaved = subtractContexts(seen, saved)
+  const isConfirmed = contextLeq(unsaved, confirmedOf(state, of).seen) && contextsDisjoint(unsaved, follower.unverified)
+  return isConfirmed && !unsaved.ids.some(id => tabs.writers.includes(id))
 }
