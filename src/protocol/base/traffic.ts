@@ -18,6 +18,9 @@ export const knowsTransfers = (connection: { readonly level?: number | undefined
 export const knowsPastWriters = (connection: { readonly level?: number | undefined } | undefined): boolean =>
   (connection?.level ?? 0) >= 7
 
+/** Returns true if the release of a connection's peer lets a client leave pauses unacknowledged. */
+export const knowsRareAcks: typeof knowsPastWriters = knowsPastWriters
+
 /** With the headers of DTLS and SCTP, this fits the 1,200 bytes that WebRTC and QUIC assume of every route. */
 export const datagramBytesMax = 1100
 

@@ -1,7 +1,8 @@
 /**
  * A compact encoding of a single change, for a peer that has the writer's previous change.
  *
- * A peer without that change cannot decode it. It does not acknowledge, and the retry carries the full encoding.
+ * A peer without that change cannot decode it. It says so, or else does not acknowledge. The retry carries the
+ * full encoding.
  */
 
 import { hasSeen } from '../../../clocks/causal-context'

@@ -31,7 +31,7 @@ export interface Step {
   readonly sending: SendingExtension | undefined
   /** A message event also has the context for decoding and checking its data. */
   readonly event: Moment &
-    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames' | 'past'> & {
+    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames' | 'past' | 'acksRarely'> & {
       readonly timer?: string
       /** A node passes this with each timer. */
       readonly traffic?: { readonly isBusy: (peer: string, lane: 'data') => boolean }
@@ -92,7 +92,7 @@ export interface SendingExtension {
   addAuthors(step: Step, name: string, seen?: CausalContext): void
   /** A peer has reported its version in a handshake. */
   onHello(step: Step, peer: Receiver): void
-  acknowledged(step: Step, peer: Receiver, upTo: number): void
+  acknowledged(step: Step, peer: Receiver, ack: MessageOf<'ack'>): void
   /** Sends a peer what it lacks, unless it must wait. */
   sendTo(step: Step, name: string): void
 }

@@ -21,7 +21,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import { deltaOfBrief, withWritersHash } from './brief'
 import { type BufferEntry, heldBytesMax, memoryOf } from './delta-buffer'
 import type { PeerDraft, Sender, Step } from './extensions'
-import { restartHandshake, scheduleAck, sendHandshake } from './handshake'
+import { restartHandshake, scheduleAck, sendAck, sendHandshake } from './handshake'
 import { limitsOf } from './item-size'
 import { withPastWriters } from './past-writers'
 import { activePeer, note, refuse } from './step'
@@ -57,8 +57,10 @@ export function applyBytes(
     let delta = deltaOfBrief(type, replica, brief, limits)
     if (isTranslated && delta !== undefined && 'state' in delta)
       delta = withWritersHash(delta, replica, brief, limitsOf({ limits: given, room, schemas }))
-    if (delta === undefined) note(step, 'change before it is missing')
-    else if ('state' in delta) return applyDelta(step, peer, session, delta)
+    if (delta === undefined) {
+      note(step, 'change before it is missing')
+      if (peer.acksRarely) sendAck(step, peer, true)
+    } else if ('state' in delta) return applyDelta(step, peer, session, delta)
     else addSeen(step, peer, session, delta.seen, replica)
     return delta !== undefined
   }
@@ -172,7 +174,7 @@ export function receiveChanges(step: Step, name: string, message: Changes): void
     if (applyBytes(step, peer, session, bytes, message)) advanceInbox(peer, upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
     // Row-by-row sync delivers its change ids as an empty interval, which needs no acknowledgement.
-    if (upTo > 0) scheduleAck(step, peer, message.isPatient ? bytes.length : undefined)
+    if (upTo > 0) scheduleAck(step, peer, message.isPatient ? message : undefined)
   }
   // Our handshake makes an unknown session send its own.
   if (peer.out?.life !== session) sendHandshake(step, name)

@@ -82,6 +82,8 @@ export interface SharedStream {
   readonly next: number
   /** The latest broadcasts. Those before the position `first` were dropped. */
   readonly flights: readonly SharedFlight[]
+  /** The sum of their bytes. */
+  readonly bytes: number
   readonly first: number
   readonly sentMs: number
 }

@@ -57,6 +57,8 @@ export type SyncMessage =
       readonly upTo: number
       readonly saved: VersionVector
       readonly epoch: number
+      /** True if the sender cannot decode the compact change at `upTo`. @internal */
+      readonly needsFull?: boolean
     }
   /**
    * A fragment of the sender's snapshot, which replaces its delta buffer before `upTo`. The first fragment holds the

@@ -208,6 +208,11 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
          * @internal
          */
         readonly past?: PastWriters | undefined
+        /**
+         * With a handshake: true between a client and its server, if both allow rare acknowledgements.
+         * @internal
+         */
+        readonly acksRarely?: boolean
       }
     | { readonly kind: 'timer'; readonly timer: string }
     | { readonly kind: 'members'; readonly members: readonly string[]; readonly epoch: number }

@@ -25,7 +25,6 @@ import type { Receiver, Step } from '../core/extensions'
 import { activePeer, editPeer, spacingMs } from '../core/step'
 import {
   acknowledge,
-  bytesInFlight,
   type Flight,
   flightOf,
   type OutStream,
@@ -129,7 +128,9 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   }
   const { flight, bytes, brief } = payload
   const message = { kind: 'changes', session, from: shared.next, upTo: end, bytes, brief, isPatient: true } as const
-  state.shared = withBroadcast(shared, { ...flight, sentMs: nowMs }, step.options.windowBytes)
+  // A spread would give each of the 256 flights a hidden class of its own.
+  const sent = { upTo: flight.upTo, bytes: flight.bytes, seen: flight.seen, after: flight.after, sentMs: nowMs }
+  state.shared = withBroadcast(shared, sent, step.options.windowBytes)
   step.effects.push({ kind: 'broadcast', to, lives: sessions, message })
   return others
 }
@@ -168,7 +169,7 @@ function hasPeerInStep({ state: { peers } }: Step): boolean {
 /** Moves the shared position to the end of the delta buffer. No peer may be in step. */
 function skipToEnd({ state }: Step): void {
   const end = bufferEnd(state.buffer)
-  state.shared = { next: end, flights: [], first: end, sentMs: state.shared.sentMs }
+  state.shared = { next: end, flights: [], bytes: 0, first: end, sentMs: state.shared.sentMs }
 }
 
 function lacksAll(name: string, { seen }: Peer, entries: readonly BufferEntry<AnyCrdt>[]): boolean {
@@ -181,15 +182,16 @@ function lacksAll(name: string, { seen }: Peer, entries: readonly BufferEntry<An
 const flightsMax = 256
 
 /** Records a broadcast, and drops those that exceed the window. */
-function withBroadcast({ flights, first }: SharedStream, flight: SharedFlight, windowBytes: number): SharedStream {
-  const all = [...flights, flight]
-  let bytes = bytesInFlight(all)
+function withBroadcast(shared: SharedStream, flight: SharedFlight, windowBytes: number): SharedStream {
+  const all = shared.flights.concat(flight)
+  let { first } = shared
+  let bytes = shared.bytes + flight.bytes
   while (all.length > 1 && (all.length > flightsMax || bytes > windowBytes)) {
     const oldest = all.shift() as SharedFlight
     bytes -= oldest.bytes
     first = oldest.upTo
   }
-  return { next: flight.upTo, flights: all, first, sentMs: flight.sentMs }
+  return { next: flight.upTo, flights: all, bytes, first, sentMs: flight.sentMs }
 }
 
 /** Returns true if a peer has not acknowledged a broadcast that was dropped. */
@@ -227,7 +229,7 @@ export function receiveSharedAck(step: Step, known: Peer, ack: MessageOf<'ack'>)
   const { name, out, transfer } = known
   const { session, shared, snapshot } = step.state
   const { upTo } = ack
-  if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0) return false
+  if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0 || ack.needsFull) return false
   if (transfer !== undefined || snapshot?.last === name) return false
   // Each broadcast covers all changes before it, so only the last acknowledged one matters. It may have been dropped.
   const flight = findLast(shared.flights, each => each.upTo <= upTo)

@@ -6,6 +6,7 @@
 import type { AnyCrdt } from '../../../types/contract'
 import { bufferEnd, bufferFirst } from '../core/delta-buffer'
 import type { Receiver, Step } from '../core/extensions'
+import { sendHandshake } from '../core/handshake'
 import { editPeer, scheduleBatch, send, spacingMs } from '../core/step'
 import { addFlight, bytesInFlight, earlyMax } from '../core/stream'
 import type { Peer, SyncState } from '../core/sync-state'
@@ -58,6 +59,17 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
     const hasAdvanced = step.effects.length > length && peer.out.next !== next
     mayGo = hasAdvanced && (isByWriter(step, peer) || hasStages(peer, peer.out)) && maySend(step, name, true)
   }
+  const peer = step.state.peers.get(name)
+  // A repeated handshake is acknowledged at once.
+  if (peer?.acksRarely && peer.unanswered === 0 && peer.transfer === undefined && awaitsAck(step, peer))
+    sendHandshake(step, name)
+}
+
+/** Returns true if a peer needs a catch-up, which would repeat what is in flight. */
+function awaitsAck({ options, state }: Step, peer: Peer): boolean {
+  const { out } = peer
+  if (!options.isReliable || out === undefined || out.isInStep || out.isSlow || out.flights.length === 0) return false
+  return out.next < bufferFirst(state.buffer) && !hasStages(peer, out)
 }
 
 /**
@@ -75,8 +87,7 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
   if (peer.transfer?.kind === 'fragments' && next < bufferFirst(state.buffer)) return false
-  // A catch-up would repeat what is in flight.
-  if (options.isReliable && next < bufferFirst(state.buffer) && !hasStages(peer, peer.out)) return false
+  if (awaitsAck(step, peer)) return false
   // The peer would drop further messages that overtake the fragments.
   if (peer.transfer !== undefined && flights.length > earlyMax) return false
   // Acknowledgements may come late, so a lone change does not wait for them.
@@ -111,7 +122,9 @@ function sendNext(step: Step, peer: Receiver): void {
     } as const
     // Use the full encoding for retries and during a transfer, when the peer may lack the previous change.
     const brief = out.retries === 0 && peer.transfer === undefined ? payload.brief : undefined
-    send(step, name, options.isReliable ? { ...message, isPatient: true, brief } : message)
+    // After a retry, the peer gets nothing more until it answers.
+    const isPatient = options.isReliable && !(peer.acksRarely && out.retries > 0)
+    send(step, name, isPatient ? { ...message, isPatient, brief } : message)
     addFlight(out, flight, step.nowMs)
   } else sendInFragments(step, peer, { upTo: payload.flight.upTo, delta: payload.delta, isChange: true })
 }
