@@ -189,7 +189,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
     events: peers,
     gate: peers.access?.gate,
     limits: connections ? { ...linkLimits, ...connections } : linkLimits,
-    codec: (isShort, tables) => connectionCodec(isShort, last, codecs, tables),
+    codec: (level, tables) => connectionCodec(level, last, codecs, tables),
     credentials: connection =>
       typeof credentials === 'string' ? credentials : credentialsFor(connection, credentials, host),
     timers: {

@@ -8,31 +8,16 @@ import { checksum } from '../../codec/checksum'
 import { messageOf } from '../../core/base/error'
 import { isError } from '../../core/base/realms'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../runtime/adapter'
+import type { LevelEncodings, LevelLike, LevelOperation } from './level'
+import { withSharedBatches } from './shared-batches'
 
-/** The part of `AbstractLevel` that the storage uses. */
-export interface LevelLike {
-  open(): Promise<void>
-  close(): Promise<void>
-  batch(operations: LevelOperation[], options: LevelEncodings & { readonly sync: boolean }): Promise<void>
-  iterator(options: LevelEncodings): { all(): Promise<[string, Uint8Array][]> }
-}
-
-/** One change of a batch. */
-export type LevelOperation =
-  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
-  | { readonly type: 'del'; readonly key: string }
-
-/** The key and value encodings that the storage passes to the database. */
-export interface LevelEncodings {
-  readonly keyEncoding: 'utf8'
-  readonly valueEncoding: 'view'
-}
+export type { LevelEncodings, LevelLike, LevelOperation }
 
 // Format: key → checksum of key and value (4 bytes), value. Opening reads everything, and a write is one batch.
 /**
  * Creates a storage on any `abstract-level` database. The storage opens and closes the database.
  *
- * It owns all keys, so pass a sublevel or a dedicated database.
+ * It owns all keys, so pass a sublevel or a dedicated database. The sublevels of one database share their syncs.
  *
  * @example
  * ```ts
@@ -48,7 +33,7 @@ export interface LevelEncodings {
  * @see docs/storage.md#custom-storage-adapters
  */
 export function levelStorage(level: LevelLike, label = 'level'): Storage {
-  return { label, open: () => openLevel(level, label) }
+  return { label, open: () => openLevel(withSharedBatches(level), label) }
 }
 
 /**

@@ -44,8 +44,8 @@ export interface LinkSetup extends FramingSetup {
   /** Returns the credentials for a connection. If that fails, the connection ends. */
   readonly credentials: (connection: Connection) => string | Promise<string>
   readonly events: LinkEvents
-  /** Creates the message codec of one connection. `isShort` is true if the peer supports the short message forms. */
-  readonly codec: (isShort: boolean, tables?: Tables) => ConnectionCodec
+  /** Creates the message codec of one connection. `level` is the handshake level of the peer. */
+  readonly codec: (level: number, tables?: Tables) => ConnectionCodec
   /** Undefined without `authorize`. */
   readonly gate: Gate | undefined
   readonly own: OwnRoom | undefined
@@ -142,7 +142,7 @@ export class Link {
     this.outbound = new OutboundQueue(connection, timers, isSlow => {
       if (owner.to(this.name) === this) events.pressed?.(this.name, isSlow)
     })
-    this.codec = setup.codec(false)
+    this.codec = setup.codec(0)
     this.heardMs = timers.nowMs()
     this.heartbeat = new Heartbeat(this)
     this.#cancelHandshake = timers.after(handshakeMs, () => this.stop(`no handshake within ${handshakeMs} ms`))
@@ -456,7 +456,7 @@ export class Link {
       this.level = level
       this.#theirRoom = room
       const tables = this.connection.isIncoming === false ? 'once' : 'kept'
-      this.codec = setup.codec(level >= 1, level >= 2 ? tables : undefined)
+      this.codec = setup.codec(level, level >= 2 ? tables : undefined)
     }
     if (this.#isWary && this.isAccepted()) this.#sendWelcome()
     // Sending the permissions and each comparison may close the link.

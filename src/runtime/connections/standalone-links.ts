@@ -103,7 +103,7 @@ export function nodeLinks({ self, authorize, events, limits, timers }: LinksOpti
     gate: gateOf(authorize),
     limits: { ...linkLimits, ...limits },
     timers: { after, every, nowMs, soon },
-    codec: isShort => connectionCodec(isShort, lastShort(), () => undefined),
+    codec: level => connectionCodec(level, lastShort(), () => undefined),
     credentials: () => self.credentials,
   })
 }

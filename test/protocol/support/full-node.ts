@@ -41,6 +41,7 @@ import type { ClassMessage, MembersMessage, MessageCodec } from '../../../src/pr
 import { outboxCodec } from '../../../src/protocol/wire/outbox-codec'
 import type { OutboxMessage } from '../../../src/protocol/wire/outbox-messages'
 import * as wire from '../../../src/protocol/wire/wire'
+import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
 
@@ -172,5 +173,9 @@ export type ConnectionCodec = Pick<connection.ConnectionCodec, 'changes'> & {
   encode: typeof encodeMessage
   decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
 }
-export const connectionCodec = (isShort: boolean, last: connection.LastShort, tables?: connection.Tables) =>
-  connection.connectionCodec(isShort, last, codecs, tables) as ConnectionCodec
+export const connectionCodec = (
+  isShort: boolean,
+  last: connection.LastShort,
+  tables?: connection.Tables,
+  level = ownLevel,
+) => connection.connectionCodec(isShort ? level : 0, last, codecs, tables) as ConnectionCodec

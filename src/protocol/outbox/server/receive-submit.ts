@@ -15,6 +15,7 @@ import { keepOwn } from '../../replicated/class-data'
 import { dotsOf, type Entry } from '../../state/entry'
 import type { Link } from '../../state/link'
 import type { HoldRound } from '../../state/outbox-state'
+import { encodeRecord } from '../../storage/record-log'
 import { deltaOfBrief, withWritersHash } from '../../sync/core/brief'
 import type { MessageOf } from '../../sync/core/sync-message'
 import type { Submit } from '../../wire/outbox-messages'
@@ -94,7 +95,8 @@ function receiveBrief(inbound: Inbound, brief: NonNullable<MessageOf<'changes'>[
   let delta = deltaOfBrief(typeOf(inbound), replica, brief, limits)
   if (isTranslated() && delta !== undefined && 'state' in delta) delta = withWritersHash(delta, replica, brief, limits)
   if (delta === undefined) requestResend(inbound)
-  else if ('state' in delta) decideJoin(inbound, delta)
+  // The broadcast and the disk both need the full form.
+  else if ('state' in delta) decideJoin(inbound, delta, encodeRecord(typeOf(inbound), delta))
   else if (isVoidOrMissing(ledgerIn(context, of), delta.seen)) requestResend(inbound)
   // The replica has these changes already.
   else addAwaited(inbound, delta.seen)

@@ -98,10 +98,10 @@ export function connections({
   draw,
   options,
   wrap = machine => machine,
-  codec = (_from, _to, isShort, last) => connectionCodec(isShort, last, 'kept'),
+  level,
+  codec = (_from, _to, isShort, last) => connectionCodec(isShort, last, 'kept', level ?? 6),
   isEarlier = () => false,
   hidden: hiddenFrom = () => [],
-  level,
   diskMs = 3,
   stepped,
 }: ConnectionsOptions) {
