@@ -99,15 +99,15 @@ describe('a handshake', () => {
   })
 
   test.each([
-    [0, toServer, [false, undefined], false],
-    [1, toServer, [true, undefined], false],
-    [2, toServer, [true, 'once'], false],
-    [3, toTab, [true, 'kept'], true],
+    [0, toServer, [0, undefined], false],
+    [1, toServer, [1, undefined], false],
+    [2, toServer, [2, 'once'], false],
+    [3, toTab, [3, 'kept'], true],
   ])('at level %i over %j chooses the codec %j', (level, connection, expected, hasOutbox) => {
     const codec = vi.fn()
     const { connect, links } = node({ codec })
     connect(connection).hello().welcome({ level })
-    expect([codec.mock.calls, links.peerOf('bob').hasOutbox]).toEqual([[[false], expected], hasOutbox])
+    expect([codec.mock.calls, links.peerOf('bob').hasOutbox]).toEqual([[[0], expected], hasOutbox])
   })
 
   test('corks the connection for each of its two steps, until the next turn', async () => {

@@ -153,17 +153,21 @@ const ofOutboxes = {
 } satisfies Invariants
 
 const ofDisk = {
-  'With a disk, a step that changes the outbox writes it, or sets `isDirty`.': ofChange(
-    ({ outbox }, old, { node, before, of }) => {
+  'With a disk, a step that changes the outbox writes it or sets `isDirty`, or `isStale` if it only drops `durable` entries.':
+    ofChange(({ outbox, durable }, old, { node, before, of }) => {
       const { disk } = node.outbox[of]
+      const isOnlyDropped = () =>
+        endOf(outbox) === endOf(old.outbox) &&
+        contextLeq(outbox.voids, old.outbox.voids) &&
+        contextLeq(subtractContexts(old.outbox.dots, outbox.dots), durable)
       return (
         outbox === old.outbox ||
         disk.saved === undefined ||
         disk.isDirty ||
+        (disk.isStale && isOnlyDropped()) ||
         disk.records !== before.outbox[of].disk.records
       )
-    },
-  ),
+    }),
   'A pending dot becomes `saved` only when a write with it has ended.': ofChange(({ outbox }, _, step) => {
     const [{ saved }, old] = [step.node.outbox[step.of].disk, step.before.outbox[step.of].disk]
     if (saved === old.saved || saved === undefined || old.saved === undefined) return true

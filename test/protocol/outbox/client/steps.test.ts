@@ -96,7 +96,7 @@ test.each([
   setFollower(context, of, { reset, provisional: dots(1, 3) })
   dropSaved(context, settings[of], saved)
   expect(follower()).toMatchObject({ durable: saved, outbox: { dots: dots(next, 3) }, provisional: dots(next, 3) })
-  expect(context.outbox[of].disk.isDirty).toBe(next > 1)
+  expect(context.outbox[of].disk.isStale).toBe(next > 1)
 })
 
 describe('a rejection', () => {

@@ -69,7 +69,7 @@ describe('an acknowledgement', () => {
   ])('%s', (_, setup, bytes, ackDueMs, ackLatestMs) => {
     const options = { ...reliable, ackMs: 3840 }
     const { step, peer, timers } = openStep({ state: client, options, ...setup, ann: { role: 'server', ...setup.ann } })
-    scheduleAck(step, peer, bytes)
+    scheduleAck(step, peer, bytes === undefined ? undefined : ({ from: 1, bytes: new Uint8Array(bytes) } as never))
     expect([peer.ackDueMs, peer.ackLatestMs, timers()]).toEqual([ackDueMs, ackLatestMs, [`saved ${ackDueMs - 1000}`]])
   })
 

@@ -3,7 +3,7 @@
 import { change, decode, encode, growOnlySet, replica, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { emptyContext, versionOf } from '../../../../src/clocks/causal-context'
-import { flightOf } from '../../../../src/protocol/sync/core/stream'
+import { bytesInFlight, type Flight, flightOf } from '../../../../src/protocol/sync/core/stream'
 import { sendsOnly } from '../../../../src/protocol/sync/core/sync'
 import {
   broadcast,
@@ -134,7 +134,9 @@ describe('a broadcast', () => {
     ...flightOf(upTo, bytes, hubAt(upTo - 1).seen),
     sentMs,
   })
-  const sharedAt = (next: number, more = {}) => ({ shared: { next, first: next, flights: [], sentMs: 0, ...more } })
+  const sharedAt = (next: number, more = {}) => ({
+    shared: { next, first: next, flights: [], bytes: 0, sentMs: 0, ...more },
+  })
   const level = (out = {}, more = {}) => ({ out: { ...at(3), ...out }, ...more })
   const recipients = ({ effects }: ReturnType<typeof openStep>) =>
     effects.flatMap(effect => (effect.kind === 'broadcast' ? effect.to : []))
@@ -201,8 +203,9 @@ describe('a broadcast', () => {
   })
 
   test('is remembered for 256 messages or a window of bytes', () => {
-    const kept = (flights: object[]) => {
-      const { step, state } = openStep({ ann: level(), state: sharedAt(3, { first: 1, flights }) })
+    const kept = (flights: Flight[]) => {
+      const bytes = bytesInFlight(flights)
+      const { step, state } = openStep({ ann: level(), state: sharedAt(3, { first: 1, flights, bytes }) })
       broadcast(step, true)
       return state.shared
     }
@@ -633,7 +636,7 @@ test.each([
       ann: { transfer: inFragments, out: { isSlow: true } },
       state: { snapshot },
     })
-    sending.acknowledged(step, peer, upTo)
+    sending.acknowledged(step, peer, { upTo } as never)
     expect([peer.transfer, state.snapshot?.last]).toEqual([transfer, upTo === 1 ? undefined : 'bob'])
   },
 )
@@ -641,7 +644,7 @@ test.each([
 test('a download ends with the acknowledgement or handshake that confirms it', () => {
   const ann = { seen: hubAt(3).seen, download: { life: 9, stages: [], upTo: 4, goal: 4 } }
   const [acknowledged, greeted] = [openStep({ ann }), openStep({ ann })]
-  sending.acknowledged(acknowledged.step, acknowledged.peer, 4)
+  sending.acknowledged(acknowledged.step, acknowledged.peer, { upTo: 4 } as never)
   sending.onHello(greeted.step, greeted.peer)
   expect([acknowledged.peer.download, greeted.peer.download]).toEqual([undefined, undefined])
 })

@@ -159,17 +159,18 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: '[first + 1, dots]',
     run: typing,
   },
-  'With a disk, a step that changes the outbox writes it, or sets `isDirty`.': {
-    name: 'saved entries stay on disk',
-    path: 'protocol/outbox/client/shown.ts',
-    original: 'markDirty(context, settings)',
-    mutated: 'undefined',
-    run: typing,
-  },
+  'With a disk, a step that changes the outbox writes it or sets `isDirty`, or `isStale` if it only drops `durable` entries.':
+    {
+      name: 'saved entries stay on disk',
+      path: 'protocol/outbox/client/shown.ts',
+      original: 'markStale(context, settings)',
+      mutated: 'undefined',
+      run: typing,
+    },
   'A pending dot becomes `saved` only when a write with it has ended.': {
     name: 'entries count as saved when their write starts',
     path: 'protocol/storage/outbox-records.ts',
-    original: 'writing ? disk.saved : seen',
+    original: 'last === undefined ? seen : disk.saved',
     mutated: 'seen',
     run: typing,
   },
