@@ -19,7 +19,11 @@ function counting(world: World, delayMs = 2) {
       async open(whenFree) {
         const session = await inner.storage(process).open(whenFree)
         if (!('records' in session)) return session
-        return { ...session, write: changes => (++disk.writes, session.write(changes)) }
+        const write: typeof session.write = changes => {
+          disk.writes++
+          return session.write(changes)
+        }
+        return { ...session, write }
       },
     }) as Storage
   const disk = { ...inner, storage, inner, writes: 0 }
