@@ -204,13 +204,15 @@ test('a function that takes its type from rows reads the filter as in 0.3', () =
       return store.issues.rows(filter)
     },
   }
-  const capped: typeof store.issues.rows = filter =>
-    store.issues.rows({ ...filter, keys: filter.keys?.slice(0, 5) ?? [] }) as never
+  const capped: typeof store.issues.rows = ({ keys = [], ...rest }) =>
+    store.issues.rows({ ...rest, keys: keys.slice(0, 5) }) as never
+  const unfiltered: typeof store.sold.rows = ({ where, ...rest }) =>
+    store.sold.rows(rest satisfies WindowQuery<Issue>) as never
   const plain: typeof store.issues.rows = filter => store.issues.rows(filter satisfies RowQuery<Issue>) as never
   const first = (...[filter]: Parameters<typeof store.issues.rows>): WindowQuery<Issue> => filter
   const load: (filter: ListQuery<Issue>) => unknown = store.issues.rows
   logged({ where: { labels: { $has: 'bug' } }, sortBy: ['priority', 'title'] }).value.keys
-  void [fake, capped, plain, first, load]
+  void [fake, capped, unfiltered, plain, first, load]
 })
 
 test('a union of two maps takes the filters that both do', () => {
