@@ -156,7 +156,7 @@ export interface PeerStatus {
   readonly isConnected: boolean
   /** The reason why the last connection closed. Undefined while the peer is connected, or if it never was. */
   readonly ended: string | undefined
-  /** The number of writes in this store that the peer is not known to have. Clients confirm about once a second. */
+  /** The number of writes in this store that the peer is not known to have. Clients confirm within 16 s. */
   readonly behind: number
   /** True if the connection is under backpressure. The peer then receives several changes merged into one. */
   readonly isSlow: boolean

@@ -12,7 +12,7 @@ type Operations = readonly { readonly key: string }[]
 function database(before: (keys: string[]) => unknown = () => {}) {
   const db = new MemoryLevel()
   const batches: string[][] = []
-  const batch = db.batch.bind(db) as (operations: Operations, options: object) => Promise<void>
+  const batch = db.batch.bind(db) as unknown as (operations: Operations, options: object) => Promise<void>
   const watched = async (operations: Operations, options: { sync: boolean }) => {
     const keys = operations.map(({ key }) => String(key))
     expect(options.sync).toBe(true)
