@@ -120,7 +120,8 @@ export class Shell {
   #skipped: Set<string> | undefined
   #isStepping = false
   #isSettling = false
-  #isStopped = false
+  /** Only `stop` sets it. */
+  isStopped = false
   readonly #timers: Timers
   readonly #host: StoreHost
 
@@ -213,7 +214,7 @@ export class Shell {
   /** Runs the remaining effects, and stops. */
   stop(): void {
     this.#settle()
-    this.#isStopped = true
+    this.isStopped = true
     this.#timers.stop()
     this.inbound.stop()
     this.suspended?.stop()
@@ -271,7 +272,7 @@ export class Shell {
 
   /** An event that needs lazy code is replayed once that has loaded. Other events do not wait for it. */
   #attempt(untimed: UntimedEvent, threw: (error: unknown) => void): void {
-    if (this.#isStopped) return
+    if (this.isStopped) return
     try {
       this.#stepNow(untimed)
     } catch (error) {
@@ -357,7 +358,7 @@ export class Shell {
 
   #settle(): void {
     this.#isSettling = false
-    if (this.#isStopped) return
+    if (this.isStopped) return
     this.#drain()
     for (const part of this.parts() as readonly ShellPart[]) part.settled?.(this.#host)
     this.#host.settled()
@@ -375,7 +376,7 @@ export class Shell {
 
   async #encode(effect: EncodeEffect): Promise<void> {
     const { of, type, version } = effect
-    const bytes = await (this.encodeInSlices?.(effect, () => this.#isStopped) ?? encodeQuickly(type, version))
+    const bytes = await (this.encodeInSlices?.(effect, () => this.isStopped) ?? encodeQuickly(type, version))
     const request: EncodedSnapshot | undefined = bytes && { kind: 'encoded', of, version, bytes }
     if (request) this.insist(`snapshot ${of}`, request)
   }
@@ -415,7 +416,7 @@ export class Shell {
         this.#disk.put(effect.key, effect.value, effect.token)
         break
       case 'encode':
-        this.#encode(effect).catch(error => this.#isStopped || this.#disk.abort(error))
+        this.#encode(effect).catch(error => this.isStopped || this.#disk.abort(error))
         break
       case 'disconnect':
         peers.disconnect(effect.peer, effect.reason)

@@ -12,6 +12,7 @@ import {
   subtractContexts,
 } from '../clocks/causal-context'
 import { explained, invariant, show } from '../core/base/error'
+import { measureSome } from '../core/base/heap-size'
 import type { ChangeFilter } from '../protocol/base/change-filter'
 import { classes } from '../protocol/base/data-class'
 import type { NodeRequest } from '../protocol/kernel/node-event'
@@ -39,7 +40,7 @@ import { Disk, type DiskHost, recordsOf } from '../runtime/persistence/disk'
 import { membersFor, type OwnRoom } from '../runtime/persistence/identity'
 import { onDisk } from '../runtime/persistence/on-disk'
 import { labelOf, type Plan } from '../runtime/plan'
-import { afterTurn, logWarning } from '../runtime/platform'
+import { afterTurn, type Clock, logWarning } from '../runtime/platform'
 import { Shell } from '../runtime/shell'
 import type { StorageStatus } from '../runtime/status'
 import { repeating } from '../runtime/timers'
@@ -152,9 +153,19 @@ export function startInstance(
   const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
   shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, slicer, ...recordsOf(session) })
   peers.access?.start(disk, earlier?.privateMaps)
+  measureSoon(shell, host.clock)
   const lastSaved =
     options.storage && !session ? byClass(of => (replaced ? onDisk(replaced, of) : emptyContext())) : undefined
   return { name, shell, peers, disk, lastSaved }
+}
+
+/** A few milliseconds of measuring. */
+const partsPerTurn = 1000
+
+/** Measures large data over the next turns. Otherwise the first change would do that at once, for the memory limits. */
+function measureSoon(shell: Shell, clock: Clock): void {
+  if (shell.isStopped || classes.every(of => measureSome(shownOf(shell.state, of).state, partsPerTurn))) return
+  ;(clock.afterTurn ?? afterTurn)(() => measureSoon(shell, clock))
 }
 
 /** Stops an instance, and returns the requests that pass its in-memory state to the next one. */

@@ -6,7 +6,7 @@
  */
 
 import { DecodeError } from '../../codec/format'
-import { contentSize } from '../../core/base/heap-size'
+import { contentSize, measureInSteps } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
 import { champGet, champSet } from '../../core/collections/champ'
 import { persist, persistVote } from '../../protocol/kernel/effects'
@@ -135,7 +135,7 @@ export function* readCopy(
     try {
       for (const encoded of encodedIn(name, bytes)) {
         const rows = slicer && type.isKeyed ? yield* slicer.decode(type, encoded, layouts) : undefined
-        if (slicer && rows) yield* slicer.measure(type, rows.state)
+        if (slicer && rows) yield* measureInSteps(rows.state)
         held = heldWith(field, held, [rows ?? field.copies.decode(encoded, {}, schemas)])
       }
     } catch (error) {

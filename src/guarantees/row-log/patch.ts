@@ -9,7 +9,7 @@ import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../c
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
 import { copyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
-import { contentSize, heapSize } from '../../core/base/heap-size'
+import { contentSize, heapSize, measureInSteps } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
 import {
   type AnyChamp,
@@ -235,7 +235,7 @@ function patched(rows: Rows, { deleted, written }: RowChanges, owner: object): R
 export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, slicer: Slicer): Steps<void> {
   const first = yield* slicer.decode(type, log.snapshot, schemas)
   if (first === undefined) return
-  yield* slicer.measure(type, first.state)
+  yield* measureInSteps(first.state)
   const owner = {}
   let rows = first
   let patchMemory = 0
@@ -243,7 +243,7 @@ export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, sl
     const [deleted, bytes] = tryDecode(() => sectionsOf(patch)) ?? []
     const written = bytes && (yield* slicer.decode(type, bytes, schemas))
     if (deleted === undefined || written === undefined) return
-    yield* slicer.measure(type, written.state)
+    yield* measureInSteps(written.state)
     patchMemory += heapSize(written.state)
     rows = patched(rows, { deleted, written }, owner)
   }

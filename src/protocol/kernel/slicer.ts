@@ -14,5 +14,4 @@ export interface Slicer {
   /** Prepares eventual or causal data. */
   load(stored: Stored<AnyCrdt>, snapshotBytes: number): Loaded<AnyCrdt> | undefined
   decode(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined>
-  measure(type: AnyCrdt, state: unknown): Steps<void>
 }

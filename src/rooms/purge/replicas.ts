@@ -3,9 +3,9 @@
 import { contextOf, emptyContext, versionOf } from '../../clocks/causal-context'
 import { copyReplicaMap } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
+import { measureInSteps } from '../../core/base/heap-size'
 import type { Steps } from '../../core/base/steps'
 import { encodeInSteps } from '../../protocol/storage/stepwise/encode'
-import { measureInSteps } from '../../protocol/storage/stepwise/load'
 import { entryCost } from '../../protocol/storage/stepwise/steps'
 import { isLong } from '../../protocol/sync/core/item-size'
 import { changeInScope } from '../../replica/change'
@@ -37,7 +37,7 @@ export function* withoutDeleted(type: AnyCrdt, before: Replica<AnyCrdt>): Steps<
 }
 
 export function* encoded(type: AnyCrdt, version: Delta<AnyCrdt>): Steps<Uint8Array> {
-  yield* measureInSteps(type, version.state)
+  yield* measureInSteps(version.state)
   return isLong(type, version.state) ? yield* encodeInSteps(type, deltaOf(version)) : encode(type, deltaOf(version))
 }
 
