@@ -19,6 +19,8 @@ const parts = {
   buckets: ['buckets'],
   load: ['load'],
   rooms: ['rooms'],
+  costs: ['costs'],
+  mixed: ['mixed'],
   tickets: ['tickets'],
   scale: ['scale'],
   lines: ['lines'],

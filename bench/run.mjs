@@ -17,7 +17,8 @@ const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && na
 
 ensureInstall()
 if (args.includes('--check')) checkTypes()
-else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
+else if (['store', 'load', 'rooms', 'growth', 'views', 'mixed'].includes(names[0])) await runProcesses(names[0])
+else if (names[0] === 'costs') await runCosts()
 else if (names[0] === 'aged') await runProcesses('growth/aged')
 else if (names[0] === 'summary') await runSummary()
 else if (['lines', 'bulk'].includes(names[0]))
@@ -69,6 +70,12 @@ async function runProcesses(part) {
     join(folder, 'side.mjs'),
     ...(args.includes('--against') ? ['--earlier-side', await bundleEarlier(`${part}/side.ts`, folder)] : []),
   ])
+}
+
+/** The baseline is the last commit before these costs were cut. */
+async function runCosts() {
+  if (!args.includes('--against')) args.push('--against', '7355b2a')
+  await runProcesses('costs')
 }
 
 /** The summary starts the processes of other parts. Each is bundled alone, as it is for its own part. */

@@ -49,7 +49,10 @@ export async function during(
   return {
     ms: after.atMs - before.atMs,
     cpuMs: after.cpuMs - before.cpuMs,
+    mainMs: after.mainMs - before.mainMs,
+    reads: after.reads - before.reads,
     bytes: after.bytes - before.bytes,
+    sentBytes: after.sentBytes - before.sentBytes,
   }
 }
 

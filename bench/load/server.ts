@@ -1,5 +1,6 @@
 /** The commands of a server process. */
 import { nowMs, watchLoop } from '../shared/clock'
+import { cpuMs, mainThreadMs, readCalls } from '../shared/process-usage'
 import { type Wire, wire } from '../shared/wire'
 import type { Content, LoadLibrary } from './peer'
 
@@ -8,8 +9,13 @@ export interface Usage {
   readonly atMs: number
   /** Processor time. */
   readonly cpuMs: number
+  /** The main thread's part of it. */
+  readonly mainMs: number
+  /** System calls that read. */
+  readonly reads: number
   /** In both directions. */
   readonly bytes: number
+  readonly sentBytes: number
 }
 
 export function serverActions(library: LoadLibrary) {
@@ -28,9 +34,9 @@ export function usageActions(net: Wire) {
   let stopWatching = () => ({ ms: 0, wallMs: 0 })
   return {
     usage(): Usage {
-      const { user, system } = process.cpuUsage()
       const { received, sent } = net.traffic()
-      return { atMs: nowMs(), cpuMs: (user + system) / 1000, bytes: received + sent }
+      const times = { atMs: nowMs(), cpuMs: cpuMs(), mainMs: mainThreadMs() }
+      return { ...times, reads: readCalls(), bytes: received + sent, sentBytes: sent }
     },
     /** The heap and the buffers beside it, after the garbage was collected. */
     heapBytes() {

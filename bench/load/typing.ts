@@ -42,21 +42,46 @@ export const typing =
       }
     })
 
-/** One client types from the first keystroke of the document on, without a warm-up. The observers connect first. */
+/** Runs `work` on a new server with idle clients, before the document's first keystroke. The observers connect first. */
+function withIdleClients(run: Run, clients: number, work: (all: All) => Promise<Figures>): Promise<Figures> {
+  return withRoles(run, ['server', 'clients', 'clients'], async (server, few, many) => {
+    const count = Math.max(2 * observers, Math.round(clients * run.scale))
+    const content = { letters: 0, rows: 1 }
+    const url = `ws://127.0.0.1:${await server.call('serve', names, content)}`
+    await few.call('connect', { url, names, first: 0, count: observers })
+    await many.call('connect', { url, names, first: observers, count: count - observers })
+    await expectAll([few, many], content)
+    await pause(restMs)
+    const figures = await work({ server, few, many, count })
+    await expectSame([few, many])
+    return figures
+  })
+}
+
+/** One client types from the first keystroke of the document on, without a warm-up. */
 export const oneTypist =
   (clients: number) =>
   (run: Run): Promise<Figures> =>
-    withRoles(run, ['server', 'clients', 'clients'], async (server, few, many) => {
-      const count = Math.max(2 * observers, Math.round(clients * run.scale))
-      const content = { letters: 0, rows: 1 }
-      const url = `ws://127.0.0.1:${await server.call('serve', names, content)}`
-      await few.call('connect', { url, names, first: 0, count: observers })
-      await many.call('connect', { url, names, first: observers, count: count - observers })
-      await expectAll([few, many], content)
+    withIdleClients(run, clients, all => whileTyping(all, [0], Math.max(0.5, 6 * run.scale)))
+
+/** One client types 100 keystrokes, and pauses for 2 s after every ten. Returns the server's costs per keystroke. */
+export const pausingTypist =
+  (clients: number) =>
+  (run: Run): Promise<Figures> =>
+    withIdleClients(run, clients, async ({ server, few, many }) => {
+      const bursts = Math.ceil(10 * run.scale)
+      const letters = bursts * rate
+      // The acknowledgements of the first sync must be over.
       await pause(restMs)
-      const figures = await whileTyping({ server, few, many, count }, [0], Math.max(0.5, 6 * run.scale))
-      await expectSame([few, many])
-      return figures
+      const used = await during(server, async () => {
+        for (let i = 0; i < bursts; i++) {
+          await few.call('type', [0], rate, 1)
+          await pause(1000 / rate + 2000)
+        }
+        await pause(2 * restMs)
+      })
+      await expectAll([few, many], { letters, rows: 1 })
+      return { reads: used.reads / letters, cpu: used.cpuMs / letters }
     })
 
 /** Connects both groups in turns, so that those observed are among the first, the last and all between. */

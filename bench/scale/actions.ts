@@ -1,5 +1,4 @@
 /** The commands of a measured process: a room server, or the clients. */
-import { existsSync, readFileSync } from 'node:fs'
 import { eventual, lwwMap } from 'meldkit'
 import { postgresRelay } from 'meldkit/engine/postgres'
 import { rooms } from 'meldkit/rooms'
@@ -7,6 +6,7 @@ import { open, type Receipt, type Store } from 'meldkit/store'
 import pg from 'pg'
 import { nowMs, pause } from '../shared/clock'
 import { meteredSocket } from '../shared/metered-socket'
+import { cpuMs, mainThreadMs } from '../shared/process-usage'
 import * as shop from '../tickets/shop'
 import { atRate, type Call, closedLoop, openLoop } from './open-loop'
 import { type Addresses, resultOf, type SystemName, systems } from './systems'
@@ -23,11 +23,6 @@ const serverOptions = (pool: pg.Pool) => ({
   path: '/rooms',
   engine: postgresRelay(pool),
 })
-
-/** Only Linux has this file. It starts with the nanoseconds of the main thread. */
-const schedstat = '/proc/self/schedstat'
-const mainThreadUs = (): number =>
-  existsSync(schedstat) ? Number.parseFloat(readFileSync(schedstat, 'utf8')) / 1000 : 0
 
 /** Runs a load, and checks that each `ok` call has taken effect, and no `failed` one. */
 async function checked<T>(name: SystemName, addresses: Addresses, load: (call: Call) => Promise<T>): Promise<T> {
@@ -86,8 +81,7 @@ export function newActions() {
           .map(client => client.close()),
       ),
     usage() {
-      const { user, system } = process.cpuUsage()
-      return { ...status(), cpuUs: user + system, mainUs: mainThreadUs() }
+      return { ...status(), cpuUs: 1000 * cpuMs(), mainUs: 1000 * mainThreadMs() }
     },
     async join(url: string, count: number): Promise<void> {
       async function fill(): Promise<void> {

@@ -22,7 +22,7 @@ export interface ProcessesRow {
   readonly isRouted: boolean
   readonly changes: number
   readonly totalUs: number
-  /** The part of the total that the main threads took. It is 0 if the system does not report it. */
+  /** The part of the total that the main threads took. It is NaN if the system does not report it. */
   readonly mainUs: number
   readonly busiestUs: number
   readonly busiestRooms: number

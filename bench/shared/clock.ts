@@ -8,6 +8,12 @@ export const turn = (): Promise<void> => new Promise(resolve => setImmediate(res
 
 export const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 
+/** Polls until `isDone` returns true. Throws after `limitMs`. */
+export async function until(what: string, isDone: () => boolean, limitMs = 120_000): Promise<void> {
+  for (const endMs = nowMs() + limitMs; !isDone(); await pause(5))
+    if (nowMs() > endMs) throw new Error(`Waited ${limitMs / 1000} s for ${what}.`)
+}
+
 /** The longest time for which the event loop stood still. */
 export interface Block {
   /** The smaller of elapsed and CPU time, which excludes other processes. */

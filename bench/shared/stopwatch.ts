@@ -1,4 +1,5 @@
 /** The clock of jobs that run in one process. `--cpu` selects CPU time, which a busy machine distorts less. */
+import { cpuMs } from './process-usage'
 
 export const isCpuTime = (): boolean => process.env.MELDKIT_BENCH_CLOCK === 'cpu'
 
@@ -7,9 +8,4 @@ export function stopwatch(): () => number {
   const read = isCpuTime() ? cpuMs : () => performance.now()
   const startMs = read()
   return () => read() - startMs
-}
-
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
 }
