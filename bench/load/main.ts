@@ -16,7 +16,7 @@ import { idle, join, register, relay } from './jobs'
 import type { LoadPeer } from './peer'
 import { loadPeers } from './peers'
 import { loadPage, type Measured, tablesOf } from './tables'
-import { typing } from './typing'
+import { longTypist, typing } from './typing'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
@@ -36,6 +36,7 @@ const jobs: Readonly<Record<string, Job>> = {
   'typing-100': { run: typing(100), takesPart: all },
   'typing-300': { run: typing(300), takesPart: all },
   'typing-1000': { run: typing(1000), takesPart: all },
+  keystrokes: { run: longTypist(700), takesPart: peer => ours(peer) || peer.name === 'y-websocket' },
   'join-text': { run: join(1000, { letters: 100_000, rows: 0 }), takesPart: withDocument },
   // Fewer, since Yjs needs some 50 ms for each at the client.
   'join-map': { run: join(250, { letters: 0, rows: 10_000 }), takesPart: withDocument },

@@ -13,6 +13,8 @@ interface Goal {
   readonly job: string
   readonly id: string
   readonly most: number
+  /** Makes the goal a ratio to the same figure of this job and server. */
+  readonly over?: readonly [job: string, peer: string]
 }
 
 /** `#` in a text stands for the limit. */
@@ -21,8 +23,15 @@ const goals: readonly Goal[] = [
   { text: 'p99 # ms', job: 'typing-1000', id: 'p99', most: 20 },
   { text: 'p50 with ten typists # ms', job: 'typing-1000', id: 'tenP50', most: 500 },
   { text: 'server time # ms', job: 'typing-1000', id: 'cpu', most: 20 },
-  { text: 'server time #× that of 100 clients', job: 'typing-1000', id: 'growth', most: 12 },
+  {
+    text: 'server time #× that of 100 clients',
+    job: 'typing-1000',
+    id: 'cpu',
+    most: 12,
+    over: ['typing-100', 'meldkit'],
+  },
   { text: '# bytes', job: 'typing-1000', id: 'bytes', most: 30 },
+  { text: 'p99 #× that of y-websocket', job: 'keystrokes', id: 'p99', most: 1.5, over: ['keystrokes', 'y-websocket'] },
   { text: 'one document #% of a core', job: 'idle-clients', id: 'cpu', most: 1 },
   { text: '5,000 documents #% of a core', job: 'idle-documents', id: 'cpu', most: 1 },
   { text: '# KB per document', job: 'idle-documents', id: 'heap', most: 12 },
@@ -42,7 +51,8 @@ const typing: Table = {
     'time to ten observers, spread evenly over the connection order. Observers and typists share a process; the ' +
     'remaining clients share another, which competes with the server for CPU. ' +
     'Server time and bytes are per keystroke, counted until 1.2 s after delivery. ' +
-    'One second of warm-up comes first. Goals apply to 1,000 clients.',
+    'One second of warm-up comes first. One typist makes 30 keystrokes, so p99 is about the slowest of them. ' +
+    'Goals apply to 1,000 clients.',
   columns: [
     { title: 'p50, ms', of: of('p50') },
     { title: 'p99, ms', of: of('p99') },
@@ -51,6 +61,20 @@ const typing: Table = {
     { title: 'ten typists: p50, ms', of: of('tenP50') },
     { title: 'p99, ms', of: of('tenP99') },
     { title: 'server ms', of: of('tenCpu') },
+  ],
+}
+
+const keystrokes: Table = {
+  title: 'The first keystroke, and 1,000 later ones',
+  about:
+    'One of 700 clients types 10 keystrokes per second. Latency is measured at ten of the first clients. ' +
+    'The first keystroke runs code that V8 has not compiled yet, so it has its own column. ' +
+    'The other columns leave out the first ten keystrokes.',
+  columns: [
+    { title: 'first, ms', of: of('first') },
+    { title: 'later: p50, ms', of: of('p50') },
+    { title: 'p99, ms', of: of('p99') },
+    { title: 'server ms', of: of('cpu') },
   ],
 }
 
@@ -114,6 +138,7 @@ export function tablesOf(measured: Measured): string {
   const strong = measured.get('register')?.get('meldkit')
   const all = [
     [typing, 'typing', [100, 300, 1000].flatMap(n => rowsOf(`typing-${n}`, `, ${n.toLocaleString('en')}`))],
+    [keystrokes, 'keystrokes', rowsOf('keystrokes')],
     [joining, 'join', [...rowsOf('join-text', ', text'), ...rowsOf('join-map', ', map')]],
     [idle, 'idle', [...rowsOf('idle-clients', ', 1,000'), ...rowsOf('idle-documents', ', 5,000')]],
     [relay, 'relay', rowsOf('relay')],
@@ -134,11 +159,10 @@ const atFullSpeed = (figures: Figures): Figures =>
 
 /** The goals of the jobs whose names start with `prefix`. */
 function goalsOf(prefix: string, measured: Measured): string {
-  const found = ({ job, id }: Goal): number | undefined => {
-    const figures = measured.get(job)?.get('meldkit')
-    if (id !== 'growth') return figures?.[id]
-    const small = measured.get('typing-100')?.get('meldkit')?.cpu
-    return figures?.cpu === undefined || small === undefined ? undefined : figures.cpu / small
+  const found = ({ job, id, over }: Goal): number | undefined => {
+    const value = measured.get(job)?.get('meldkit')?.[id]
+    const base = over === undefined ? 1 : measured.get(over[0])?.get(over[1])?.[id]
+    return value === undefined || base === undefined ? undefined : value / base
   }
   return goalsLine(
     goals

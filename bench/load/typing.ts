@@ -28,21 +28,24 @@ export const typing =
       await pause(restMs)
       const all = { server, few, many, count }
       await warmUp(all, typers.slice(0, 1))
-      const one = await whileTyping(all, typers.slice(0, 1), Math.max(0.5, 3 * run.scale))
+      const { p50, p99, cpu, bytes } = await whileTyping(all, typers.slice(0, 1), Math.max(0.5, 3 * run.scale))
       await warmUp(all, typers)
       const ten = await whileTyping(all, typers, Math.max(0.5, 1.5 * run.scale))
       // A plain broadcast has no order that all agree on.
       if (run.peer !== 'broadcast') await expectSame([few, many])
       return {
         clients,
-        ...one,
+        p50,
+        p99,
+        cpu,
+        bytes,
         tenP50: ten.p50,
         tenP99: ten.p99,
         tenCpu: ten.cpu,
       }
     })
 
-/** Runs `work` on a new server with idle clients, before the document's first keystroke. The observers connect first. */
+/** Runs `work` with a new server and idle clients, before the first keystroke. The observers connect first. */
 function withIdleClients(run: Run, clients: number, work: (all: All) => Promise<Figures>): Promise<Figures> {
   return withRoles(run, ['server', 'clients', 'clients'], async (server, few, many) => {
     const count = Math.max(2 * observers, Math.round(clients * run.scale))
@@ -63,6 +66,15 @@ export const oneTypist =
   (clients: number) =>
   (run: Run): Promise<Figures> =>
     withIdleClients(run, clients, all => whileTyping(all, [0], Math.max(0.5, 6 * run.scale)))
+
+/** One client types for a second, and then 1,000 more keystrokes. All figures but `first` are those of the 1,000. */
+export const longTypist =
+  (clients: number) =>
+  (run: Run): Promise<Figures> =>
+    withIdleClients(run, clients, async all => {
+      const { first } = await whileTyping(all, [0], 1)
+      return { ...(await whileTyping(all, [0], Math.max(0.5, (1000 / rate) * run.scale))), first }
+    })
 
 /** One client types 100 keystrokes, and pauses for 2 s after every ten. Returns the server's costs per keystroke. */
 export const pausingTypist =
@@ -106,7 +118,7 @@ async function warmUp({ few, many }: All, typers: readonly number[]): Promise<vo
   await expectAll([few, many], { letters: due.at(-1)?.count as number, rows: 0 })
 }
 
-/** Measures until all clients have received the typed text. */
+/** Measures until all clients have received the typed text. `first` is the first keystroke at its last observer. */
 async function whileTyping({ server, few, many, count }: All, typers: readonly number[], seconds: number) {
   await few.call('watch', watchers)
   let due: Awaited<ReturnType<typeof few.call<'type'>>> = []
@@ -115,7 +127,8 @@ async function whileTyping({ server, few, many, count }: All, typers: readonly n
     await expectAll([few, many], { letters: due.at(-1)?.count as number, rows: 0 })
     await pause(restMs)
   })
-  const ages = (await few.call('watched')).flatMap(seen => [...latencies(due, seen)])
-  const [p50, p99] = quantiles(Float64Array.from(ages), [0.5, 0.99])
-  return { p50, p99, cpu: used.cpuMs / due.length, bytes: used.bytes / due.length / count }
+  const ages = (await few.call('watched')).map(seen => [...latencies(due, seen)])
+  const first = Math.max(...ages.map(([age]) => age as number))
+  const [p50, p99] = quantiles(Float64Array.from(ages.flat()), [0.5, 0.99])
+  return { first, p50, p99, cpu: used.cpuMs / due.length, bytes: used.bytes / due.length / count }
 }

@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { answerOf } from '../ask'
 import type { Measured } from '../jobs/job'
 import { part, type Sequential, type Trace, trace } from '../jobs/traces'
-import { oneTypist } from '../load/typing'
+import { longTypist, oneTypist } from '../load/typing'
 import { opening } from '../rooms/jobs'
 import type { Run } from '../shared/attempts'
 import { type Child, startChild, withStarted } from '../shared/children'
@@ -42,6 +42,7 @@ export const storeChange = ofPart('store', async run => {
   return { us: isCpuTime() ? cpu : wall }
 })
 export const manyClients = ofPart('load', oneTypist(700))
+export const manyKeystrokes = ofPart('load', longTypist(700))
 export const manyRooms = ofPart('rooms', opening(1000))
 
 type Session = Child<ReturnType<typeof sessionActions>>

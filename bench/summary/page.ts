@@ -68,7 +68,7 @@ export function summaryText(sections: readonly Section[], run: RunInfo & { reado
     ['| | Meldkit | other library | Meldkit is |', '|---|--:|--:|---|', ...table].join('\n'),
     '## What the rows measure',
     `Figures are medians of ${run.rounds} rounds. In each round the libraries take turns, each in new processes. ` +
-      `The long text's stored bytes and memory are measured once.`,
+      `The long text's stored bytes and memory are measured once, and so is the p99 latency.`,
     groups.map(({ title, about }) => `- **${title}.** ${about}`).join('\n'),
     runLine({ ...run, part: 'summary' }),
   )

@@ -13,7 +13,7 @@ export async function measureRows(rows: readonly Row[], rounds: number, setting:
   for (const { name, contest } of rows) {
     if (results.has(contest)) continue
     const all: (Figures | undefined)[][] = []
-    while (all.length < (contest.isExact ? 1 : rounds)) {
+    while (all.length < (contest.runsOnce ? 1 : rounds)) {
       const round: (Figures | undefined)[] = []
       for (const library of contest.libraries)
         round.push(await attempt(`${name} ${library}`, () => contest.measure(library, setting)))

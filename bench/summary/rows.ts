@@ -1,13 +1,13 @@
 /** The rows of the summary. Each is one figure of Meldkit beside that of one or two other libraries. */
-import { cold, dataTypes, importing, type Measure, manyClients, manyRooms, storeChange } from './jobs'
+import { cold, dataTypes, importing, type Measure, manyClients, manyKeystrokes, manyRooms, storeChange } from './jobs'
 
 /** One measurement, from which several rows may take a figure. */
 export interface Contest {
   readonly measure: Measure
   /** Meldkit's adapter, then its peers. The limits of a row apply to the first peer. */
   readonly libraries: readonly [ours: string, peer: string, ...more: string[]]
-  /** The figures count bytes, which do not vary, so one run is enough. */
-  readonly isExact?: true
+  /** One run is enough: the figures count bytes, which do not vary, or come from a long run with many samples. */
+  readonly runsOnce?: true
 }
 
 export interface Row {
@@ -51,8 +51,8 @@ const texts = ['meldkit-text', 'yjs', 'json-joy'] as const
 const paperEdits = contest(dataTypes('text-edits', 'automerge-paper'), 'meldkit-text', 'json-joy')
 const paperUpdates = contest(dataTypes('text-updates'), 'meldkit-text', 'json-joy')
 const paperReceive = contest(dataTypes('text-receive', 'single'), 'meldkit-text', 'json-joy')
-const paperBytes: Contest = { ...contest(dataTypes('text-open', 'bytes'), 'meldkit-text', 'yjs'), isExact: true }
-const paperHeap: Contest = { ...contest(dataTypes('text-heap', 'mb'), 'meldkit-text', 'yjs'), isExact: true }
+const paperBytes: Contest = { ...contest(dataTypes('text-open', 'bytes'), 'meldkit-text', 'yjs'), runsOnce: true }
+const paperHeap: Contest = { ...contest(dataTypes('text-heap', 'mb'), 'meldkit-text', 'yjs'), runsOnce: true }
 const firstUpdates = contest(cold('receive', ['automerge-paper'], 5_000), ...texts)
 const value = contest(dataTypes('text-value'), 'meldkit-text', 'yjs')
 const mapFill = contest(dataTypes('fill'), 'meldkit', 'yjs')
@@ -61,6 +61,7 @@ const mapDraft = contest(dataTypes('immer'), 'meldkit', 'immer-map')
 const listDraft = contest(dataTypes('list-drafts'), 'meldkit-text', 'immer', 'immer-map')
 const servers = ['meldkit', 'y-websocket'] as const
 const clients = contest(manyClients, ...servers)
+const keystrokes: Contest = { ...contest(manyKeystrokes, ...servers), runsOnce: true }
 const rooms = contest(manyRooms, ...servers)
 
 export const groups: readonly Group[] = [
@@ -114,12 +115,15 @@ export const groups: readonly Group[] = [
       'The import loads the built `meldkit` and `meldkit/store`. In the store, only Meldkit also saves each ' +
       'change, to memory. One of the 700 clients types 60 keystrokes in 6 s, without a warm-up. ' +
       'CPU is the server’s time per keystroke, and latency is measured at ten of the first clients. ' +
+      'The first keystroke runs code that V8 has not compiled yet, so it has its own row. ' +
+      'The p99 comes from a separate run of 1,000 keystrokes, after ten that are not counted. ' +
       'Each room has one client.',
     rows: [
       row('import', 'Import the library in Node', contest(importing, 'meldkit', 'yjs'), ms, [1.5, 1]),
       row('store-change', 'Change a store with a subscriber', contest(storeChange, ...servers), us, [1.8, 1]),
       row('clients-cpu', 'Send a keystroke to 700 clients: CPU', clients, ['cpu', 'ms'], [1.4, 0.9]),
-      row('clients-p99', 'The same: p99 latency', clients, ['p99', 'ms'], [2, 1]),
+      row('clients-p99', 'The same: p99 latency', keystrokes, ['p99', 'ms'], [2, 1.5]),
+      row('clients-first', 'The same: first keystroke', clients, ['first', 'ms']),
       row('rooms', 'Open 1,000 rooms', rooms, ['cold', 'ms'], [1.6, 1]),
     ],
   },
