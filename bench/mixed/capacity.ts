@@ -1,7 +1,8 @@
 /** Searches for the highest rate of changes at which the p99 latency stays under a limit. */
 import { cpus } from 'node:os'
-import { during } from '../load/processes'
+import { during, restMs } from '../load/processes'
 import { attempt } from '../shared/attempts'
+import { pause } from '../shared/clock'
 import type { Busy } from './processes'
 
 export const limitMs = 250
@@ -76,6 +77,8 @@ export async function search(busy: Busy, scale: number, title: string): Promise<
     const step = await attempt(title, () => offer(busy, rate, Math.max(1000, stepMs * scale)))
     if (step === undefined) throw new Error(`The clients have not recovered from ${rate} changes a second.`)
     steps.push(step as Step)
+    // Retries and acknowledgements outlast an overload, and must not count against the next rate.
+    if (!holds(step as Step)) await pause(restMs)
   }
   return steps
 }

@@ -20,6 +20,14 @@ async function onPostgres(connectionString: string) {
   return { options: { engine: postgresRelay(new pg.Pool({ connectionString })) }, served: {} }
 }
 
+const printed = new Set<string>()
+
+/** An overloaded database fails the writes of all rooms alike, and they are retried. */
+function printOnce(error: unknown): void {
+  if (!printed.has(String(error))) console.error(String(error))
+  printed.add(String(error))
+}
+
 export const serve: MixedLibrary['serve'] = async (server, _names, database) => {
   const { options, served } = 'folder' in database ? onLevel(database.folder) : await onPostgres(database.postgres)
   await rooms(schema, {
@@ -28,6 +36,7 @@ export const serve: MixedLibrary['serve'] = async (server, _names, database) => 
     connectionsMax: 10_000,
     authorize: ({ credentials }) => ({ write: true, user: { id: credentials } }),
     rules,
+    onError: printOnce,
     onOpen: ({ store }) => void addRows(store, 0, rowsPerRoom),
   })
   return served
