@@ -41,15 +41,14 @@ run
     ann reports a rejection in locked ("locked is read-only")
     ann shows cells.a=1 cells.b=1 cells.c=1
     bob shows cells.a=1 cells.b=1
-    server saves bob:1
-    server saves ann:1-2
     # Decided entries are not sent again. Ann only asks for a report once they are saved.
     ann → server: await ann:1-2
     ann → server: submit ann:3 (split, restart)
     server merges ann:3
+    server saves bob:1
+    server saves ann:1-3
     server → ann, bob: changes ann:3
     bob shows cells.a=1 cells.b=1 cells.c=1
-    server saves ann:3
     server → bob: saved bob:1
     server → ann: saved ann:1-3
     bob keeps nothing
