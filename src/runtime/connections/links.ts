@@ -203,11 +203,14 @@ export class NodeLinks implements LinkOwner {
       wasActive = other === link
       if (!wasActive) left.push(other)
     }
-    if (left.length > 0) this.open.set(name, left)
+    // The client may have used another connection all along. It would then never repeat its requests.
+    const mustReconnect = wasActive && left.at(-1)?.connection.isIncoming === true
+    if (left.length > 0 && !mustReconnect) this.open.set(name, left)
     else this.open.delete(name)
     if (!wasActive) return
     events.disconnected(name, reason, link.heardMs)
-    if (this.open.has(name)) events.connected(this.peerOf(name))
+    if (mustReconnect) for (const other of left) other.close('restarting')
+    else if (this.open.has(name)) events.connected(this.peerOf(name))
   }
 
   #refuse(connection: Connection, reason: string, code: CloseCode): ConnectionHandlers {

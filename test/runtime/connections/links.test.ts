@@ -164,6 +164,14 @@ describe('the active connection', () => {
     expect(first.end.sent.length).toBe(1)
   })
 
+  test('of a client takes its others along, since the client may not know that it had changed', () => {
+    const node = testNode(hello('a'))
+    const [first, second, third] = [1, 2, 3].map(() => guest(node, hello('b'), true))
+    third!.end.handlers.closed('gone')
+    expect([first!.end.closed, second!.end.closed]).toEqual(['restarting', 'restarting'])
+    expect([node.told.at(-1), node.links.peers()]).toEqual(['-b: gone', []])
+  })
+
   test('of a newer instance replaces those of an older one, which is then refused', () => {
     const node = testNode(hello('a'))
     const old = guest(node, hello('b', { life: 5 }))
