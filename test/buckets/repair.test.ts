@@ -109,6 +109,7 @@ test('while a server is down, a repair fails, frees nothing, and still copies be
 
 test(
   'a server that hangs delays a repair only a few deadlines, however many keys there are',
+  slow,
   inVirtualTime(async time => {
     const { backends } = testServers()
     const db = (route?: Route) => buckets(schema, backends(undefined, route), { now: time.clock.wallMs })

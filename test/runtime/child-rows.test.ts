@@ -66,6 +66,7 @@ describe.each([
 
   test(
     'have their own conditions, order and children',
+    slow,
     story(async ({ tab, add, show }) => {
       const store = await tab()
       const where = { on: { issue: newest(store) as never }, at: { $gte: 8 } }
@@ -135,6 +136,7 @@ describe.each([
 describe.each(['eventual', 'strong'] as const)('offline, children in a map that is %s', children => {
   test(
     'stay complete when a row leaves, have few filters, and end in time',
+    slow,
     inTracker('eventual', children, async ({ tab, show, line }, world) => {
       const store = await tab()
       const comments = commentsOf(store, newest(store))

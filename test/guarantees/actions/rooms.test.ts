@@ -141,7 +141,7 @@ describe('a follow-up in another room', () => {
     expect([[...jazz.orders.value], [...fest.orders.value], errors.length]).toEqual([[], ['ann A1'], 3])
   })
 
-  test.each(['before', 'after'])('runs once if the server crashes %s that room has saved it', async when => {
+  test.each(['before', 'after'])('runs once if the server crashes %s that room has saved it', slow, async when => {
     const { storage, keys, afterCrash } = disks()
     const first = await serve({ storage })
     const [jazz, fest] = [await first.join('jazz'), await first.join('fest')]

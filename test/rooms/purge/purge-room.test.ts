@@ -323,7 +323,7 @@ describe('a purge changes nothing', () => {
     expect(await server.list()).toEqual([])
   })
 
-  test('if a record is damaged', async () => {
+  test('if a record is damaged', slow, async () => {
     const { server, room, storage } = await withSecret({ idle: 0 })
     await room.close()
     await until(() => server.openRooms().length === 0)
@@ -352,7 +352,7 @@ describe('a purge changes nothing', () => {
     expect([secretsIn(bytesIn(storage.records())), room.notes.value.size, room.posts.value.size]).toEqual([[], 1, 1])
   })
 
-  test('for clients, if the room cannot restart', async () => {
+  test('for clients, if the room cannot restart', slow, async () => {
     const storage = memoryStorage()
     const onTurn = vi.fn()
     const clock = { ...slicingClock(onTurn), monotonicMs: () => performance.now() }

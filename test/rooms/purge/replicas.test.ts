@@ -8,6 +8,7 @@ import { hashWriter } from '../../../src/codec/hash-writer'
 import { atOnce } from '../../../src/protocol/storage/stepwise/steps'
 import { pieceEntries, piecesOf } from '../../../src/rooms/purge/pieces'
 import { withoutDeleted } from '../../../src/rooms/purge/replicas'
+import { slow } from '../../support/depth'
 import type { Loose } from './support/secrets'
 
 const Row = struct({ name: lwwRegister(''), note: text(), cells: lwwMap<number>() })
@@ -43,7 +44,7 @@ function hashOf({ state }: { state: unknown }): number {
   return writer.hash()
 }
 
-test('the pieces together remove what one compaction removes, also at a replica that merges the result', () => {
+test('the pieces together remove what one compaction removes, also at a replica that merges the result', slow, () => {
   const purging = {
     ...Sheet,
     compact: (state: Loose, horizon: Loose) => Sheet.compact(state, { ...horizon, ...flags }),

@@ -36,7 +36,7 @@ describe('with clients of release 0.3', slow, () => {
   test.each(Object.entries(kinds))('%s', (_, kind) => check(kind, [released, current, released], runs))
 })
 
-test.each(fewKinds)('an ordinary compaction leaves secrets: %s', async name => {
+test.each(fewKinds)('an ordinary compaction leaves secrets: %s', slow, async name => {
   const { type, ...rest } = kinds[name]!
   const ordinary: Kind['type'] = m => {
     const own = type(m)

@@ -7,6 +7,7 @@ import { z } from 'zod'
 import { checkValue } from '../../../src/codec/check-value'
 import { valueAsStored } from '../../../src/store/guards/altered-values'
 import { type StandardSchema, valueRule } from '../../../src/types/schema'
+import { slow } from '../../support/depth'
 
 function formsOf(schema: StandardSchema, value: unknown) {
   const rule = valueRule(schema)
@@ -84,7 +85,7 @@ test('the validator of another library gives the same results', () => {
   expect(formsOf(schema, { level: 3, extra: bulk }).asStored).toEqual({ level: 3, extra: bulk, n: 1 })
 })
 
-test('a value with many converted properties takes a bounded number of validations', () => {
+test('a value with many converted properties takes a bounded number of validations', slow, () => {
   const runsFor = (count: number) => {
     let runs = 0
     const schema = z.preprocess(value => (++runs ? value : undefined), z.record(z.string(), list))

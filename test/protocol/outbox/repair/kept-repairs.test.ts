@@ -1,6 +1,7 @@
 // A server loses a change while it is cut off from the other servers. Only clients with private rows still have it.
 
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../../support/depth'
 import type { Disk } from '../../../support/world/disk'
 import { type Story, story } from '../stories'
 import { recordsOf, type Shop, schema, shownBy, topologies } from './two-servers'
@@ -51,6 +52,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'restores the copy after its clients have left and it has crashed again',
+    slow,
     story(true, async w => {
       const { start, heal, disk, other, ann, bob } = await loseChange(w, name)
       const server = await start({ disk })
@@ -65,6 +67,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'lets its clients keep their copy until it has saved it',
+    slow,
     story(true, async w => {
       const { start, heal, disk, other, ann } = await loseChange(w, name)
       const server = await start({ disk })
@@ -83,6 +86,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'keeps the record until the restored state is saved',
+    slow,
     story(true, async w => {
       const { start, heal, disk } = await loseChange(w, name)
       const server = await start({ disk })
@@ -102,6 +106,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'shows no part of a transaction that the other server has whole',
+    slow,
     story(true, async w => {
       const edit = (author: Shop) =>
         void author.transaction('eventual', ({ tags, orders }) => {
@@ -127,6 +132,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
     [{ ann: [], bob: [] }, '|'],
   ])(
     'keeps only the fields that each client may write: %j',
+    slow,
     story(true, async (w, writable: Record<string, string[]>, expected: string) => {
       const { start, heal, disk, other } = await loseChange(w, name)
       await start({ disk, authorize: (_, peer) => ({ write: writable[peer.name] ?? true, user: { id: peer.name } }) })
@@ -139,6 +145,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'joins the copies of clients that may write different fields of one transaction',
+    slow,
     story(true, async w => {
       const edit = (author: Shop) =>
         void author.transaction('eventual', ({ tags, total }) => {
@@ -159,6 +166,7 @@ describe.each(Object.keys(topologies))('%s that is cut off', name => {
 
   test(
     'reports a damaged record, and restores the other one',
+    slow,
     story(true, async w => {
       const { start, heal, disk, other } = await loseChange(w, name)
       const server = await start({ disk })

@@ -26,7 +26,7 @@ const edited = (version: Version, all: readonly (readonly [number, number])[]): 
     version,
   )
 
-test('the steps find the same delta as diff', () => {
+test('the steps find the same delta as diff', slow, () => {
   let stepped = 0
   const property = fc.property(edits, edits, edits, (first, missed, later) => {
     const older = edited(replica(Doc, 'ann'), first)
