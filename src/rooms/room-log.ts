@@ -16,9 +16,10 @@ import { checked, opened, readBlobs, withBlobs } from '../protocol/wire/blobs'
 import { bytes, flag, number, recordOf } from '../protocol/wire/formats'
 import { bodyFormat } from '../protocol/wire/outbox-codec'
 import { type RecordChange, StorageError } from '../runtime/adapter'
-import type { EnginePosition, RelayEngine } from '../runtime/engine-adapter'
+import type { EngineOutcome, EnginePosition, RelayEngine, RelayMark } from '../runtime/engine-adapter'
 import type { Clock } from '../runtime/platform'
 import { storageFailure } from './errors'
+import { endWatcherOf } from './recent-writes'
 import { applyChanges, changeList, isEmpty, type Records, recordMap, text, unlimited } from './records'
 import { ignore } from './scheduling'
 
@@ -145,6 +146,11 @@ export interface LogReader {
   onProblem: (problem: Error) => void
   /** Reads until `isDone`. Resolves to false after `ms`, or when there is a problem. One call at a time. */
   readonly until: (isDone: () => boolean, ms: number) => Promise<boolean>
+  /**
+   * Publishes a message. If the engine reports that it directly follows the one read last, it is applied at once.
+   * Otherwise the caller reads it back, which finds a claim or a gap before it.
+   */
+  readonly publish: (message: Uint8Array, deadlineMs: number) => Promise<EngineOutcome<EnginePosition>>
   readonly stop: () => void
 }
 
@@ -152,6 +158,8 @@ export interface LogReader {
 export const loadMs = 60_000
 /** How long a stream is followed after the last wait. */
 const lingerMs = 5000
+/** The first bytes of a message, which hold its checksum and the key of its claim. */
+const startBytes = 64
 
 export const closedError = (stream: string): StorageError =>
   new StorageError('closed', `The storage ${show(stream)} is closed.`)
@@ -165,10 +173,12 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   const loaded = await engine.loadSnapshot(stream, { deadlineMs: loadMs })
   if (loaded.kind !== 'ok') throw cannotOpen(source, loaded.reason)
   const snapshot = loaded.value
-  /** The position before the last message, and the checksum of that message. */
-  let last: { readonly after: EnginePosition | undefined; readonly sum: number } | undefined
+  const watchEnd = endWatcherOf(engine.inspector, clock)
+  /** The last message, its checksum, and the position before it. */
+  let last: { readonly mark: RelayMark; readonly sum: number; readonly after: EnginePosition | undefined } | undefined
   let following: Promise<() => void> | undefined
   let cancelLinger = ignore
+  let unwatch = ignore
   let checkDone = ignore
 
   function unfollow(): void {
@@ -193,7 +203,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     const { owner } = log.state
     const { tail } = log
     applyEntry(log.state, entry)
-    last = { after: log.position, sum: sumOf(message) }
+    const mark = { position: at, start: new Uint8Array(message.subarray(0, startBytes)) }
+    last = { mark, sum: sumOf(message), after: log.position }
     log.position = at
     log.tail = { ...tail, messages: tail.messages + 1, bytes: tail.bytes + message.length }
     log.onEntry(entry, owner)
@@ -226,6 +237,17 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     following = mine
   }
 
+  function linger(): void {
+    if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
+  }
+
+  /** Finds out why the stream no longer ends with this process's last write. */
+  function readChange(): void {
+    if (following !== undefined) return
+    follow()
+    linger()
+  }
+
   const log: LogReader = {
     state: snapshot === undefined ? emptyLog() : decodeSnapshot(snapshot.bytes),
     position: snapshot?.upTo,
@@ -239,7 +261,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
         const end = (result: boolean): void => {
           cancel()
           checkDone = ignore
-          if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
+          linger()
           resolve(result)
         }
         const cancel = clock.after(ms, () => end(false), true)
@@ -248,7 +270,23 @@ export async function openLog(source: LogSource): Promise<LogReader> {
         if (following === undefined && log.problem === undefined) follow()
         checkDone()
       }),
+    async publish(message, deadlineMs) {
+      const before = watchEnd && last
+      unwatch()
+      const sent = await engine.publish(stream, message, {
+        deadlineMs,
+        isQuiet: true,
+        ...(before && { after: before.mark }),
+      })
+      // The subscription may have been faster.
+      if (sent.kind !== 'ok' || !sent.isNext || !before || before !== last || log.problem !== undefined) return sent
+      unfollow()
+      read(message, sent.value)
+      unwatch = watchEnd({ ...last.mark, stream }, readChange)
+      return sent
+    },
     stop() {
+      unwatch()
       unfollow()
       log.problem ??= closedError(stream)
       checkDone()
@@ -258,7 +296,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
 }
 
 /** A message starts with its own checksum, so its start and its length identify it. */
-const sumOf = (message: Uint8Array): number => checksum(message, 0, Math.min(message.length, 64), message.length)
+const sumOf = (message: Uint8Array): number =>
+  checksum(message, 0, Math.min(message.length, startBytes), message.length)
 
 /** Resolves to true if the engine removes streams, and this one has no message. */
 export async function isRemoved({ engine, stream }: LogSource): Promise<boolean> {

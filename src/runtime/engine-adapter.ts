@@ -167,13 +167,15 @@ export interface RelayEngine {
    *
    * @param stream Any string that is a valid key.
    * @param deadline With `isQuiet`, only the followers on this engine object need the message at once. The rest may
-   * receive it later. An engine can ignore this hint.
+   * receive it later. `after` is the message that the writer has seen last. If the new message directly follows that
+   * one, the outcome may have `isNext`, and the writer need not read it back. Otherwise the message is still appended.
+   * An engine can ignore both hints.
    */
   readonly publish: (
     stream: string,
     message: Uint8Array,
-    deadline: EngineDeadline & { readonly isQuiet?: boolean },
-  ) => Promise<EngineOutcome<EnginePosition>>
+    deadline: EngineDeadline & { readonly isQuiet?: boolean; readonly after?: RelayMark },
+  ) => Promise<EngineOutcome<EnginePosition> & { readonly isNext?: boolean }>
   /**
    * Delivers each message after a position, in order and without gaps, including this engine's own.
    *
@@ -219,6 +221,27 @@ export interface RelayInspector {
   readonly streams: (prefix: string, deadline: EngineDeadline) => Promise<Ok<readonly string[]> | Failed>
   /** Resolves to the position of a stream's last message, or undefined if it has none. */
   readonly end: (stream: string, deadline: EngineDeadline) => Promise<Ok<EnginePosition | undefined> | Failed>
+  /**
+   * Resolves to true for each stream that still ends with the given message, in the order requested.
+   *
+   * A room server calls it for the writes that it has not read back. Without it, the server reads back every write.
+   */
+  readonly compareEnds?: (
+    ends: readonly RelayEnd[],
+    deadline: EngineDeadline,
+  ) => Promise<Ok<readonly boolean[]> | Failed>
+}
+
+/** Identifies a message of a stream. An engine that has lost data may reuse positions, so it must compare both parts. */
+export interface RelayMark {
+  readonly position: EnginePosition
+  /** The first bytes of the message. The writer makes sure that they tell its messages apart. */
+  readonly start: Uint8Array
+}
+
+/** A stream and its last message. */
+export interface RelayEnd extends RelayMark {
+  readonly stream: string
 }
 
 /**

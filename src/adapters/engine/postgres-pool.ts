@@ -44,7 +44,10 @@ const local = (name: string, value: string | number): string => `set_config('${n
 const atMost = (name: string, ms: number): string =>
   `CASE WHEN current_setting('${name}')::interval BETWEEN '1 ms' AND '${ms} ms' THEN '' ELSE ${local(name, ms)} END`
 
-const writeSettings = `SELECT ${warningsOn} || ${/* @__PURE__ */ atMost('lock_timeout', lockMs)}`
+function writeSettings(commit: string | undefined, limitMs = lockMs): string {
+  const settings = `SELECT ${warningsOn} || ${atMost('lock_timeout', limitMs)}`
+  return commit ? `${settings} || ${local('synchronous_commit', commit)}` : settings
+}
 
 /**
  * Limits how long a transaction keeps its locks for a client that has vanished. A session is not idle while it receives
@@ -59,13 +62,12 @@ const transactionLimits = (idleMs: number): string =>
   ].join(', ')
 
 function sessionOf(pool: Pool, lease: Lease, commit: string | undefined, idleMs: number): Session {
-  const settings = commit ? `${writeSettings} || ${local('synchronous_commit', commit)}` : writeSettings
-  const query: Query = async ({ name, text, isWrite }, values) => {
+  const query: Query = async ({ name, text, isWrite, lockMs: limitMs }, values) => {
     try {
       return await lease.query({
         ...(!unprepared.has(pool) && { name: isWrite ? `${name}_limited_${commit ?? 'default'}` : name }),
         // PostgreSQL runs this subquery once and first, even if the statement returns no row.
-        text: isWrite ? `${text} WHERE (${settings}) <> ''` : text,
+        text: isWrite ? `${text} WHERE (${writeSettings(commit, limitMs)}) <> ''` : text,
         values: [...values],
       })
     } catch (error) {
@@ -80,7 +82,7 @@ function sessionOf(pool: Pool, lease: Lease, commit: string | undefined, idleMs:
       const startMs = performance.now()
       let isCommitting = false
       try {
-        await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${settings}, ${transactionLimits(idleMs)}`)
+        await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${writeSettings(commit)}, ${transactionLimits(idleMs)}`)
         const result = await work(query)
         isCommitting = true
         await plain('COMMIT')

@@ -10,10 +10,11 @@ import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../runtime/engine-adapter'
 import { type Row, roleColumns } from '../postgres/driver'
 import { type Unconfirmed, unconfirmedWrites } from '../postgres/unconfirmed'
+import { compareEnds, sharedAppends } from './postgres-appends'
 import { bytesOfName, channel, hexOfName, plainBytes } from './postgres-schema'
 import type { Executor, Session, Statement } from './postgres-session'
 import type { Wake } from './postgres-wake'
-import { connectionReporter, oversizedMessage, poller } from './requests'
+import { connectionReporter, countdown, lateReason, oversizedMessage, poller } from './requests'
 
 const messageBytesMax = 8 * 1024 * 1024
 /** The timeout of one poll. */
@@ -110,12 +111,40 @@ function inspectorOf({ read, check }: Executor, ignored: readonly string[]): Rel
         const [row] = await query(end, [bytesOfName(stream)])
         return (row?.last ?? undefined) as string | undefined
       }, deadline),
+    compareEnds: (ends, deadline) => read(({ query }) => compareEnds(query, ends), deadline),
   }
 }
 
 export function relayOver(label: string, executor: Executor, wake: Wake, ignored: readonly string[]): RelayEngine {
   const { read, write } = executor
   const unconfirmed = unconfirmedWrites()
+  const appendNext = sharedAppends(executor)
+
+  const appendAnywhere: RelayEngine['publish'] = (stream, message, deadline) =>
+    write(async ({ query }) => {
+      const { isQuiet } = deadline
+      const name = hexOfName(stream)
+      const values = [bytesOfName(stream), message]
+      const [row] = await (isQuiet ? query(appendQuietly, values) : query(append, [...values, name]))
+      wake.wrote(name, isQuiet)
+      return String(row?.position)
+    }, deadline)
+
+  /** A stream whose last write had no answer may be the one that stalls statements, so it shares none. */
+  const appendMessage: RelayEngine['publish'] = async (stream, message, deadline) => {
+    const { after, isQuiet, deadlineMs } = deadline
+    if (after === undefined || !isQuiet) return appendAnywhere(stream, message, deadline)
+    const leftMs = countdown(deadlineMs)
+    const next = await appendNext({ ...after, stream, message }, deadlineMs, unconfirmed.has(stream))
+    if (next.kind !== 'ok') return next
+    if (next.value) {
+      wake.wrote(hexOfName(stream), isQuiet)
+      return { ...ok(String(BigInt(after.position) + 1n)), isNext: true }
+    }
+    const rest = { isQuiet, deadlineMs: Math.round(leftMs()) }
+    return rest.deadlineMs > 0 ? appendAnywhere(stream, message, rest) : failed(lateReason)
+  }
+
   return {
     capability: 'relay',
     label,
@@ -124,14 +153,7 @@ export function relayOver(label: string, executor: Executor, wake: Wake, ignored
       const oversized = oversizedMessage(message, messageBytesMax)
       if (oversized) return oversized
       const onCommit = unconfirmed.beforeWrite()
-      const outcome = await write(async ({ query }) => {
-        const { isQuiet } = deadline
-        const name = hexOfName(stream)
-        const values = [bytesOfName(stream), message]
-        const [row] = await (isQuiet ? query(appendQuietly, values) : query(append, [...values, name]))
-        wake.wrote(name, isQuiet)
-        return String(row?.position)
-      }, deadline)
+      const outcome = await appendMessage(stream, message, deadline)
       if (outcome.kind === 'ok') onCommit()
       if (outcome.kind === 'unknown') unconfirmed.add(stream)
       return outcome

@@ -15,6 +15,8 @@ export interface Statement {
   readonly text: string
   /** A write ends with a `FROM` clause, so that the session can append its commit settings as a `WHERE` clause. */
   readonly isWrite?: true
+  /** The limit of a write's wait for a lock, if it is shorter than usual. The write then fails, and is not retried. */
+  readonly lockMs?: number
 }
 
 /** Runs one statement. */
