@@ -144,6 +144,8 @@ export interface LogReader {
   onEntry: (entry: LogEntry, before: Owner | undefined) => void
   /** Called when there is a problem. */
   onProblem: (problem: Error) => void
+  /** Called if the stream no longer ends with a write that was not read back. The next write finds out why. */
+  onOtherEnd: () => void
   /** Reads until `isDone`. Resolves to false after `ms`, or when there is a problem. One call at a time. */
   readonly until: (isDone: () => boolean, ms: number) => Promise<boolean>
   /**
@@ -237,17 +239,6 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     following = mine
   }
 
-  function linger(): void {
-    if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
-  }
-
-  /** Finds out why the stream no longer ends with this process's last write. */
-  function readChange(): void {
-    if (following !== undefined) return
-    follow()
-    linger()
-  }
-
   const log: LogReader = {
     state: snapshot === undefined ? emptyLog() : decodeSnapshot(snapshot.bytes),
     position: snapshot?.upTo,
@@ -256,12 +247,13 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     hasGap: false,
     onEntry: ignore,
     onProblem: ignore,
+    onOtherEnd: ignore,
     until: (isDone, ms) =>
       new Promise(resolve => {
         const end = (result: boolean): void => {
           cancel()
           checkDone = ignore
-          linger()
+          if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
           resolve(result)
         }
         const cancel = clock.after(ms, () => end(false), true)
@@ -279,10 +271,13 @@ export async function openLog(source: LogSource): Promise<LogReader> {
         ...(before && { after: before.mark }),
       })
       // The subscription may have been faster.
-      if (sent.kind !== 'ok' || !sent.isNext || !before || before !== last || log.problem !== undefined) return sent
+      if (sent.kind !== 'ok' || !before || before !== last || log.problem !== undefined) return sent
+      // A subscription would resume after this position, and so never see the message.
+      if (sent.value === before.after) gap()
+      if (!sent.isNext) return sent
       unfollow()
       read(message, sent.value)
-      unwatch = watchEnd({ ...last.mark, stream }, readChange)
+      unwatch = watchEnd({ ...last.mark, stream }, () => log.onOtherEnd())
       return sent
     },
     stop() {

@@ -37,6 +37,8 @@ const waitingMax = 256
 const patienceMs = 20
 /** The rows of locked streams are skipped. This limits the wait for any other row. */
 const lockMs = 100
+/** Timers that are due closer together than this may fire in either order. */
+const marginMs = 10
 
 /**
  * The rows of `valuesOf`. $1 holds each stream's name, start and message, and $2 to $5 their bounds. The subqueries hide
@@ -122,9 +124,9 @@ export function sharedAppends({ write }: Executor): Appender {
   /** Runs while the waiting calls wait for a statement. */
   let patience: ReturnType<typeof setTimeout> | undefined
 
-  /** The statement has the latest deadline of its calls. Each ends by its own timer. */
+  /** Each call ends by its own timer, and the statement just after the last of them. */
   async function send(calls: readonly Call[]): Promise<void> {
-    const deadlineMs = Math.ceil(Math.max(...calls.map(({ leftMs }) => leftMs())))
+    const deadlineMs = Math.ceil(Math.max(...calls.map(({ leftMs }) => leftMs()))) + marginMs
     const isOpen = ({ state }: Call): boolean => state !== 'over'
     const outcome = await write(({ query }) => run(query, calls.filter(isOpen)), { deadlineMs })
     const written = new Set(outcome.kind === 'ok' ? outcome.value : [])

@@ -1,0 +1,158 @@
+// An owner does not read a write back if the engine reports that it follows the owner's last message.
+
+import type { RelayEngine } from 'meldkit/store'
+import { describe, expect, test, vi } from 'vitest'
+import { claimRoom } from '../../src/rooms/log-storage'
+import { encodeEntry, readLog } from '../../src/rooms/room-log'
+import type { RoomSession } from '../../src/rooms/saved-storage'
+import { markingEngine } from '../support/marking-engine'
+import { fakeClock, finish, pass } from './fake-time'
+
+const record = (key: string, length = 1) => [{ key, value: new Uint8Array(length) }]
+const deletion = (key: string) => [{ key, value: undefined }]
+
+/** A process that owns rooms, each with the record `first`. */
+async function owning(streams = ['room'], changed = (engine: RelayEngine) => engine) {
+  const [clock, server] = [fakeClock(), markingEngine()]
+  const engine = changed(server.relay())
+  const [publish, follow] = [vi.spyOn(engine, 'publish'), vi.spyOn(engine, 'follow')]
+  const hooks = { mayReplace: async () => false, won() {}, lost: vi.fn(), closed() {}, onError: vi.fn() }
+  let claims = 0
+  const next = () => ({ key: `a${++claims}`, address: 'ws://a' })
+  const sessions: RoomSession[] = []
+  for (const stream of streams) {
+    const session = (await finish(
+      claimRoom({ engine, clock, stream, replaces: '', revision: 0, next, ...hooks }),
+    )) as RoomSession
+    await finish(session.write(record('first')))
+    sessions.push(session)
+  }
+  vi.clearAllMocks()
+  async function stored(): Promise<string[]> {
+    const records = await finish(readLog({ engine: server.relay(), clock, stream: 'room' }))
+    return [...records.keys()].filter(key => key !== 'revision').sort()
+  }
+  const rival = encodeEntry({ kind: 'claim', key: 'b', address: 'ws://b', replaces: 'a1' })
+  const takeOver = () => server.relay().publish('room', rival, { deadlineMs: 1000 })
+  return { ...hooks, server, engine, publish, follow, sessions, session: sessions[0]!, stored, takeOver }
+}
+
+describe('a write', () => {
+  test('is one call, and a busy room is neither read nor checked', async () => {
+    const { session, engine, publish, follow, stored } = await owning()
+    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
+    for (const key of 'abcd') {
+      await session.write(record(key))
+      await pass(900)
+    }
+    expect([publish, follow, compareEnds].map(({ mock }) => mock.calls.length)).toEqual([4, 0, 0])
+    expect(await stored()).toEqual([...'abcd', 'first'])
+  })
+
+  test('is read back if the engine cannot compare ends', async () => {
+    const { session, publish } = await owning(['room'], ({ inspector, ...engine }) => engine)
+    await finish(session.write(record('a')))
+    expect(publish.mock.lastCall![2]).not.toHaveProperty('after')
+  })
+
+  test('fails after another claim', async () => {
+    const { session, takeOver, stored } = await owning()
+    await takeOver()
+    await expect(finish(session.write(record('a')))).rejects.toMatchObject({ code: 'locked' })
+    expect(await stored()).toEqual(['first'])
+  })
+
+  test('restores what the engine has lost', async () => {
+    const { session, server, stored } = await owning()
+    server.lose()
+    await finish(session.write(record('a')))
+    expect(await stored()).toEqual(['a', 'first'])
+  })
+
+  test('counts once if the subscription delivers it before the engine answers', async () => {
+    const { session, engine, server, publish, onError, stored } = await owning()
+    const plain = server.relay().publish
+    publish.mockImplementationOnce(async (...args) => ({ ...(await plain(...args)), isNext: false }))
+    await finish(session.write(record('a')))
+    publish.mockImplementationOnce((...args) => plain(...args).finally(() => new Promise(done => setTimeout(done, 50))))
+    await finish(session.write(record('b')))
+    await pass(10_000)
+    // This makes the owner read its last message again.
+    await engine.publish('room', encodeEntry({ kind: 'release', key: 'other' }), { deadlineMs: 1000 })
+    await finish(session.write(record('c')))
+    expect([await stored(), onError.mock.calls]).toEqual([[...'abc', 'first'], []])
+  })
+})
+
+describe('after its last write', () => {
+  test('a room is checked five times, in one call with the other rooms', async () => {
+    const { engine, sessions, follow } = await owning(['room', 'other'])
+    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
+    for (const session of sessions) await session.write(record('a'))
+    await pass(60_000)
+    expect(compareEnds.mock.calls.map(([ends]) => ends.length)).toEqual([2, 2, 2, 2, 2])
+    expect([follow.mock.calls.length, vi.getTimerCount()]).toEqual([0, 0])
+  })
+
+  test.each([
+    ['at once', 0],
+    ['during a long outage', 60_000],
+  ])('a room writes back what the engine loses %s', async (_, outageMs) => {
+    const { server, stored } = await owning()
+    server.cut()
+    await pass(outageMs)
+    server.lose()
+    server.heal()
+    await pass(2000)
+    expect(await stored()).toEqual(['first'])
+  })
+
+  test('a room notices another claim', async () => {
+    const { takeOver, lost } = await owning()
+    await takeOver()
+    await pass(2000)
+    expect(lost.mock.calls).toMatchObject([[{ code: 'locked' }]])
+  })
+
+  test('a closed room is not checked', async () => {
+    const { engine, session } = await owning()
+    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
+    await finish(session.close())
+    await pass(10_000)
+    expect(compareEnds).not.toHaveBeenCalled()
+  })
+})
+
+describe('the deletion of a merged record', () => {
+  test.each([
+    ['the next write', (session: RoomSession) => session.write(deletion('first')), []],
+    ['a write of the same key', (session: RoomSession) => session.write(record('causal/1')), ['causal/1', 'first']],
+    ['closing', (session: RoomSession) => session.close(), ['first']],
+    ['a purge', (session: RoomSession) => session.purge!(), ['first']],
+  ])('waits for %s', async (_, next, expected) => {
+    const { session, publish, stored } = await owning()
+    await session.write([...record('eventual/1'), ...record('causal/1')])
+    for (const key of ['eventual/1', 'causal/1']) await session.write(deletion(key))
+    expect(publish).toHaveBeenCalledTimes(1)
+    await finish(next(session))
+    expect(await stored()).toEqual(expected)
+  })
+
+  test.each([
+    ['a large record', record('eventual/1', 70_000)],
+    ['a snapshot', record('eventual/whole/1')],
+    ['many records', Array.from({ length: 65 }, (_, n) => record(`eventual/${n}`)).flat()],
+  ])('does not wait for %s', async (_, records) => {
+    const { session, stored } = await owning()
+    await session.write(records)
+    for (const { key } of records) await session.write(deletion(key))
+    expect(await stored()).toEqual(['first'])
+  })
+
+  test('fails once the room is lost', async () => {
+    const { session, takeOver } = await owning()
+    await takeOver()
+    await pass(2000)
+    await expect(session.write(deletion('eventual/1'))).rejects.toMatchObject({ code: 'locked' })
+  })
+})
