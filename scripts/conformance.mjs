@@ -24,7 +24,12 @@ export const triedEngines = {
 export const properties = [
   {
     name: 'correct outcome by the deadline',
-    laws: ['strong: deadlines hold', 'relay: deadlines hold', 'cache: never in the way'],
+    laws: [
+      'strong: deadlines hold',
+      'relay: deadlines hold',
+      'relay: each publish has its own deadline',
+      'cache: never in the way',
+    ],
   },
   {
     name: 'linearizable',
@@ -41,7 +46,10 @@ export const properties = [
     name: 'subscriptions survive reconnects',
     laws: ['strong: a watch goes on after a cut', 'relay: goes on after a cut'],
   },
-  { name: 'ordered stream without gaps', laws: ['relay: one order', 'relay: one at a time'] },
+  {
+    name: 'ordered stream without gaps',
+    laws: ['relay: one order', 'relay: one at a time', 'relay: next is next', 'relay: ends are compared'],
+  },
   { name: 'new stores load snapshots', laws: ['relay: snapshots', 'relay: stores converge'] },
   { name: 'stores converge under faults', laws: ['relay: stores converge under faults'] },
   {

@@ -3,7 +3,13 @@
  * a prefix of it.
  */
 
-import type { EnginePosition, RelayEngine, RelayListener } from '../../runtime/engine-adapter'
+import type {
+  EngineDeadline,
+  EnginePosition,
+  RelayEngine,
+  RelayListener,
+  RelayMark,
+} from '../../runtime/engine-adapter'
 import { compare, times, unique } from '../check/collections'
 import {
   answerOf,
@@ -66,6 +72,15 @@ const messagesAt = (world: World, { messages }: Received, count: number, what: s
 
 const sameLists = (a: readonly unknown[], b: readonly unknown[]) =>
   a.length === b.length && a.every((item, at) => item === b[at])
+
+/** Publishes a message, and returns its mark. */
+async function markOf(...call: Parameters<typeof tryPublish>): Promise<RelayMark> {
+  return { position: await publish(...call), start: bytesOf(call[3]) }
+}
+
+/** Publishes as the owner of a room does. */
+const publishAfter = (engine: RelayEngine, stream: string, message: Uint8Array, after: RelayMark, by: EngineDeadline) =>
+  engine.publish(stream, message, { ...by, isQuiet: true, after })
 
 export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
   engineLaw(
@@ -199,6 +214,115 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
         sameLists(all.messages, all.gaps === 0 ? sent : []),
         `a follower from the start received ${all.messages.join(' ')} and ${all.gaps} gaps`,
       )
+    },
+  ),
+
+  engineLaw(
+    'relay: next is next',
+    'A publish has isNext only if its message directly follows the one in `after`. Either way, it is appended once.',
+    async world => {
+      const [a, b] = [world.client(), world.client()]
+      /** Several streams run at once, since an engine may send their messages together. */
+      async function tryStream(stream: string): Promise<void> {
+        const positions = new Map<string, EnginePosition>()
+        async function isNext(engine: RelayEngine, message: string, after: RelayMark): Promise<boolean> {
+          const outcome = await publishAfter(engine, stream, bytesOf(message), after, world.inTime)
+          positions.set(message, answerOf(outcome, 'a publish after a message'))
+          return outcome.isNext === true
+        }
+        const mark = (message: string, start = message) => ({
+          position: positions.get(message)!,
+          start: bytesOf(start),
+        })
+        positions.set('first', await publish(world, a, stream, 'first'))
+        await isNext(a, stream, mark('first'))
+        demand(!(await isNext(a, 'late', mark('first'))), 'a message was next although another came between')
+        demand(!(await isNext(a, 'last', mark('late', 'lost'))), 'a message was next after one with another start')
+        const tooLarge = publishAfter(a, stream, oversized, mark('last'), world.inTime)
+        const rivals = await Promise.all([a, a, b].map((engine, at) => isNext(engine, `rival ${at}`, mark('last'))))
+        demandFailed(await tooLarge, 'a message beyond messageBytesMax')
+        const received = await follow(b, stream)
+        const messages = await messagesAt(world, received, positions.size, 'the messages of a stream')
+        const stated = messages.map(message => positions.get(message as string))
+        demand(
+          sameLists(stated, received.positions),
+          `the positions of ${messages.join(', ')} differ from those returned`,
+        )
+        demand(
+          rivals.every((isFirst, at) => !isFirst || messages[messages.indexOf('last') + 1] === `rival ${at}`),
+          'a message was next although a concurrent one came first',
+        )
+      }
+      // The limit may change when the engine connects.
+      await publish(world, a, world.name('s'), 'first')
+      const oversized = new Uint8Array(a.messageBytesMax + 1)
+      await Promise.all(times(4, n => tryStream(world.name(`s${n}`))))
+    },
+  ),
+
+  engineLaw(
+    'relay: ends are compared',
+    'compareEnds is true exactly for the streams whose last message has the given position and start.',
+    async world => {
+      const engine = world.client()
+      const { inspector } = world.client()
+      if (inspector?.compareEnds === undefined) return
+      const [stream, other, absent] = [world.name('s'), world.name('t'), world.name('u')]
+      const older = await markOf(world, engine, stream, 'older')
+      const last = await markOf(world, engine, stream, 'last')
+      const cases = [
+        ['an older message', { ...older, stream }, false],
+        ['the last message', { ...last, stream }, true],
+        ['a message with another start', { ...last, stream, start: bytesOf('lost') }, false],
+        ['a stream without messages', { ...last, stream: absent }, false],
+        [
+          'the last message of a second stream',
+          { ...(await markOf(world, engine, other, 'only')), stream: other },
+          true,
+        ],
+      ] as const
+      const ends = cases.map(([, end]) => end)
+      const found = answerOf(await inspector.compareEnds(ends, world.inTime), 'comparing ends')
+      for (const [at, [what, , expected]] of cases.entries())
+        demand(found[at] === expected, `the result for ${what} was ${found[at]}`)
+    },
+  ),
+
+  faultLaw(
+    'relay: each publish has its own deadline',
+    'Without a response, each publish with `after` is unknown or failed by its own deadline. ' +
+      'A failed message is never delivered, and no message twice.',
+    async world => {
+      const engine = world.client()
+      for (const fault of outages) {
+        const streams = times(3, n => world.name(`${fault}${n}`))
+        const marks = await Promise.all(streams.map(stream => markOf(world, engine, stream, 'first')))
+        const send = (at: number, by: EngineDeadline) =>
+          publishAfter(engine, streams[at]!, bytesOf(fault), marks[at]!, by)
+        const publishing = `a publish under a ${fault}`
+        await world.faults[fault]()
+        // One of them has a later deadline, which must not hold up the rest.
+        const [first, patient, third] = [
+          withDeadline(world, publishing, by => send(0, by)),
+          send(1, { deadlineMs: 400 + world.inTime.deadlineMs / 4 }),
+          withDeadline(world, publishing, by => send(2, by)),
+        ]
+        const hasty = await Promise.all([first, third])
+        demand(!hasty.some(({ kind }) => kind === 'ok'), `${publishing} was answered`)
+        await world.faults.heal()
+        for (const [at, { kind }] of [hasty[0], await patient, hasty[1]].entries()) {
+          await until(world, 'a response after the network healed', () =>
+            isPublished(world, engine, streams[at]!, 'last'),
+          )
+          const { messages } = await follow(world.client(), streams[at]!)
+          await until(world, 'the last message', () => messages.includes('last'))
+          const count = messages.filter(message => message === fault).length
+          demand(
+            count <= (kind === 'failed' ? 0 : 1),
+            `a message was delivered ${count} times after its publish was ${kind}`,
+          )
+        }
+      }
     },
   ),
 

@@ -21,11 +21,13 @@ import {
   until,
   withDeadline,
 } from '../../../src/lab/laws/engine-world'
+import { markingEngine } from '../../support/marking-engine'
 import { inVirtualTime } from '../../support/virtual-time'
 
 type Engine = Omit<StrongEngine, 'capability' | 'update'> &
   Omit<RelayEngine, 'capability'> &
   Required<Omit<CacheEngine, 'capability'>>
+type Published = ReturnType<Engine['publish']>
 /** Returns the properties to replace in a client. */
 type Patch = (engine: Engine) => Partial<Engine>
 
@@ -42,7 +44,7 @@ const smallLimits: Patch = engine => ({
 const apply = <Client>(client: Client, patch?: Patch): Client => ({ ...client, ...patch?.(client as Engine) })
 
 function lawsWith(patch?: Patch) {
-  const server = memoryEngine()
+  const server = markingEngine()
   const patched =
     <Client>(make: () => Client) =>
     () =>
@@ -90,6 +92,28 @@ const wrong = bytesOf('wrong')
 const garbled = (sent: unknown) =>
   followed(({ message }) => ({ message: (bytes, at) => message(fromBytes(bytes) === sent ? wrong : bytes, at) }))
 const staysOpen: Patch = () => ({ close: async () => {} })
+/** Changes the outcomes of the calls of `publish` that name an earlier message. */
+const afterMark =
+  (change: (send: () => Published, message: unknown, by: Parameters<Engine['publish']>[2]) => Published): Patch =>
+  engine => ({
+    publish(stream, bytes, by) {
+      const send = () => engine.publish(stream, bytes, by)
+      return by.after ? change(send, bytes.length > 1000 ? 'large' : fromBytes(bytes), by) : send()
+    },
+  })
+const nextFor = (text: string) =>
+  afterMark(async (send, message) => ({ ...(await send()), ...(String(message).startsWith(text) && { isNext: true }) }))
+const comparedAs =
+  (at: number, result: boolean): Patch =>
+  ({ inspector }) => ({
+    inspector: {
+      ...inspector!,
+      async compareEnds(...args) {
+        const found = await inspector!.compareEnds!(...args)
+        return found.kind === 'ok' ? ok(found.value.map((each, i) => (i === at ? result : each))) : found
+      },
+    },
+  })
 const noUnsubscribe = () => () => {}
 
 // Stores import their engine code lazily, and virtual time does not wait for imports.
@@ -172,6 +196,24 @@ test.each<[string, string, Patch]>([
   ['relay: snapshots', 'with the position 7', snapshot(() => true, { upTo: '7' })],
   ['relay: snapshots', 'were 8 wrong 10 11', garbled(9)],
   ['relay: snapshots', 'or a gap', followed(() => ({ gap() {} }))],
+  ['relay: next', 'another came between', nextFor('late')],
+  ['relay: next', 'with another start', nextFor('last')],
+  ['relay: next', 'a concurrent one came first', nextFor('rival')],
+  ['relay: next', 'differ from those returned', afterMark(send => send().then(send))],
+  ['relay: next', 'got failed', afterMark(async (send, message) => (message === 'late' ? failed('conflict') : send()))],
+  [
+    'relay: next',
+    'messageBytesMax was ok',
+    afterMark(async (send, message) => (message === 'large' ? ok('9') : send())),
+  ],
+  ['relay: ends', 'an older message was true', comparedAs(0, true)],
+  ['relay: ends', 'the last message was false', comparedAs(1, false)],
+  ['relay: ends', 'another start was true', comparedAs(2, true)],
+  ['relay: ends', 'without messages was true', comparedAs(3, true)],
+  ['relay: each', 'under a stall was answered', afterMark(async () => ok('2'))],
+  ['relay: each', 'had a deadline of 200 ms', afterMark(send => send().finally(() => sleep(2700)))],
+  ['relay: each', '1 times after its publish was failed', afterMark(send => send().then(() => failed('timeout')))],
+  ['relay: each', '2 times after its publish was unknown', afterMark(send => send().then(send))],
   ['relay: goes on', 'the lost connection', followed(() => ({ connected() {} }))],
   ['relay: goes on', 'connected(true)', followed(({ connected }) => ({ connected: is => is || connected(is) }))],
   ['relay: goes on', 'got 1 2 3 4 wrong 6 7 8 9', garbled(5)],
@@ -210,7 +252,8 @@ test.each<[string, string, Patch]>([
   }),
 )
 
-test('transactions and cache listeners are optional', async () => {
+test('transactions, comparing ends and cache listeners are optional', async () => {
+  await run('relay: ends', () => ({ inspector: undefined as never }))
   await run('strong: all', () => ({ isTransactional: false, compareAndSet: async () => failed('one write only') }))
   await run('cache: who', () => ({ listen: undefined as never }))
 })
