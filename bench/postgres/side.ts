@@ -1,0 +1,5 @@
+/** A process of this benchmark. */
+import { answer } from '../shared/answer'
+import { newActions } from './actions'
+
+answer(newActions())
