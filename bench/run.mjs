@@ -15,9 +15,11 @@ const takesValue = ['--scale', '--seed', '--peer', '--rounds', '--kept', '--size
 const names = args.filter((arg, i) => !arg.startsWith('-') && !takesValue.includes(args[i - 1] ?? ''))
 const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && names.some(name => file.includes(name)))
 
+if (names[0] === 'postgres' && !args.includes('--against')) args.push('--against', '7355b2a')
+
 ensureInstall()
 if (args.includes('--check')) checkTypes()
-else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
+else if (['store', 'load', 'rooms', 'growth', 'views', 'postgres'].includes(names[0])) await runProcesses(names[0])
 else if (names[0] === 'aged') await runProcesses('growth/aged')
 else if (names[0] === 'summary') await runSummary()
 else if (['lines', 'bulk'].includes(names[0]))
