@@ -118,6 +118,9 @@ which first warm up for ${seconds(warmMs)}. \
 The threads beside the main one compile code and collect garbage. The rooms have numbered names, which nginx spreads \
 more evenly than random ones.
 
+Rooms that write at the same time share a statement, so a change [gets cheaper under load](postgres.md). \
+A figure at this rate therefore does not give the capacity.
+
 ${run}
 
 ${table}
