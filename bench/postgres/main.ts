@@ -27,7 +27,7 @@ for (const [name, job] of Object.entries(jobs)) {
 const versionOf = (name: string): string =>
   /\d+(\.\d+)+/.exec(execFileSync(program(name), ['--version'], { encoding: 'utf8' }))?.[0] ?? ''
 
-const table = tableOf(rows, options.against as string)
+const table = tableOf(rows)
 console.log(table)
 if (options.write) {
   const versions = new Map(['postgres', 'pgbouncer'].map(name => [name, versionOf(name)]))

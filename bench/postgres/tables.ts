@@ -24,7 +24,7 @@ function largest(rows: readonly Row[], of: (row: Row) => number | undefined): nu
   return values.length === 0 || values.includes(undefined) ? undefined : Math.max(...(values as number[]))
 }
 
-export function tableOf(rows: readonly Row[], against: string): string {
+export function tableOf(rows: readonly Row[]): string {
   const cells = rows.map(row => [
     titleOf(row),
     ...Object.keys(columns).map(column => `${figure(row.earlier[column])} → ${figure(row.now[column])}`),
@@ -35,13 +35,13 @@ export function tableOf(rows: readonly Row[], against: string): string {
   const mostOf = (column: keyof typeof columns) => largest(usual, ({ now }) => now[column])
   const ratio = largest(changes, row => ratioOf(row, 'postgresMs'))
   return paragraphs(
-    `Each cell is ${against} → now, per change or action.`,
+    'Each cell is the earlier build → this one, per change or action.',
     markdown(['', ...Object.values(columns), 'PostgreSQL, ratio'], cells),
     goalsLine([
       [`at ${usualRate} a second, ≤1.1 statements`, verdictOf(mostOf('statements'), 1.1)],
       ['≤1.1 commits', verdictOf(mostOf('commits'), 1.1)],
       ['no reads of a room', verdictOf(mostOf('reads'), 0)],
-      [`a change takes PostgreSQL ≤0.5 of its time with ${against}`, verdictOf(ratio, 0.5)],
+      ['a change takes PostgreSQL ≤0.5 of its earlier time', verdictOf(ratio, 0.5)],
     ]),
   )
 }
@@ -63,10 +63,12 @@ effect.
 
 ## Method
 
-- Each build has its own PostgreSQL with \`fsync\`, and warms up with ${figure(warmCount)} changes or actions. The builds \
-then take turns. A figure is the median of ${rounds} rounds of ${roundSeconds} s.
-- Statements are all that the room server sends. A read of a room is one that fetches messages from its stream. Commits \
-count only transactions that write.
-- The milliseconds are processor time. PostgreSQL's include its background processes, but not PgBouncer. They need Linux.
-- PgBouncer runs in transaction mode with two server connections. Before version 1.21 it has no prepared statements, so \
-PostgreSQL plans each statement again.`
+- The earlier build is the commit after \`--against\`. The default, in \`bench/run.mjs\`, reads each write back.
+- Each build has its own PostgreSQL with \`fsync\`, and warms up with ${figure(warmCount)} changes or actions. \
+The builds then take turns. A figure is the median of ${rounds} rounds of ${roundSeconds} s.
+- Statements are all that the room server sends. A read of a room is one that fetches messages from its stream. \
+Commits count only transactions that write.
+- The milliseconds are processor time. PostgreSQL's include its background processes, but not PgBouncer. \
+They need Linux.
+- PgBouncer runs in transaction mode with two server connections. Before version 1.21 it has no prepared statements, \
+so PostgreSQL plans each statement again.`

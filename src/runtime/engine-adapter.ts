@@ -232,10 +232,10 @@ export interface RelayInspector {
   ) => Promise<Ok<readonly boolean[]> | Failed>
 }
 
-/** Identifies a message of a stream. An engine that has lost data may reuse positions, so it must compare both parts. */
+/** Identifies a message of a stream. An engine that has lost data may reuse positions, so it compares both parts. */
 export interface RelayMark {
   readonly position: EnginePosition
-  /** The first bytes of the message. The writer makes sure that they tell its messages apart. */
+  /** The first bytes of the message. The writer makes sure that they identify it. */
   readonly start: Uint8Array
 }
 

@@ -41,8 +41,8 @@ const lockMs = 100
 const marginMs = 10
 
 /**
- * The rows of `valuesOf`. $1 holds each stream's name, start and message, and $2 to $5 their bounds. The subqueries hide
- * the sizes of the arrays, so that PostgreSQL keeps one plan.
+ * The rows of `valuesOf`. $1 holds each stream's name, start and message, and $2 to $5 their bounds. The subqueries
+ * hide the sizes of the arrays, so that PostgreSQL keeps one plan.
  */
 const given = `(SELECT i::int, after, substring($1::bytea FROM a + 1 FOR b - a) AS wanted,
         substring($1::bytea FROM b + 1 FOR c - b) AS start, substring($1::bytea FROM c + 1 FOR d - c) AS added

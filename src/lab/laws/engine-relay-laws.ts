@@ -219,7 +219,7 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
 
   engineLaw(
     'relay: next is next',
-    'A publish has isNext only if its message directly follows the one in `after`. Either way, it is appended once.',
+    'A publish has isNext only if its message directly follows the one in `after`. It is always appended once.',
     async world => {
       const [a, b] = [world.client(), world.client()]
       /** Several streams run at once, since an engine may send their messages together. */
