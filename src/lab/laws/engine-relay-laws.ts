@@ -221,7 +221,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
     'relay: next is next',
     'A publish has isNext only if its message directly follows the one in `after`. It is always appended once.',
     async world => {
-      const [a, b] = [world.client(), world.client()]
+      const a = world.client()
+      const b = world.client()
       /** Several streams run at once, since an engine may send their messages together. */
       async function tryStream(stream: string): Promise<void> {
         const positions = new Map<string, EnginePosition>()
@@ -267,7 +268,9 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
       const engine = world.client()
       const { inspector } = world.client()
       if (inspector?.compareEnds === undefined) return
-      const [stream, other, absent] = [world.name('s'), world.name('t'), world.name('u')]
+      const stream = world.name('s')
+      const other = world.name('t')
+      const absent = world.name('u')
       const older = await markOf(world, engine, stream, 'older')
       const last = await markOf(world, engine, stream, 'last')
       const cases = [
@@ -302,11 +305,9 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
         const publishing = `a publish under a ${fault}`
         await world.faults[fault]()
         // One of them has a later deadline, which must not hold up the rest.
-        const [first, patient, third] = [
-          withDeadline(world, publishing, by => send(0, by)),
-          send(1, { deadlineMs: 400 + world.inTime.deadlineMs / 4 }),
-          withDeadline(world, publishing, by => send(2, by)),
-        ]
+        const first = withDeadline(world, publishing, by => send(0, by))
+        const patient = send(1, { deadlineMs: 400 + world.inTime.deadlineMs / 4 })
+        const third = withDeadline(world, publishing, by => send(2, by))
         const hasty = await Promise.all([first, third])
         demand(!hasty.some(({ kind }) => kind === 'ok'), `${publishing} was answered`)
         await world.faults.heal()
