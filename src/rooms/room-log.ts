@@ -16,9 +16,10 @@ import { checked, opened, readBlobs, withBlobs } from '../protocol/wire/blobs'
 import { bytes, flag, number, recordOf } from '../protocol/wire/formats'
 import { bodyFormat } from '../protocol/wire/outbox-codec'
 import { type RecordChange, StorageError } from '../runtime/adapter'
-import type { EnginePosition, RelayEngine } from '../runtime/engine-adapter'
+import type { EngineOutcome, EnginePosition, RelayEngine, RelayMark } from '../runtime/engine-adapter'
 import type { Clock } from '../runtime/platform'
 import { storageFailure } from './errors'
+import { endWatcherOf } from './recent-writes'
 import { applyChanges, changeList, isEmpty, type Records, recordMap, text, unlimited } from './records'
 import { ignore } from './scheduling'
 
@@ -143,8 +144,15 @@ export interface LogReader {
   onEntry: (entry: LogEntry, before: Owner | undefined) => void
   /** Called when there is a problem. */
   onProblem: (problem: Error) => void
+  /** Called if the stream no longer ends with a write that was not read back. The next write finds out why. */
+  onOtherEnd: () => void
   /** Reads until `isDone`. Resolves to false after `ms`, or when there is a problem. One call at a time. */
   readonly until: (isDone: () => boolean, ms: number) => Promise<boolean>
+  /**
+   * Publishes a message. If the engine reports that it directly follows the one read last, it is applied at once.
+   * Otherwise the caller reads it back, which finds a claim or a gap before it.
+   */
+  readonly publish: (message: Uint8Array, deadlineMs: number) => Promise<EngineOutcome<EnginePosition>>
   readonly stop: () => void
 }
 
@@ -152,6 +160,8 @@ export interface LogReader {
 export const loadMs = 60_000
 /** How long a stream is followed after the last wait. */
 const lingerMs = 5000
+/** The first bytes of a message, which hold its checksum and the key of its claim. */
+const startBytes = 64
 
 export const closedError = (stream: string): StorageError =>
   new StorageError('closed', `The storage ${show(stream)} is closed.`)
@@ -165,10 +175,12 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   const loaded = await engine.loadSnapshot(stream, { deadlineMs: loadMs })
   if (loaded.kind !== 'ok') throw cannotOpen(source, loaded.reason)
   const snapshot = loaded.value
-  /** The position before the last message, and the checksum of that message. */
-  let last: { readonly after: EnginePosition | undefined; readonly sum: number } | undefined
+  const watchEnd = endWatcherOf(engine.inspector, clock)
+  /** The last message, its checksum, and the position before it. */
+  let last: { readonly mark: RelayMark; readonly sum: number; readonly after: EnginePosition | undefined } | undefined
   let following: Promise<() => void> | undefined
   let cancelLinger = ignore
+  let unwatch = ignore
   let checkDone = ignore
 
   function unfollow(): void {
@@ -193,7 +205,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     const { owner } = log.state
     const { tail } = log
     applyEntry(log.state, entry)
-    last = { after: log.position, sum: sumOf(message) }
+    const mark = { position: at, start: new Uint8Array(message.subarray(0, startBytes)) }
+    last = { mark, sum: sumOf(message), after: log.position }
     log.position = at
     log.tail = { ...tail, messages: tail.messages + 1, bytes: tail.bytes + message.length }
     log.onEntry(entry, owner)
@@ -234,6 +247,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     hasGap: false,
     onEntry: ignore,
     onProblem: ignore,
+    onOtherEnd: ignore,
     until: (isDone, ms) =>
       new Promise(resolve => {
         const end = (result: boolean): void => {
@@ -248,7 +262,26 @@ export async function openLog(source: LogSource): Promise<LogReader> {
         if (following === undefined && log.problem === undefined) follow()
         checkDone()
       }),
+    async publish(message, deadlineMs) {
+      const before = watchEnd && last
+      unwatch()
+      const sent = await engine.publish(stream, message, {
+        deadlineMs,
+        isQuiet: true,
+        ...(before && { after: before.mark }),
+      })
+      // The subscription may have been faster.
+      if (sent.kind !== 'ok' || !before || before !== last || log.problem !== undefined) return sent
+      // A subscription would resume after this position, and so never see the message.
+      if (sent.value === before.after) gap()
+      if (!sent.isNext) return sent
+      unfollow()
+      read(message, sent.value)
+      unwatch = watchEnd({ ...last.mark, stream }, () => log.onOtherEnd())
+      return sent
+    },
     stop() {
+      unwatch()
       unfollow()
       log.problem ??= closedError(stream)
       checkDone()
@@ -258,7 +291,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
 }
 
 /** A message starts with its own checksum, so its start and its length identify it. */
-const sumOf = (message: Uint8Array): number => checksum(message, 0, Math.min(message.length, 64), message.length)
+const sumOf = (message: Uint8Array): number =>
+  checksum(message, 0, Math.min(message.length, startBytes), message.length)
 
 /** Resolves to true if the engine removes streams, and this one has no message. */
 export async function isRemoved({ engine, stream }: LogSource): Promise<boolean> {
