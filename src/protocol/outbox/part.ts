@@ -295,6 +295,7 @@ function isBurst(context: StepContext, of: DataClass, before: NodeState, gatherM
 function isIdle(now: OutboxState, before: OutboxState): boolean {
   const { eventual, causal, contacts } = now
   const upstream = contacts.get(now.upstream ?? '')
+  const isAtEdge = (of: DataClass): boolean => hasDots(now[of].follower?.provisional ?? emptyContext())
   return (
     contacts === before.contacts &&
     contacts.size === 1 &&
@@ -305,6 +306,7 @@ function isIdle(now: OutboxState, before: OutboxState): boolean {
     eventual.follower?.outbox === before.eventual.follower?.outbox &&
     causal.follower?.outbox === before.causal.follower?.outbox &&
     eventual.follower?.reset === causal.follower?.reset &&
-    (!now.isServing || now.hello?.path.length === 1)
+    // An entry may wait behind one that an edge has, until that is confirmed.
+    (!now.isServing || (now.hello?.path.length === 1 && !classes.some(isAtEdge)))
   )
 }

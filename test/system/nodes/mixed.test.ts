@@ -4,6 +4,7 @@
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../../src/protocol/node'
+import type { Shortened } from '../../../src/protocol/wire/node-message'
 import type { NodeMachine } from '../../protocol/support/full-node'
 import { byDepth } from '../../support/depth'
 import { isRefusal } from './support/connections'
@@ -26,18 +27,37 @@ test('also if the nodes write snapshots, compact and hash their past writers all
 })
 
 test('two servers compare again once for a refused hash, however many messages have it', () => {
-  const refusals: string[] = []
+  /** The hashes that a server has refused on its current connection to another one. */
+  const refused = new Map<string, string[]>()
+  const answers: boolean[] = []
   const wrap = (machine: NodeMachine, name: string): NodeMachine => ({
     ...machine,
     step(state, event) {
       const next = machine.step(state, event)
-      for (const effect of next.effects)
-        if (effect.kind === 'send' && isRefusal(effect.message)) refusals.push(`${name} to ${effect.to}`)
+      if (event.kind === 'connected') refused.delete(`${name} ${event.peer}`)
+      if (event.kind !== 'message' || ![name, event.from].every(each => /^(one|two|three)$/.test(each))) return next
+      const { omits = [], body } = event.message as Shortened & { body?: { isAsking?: boolean } }
+      const hashes = omits.map(({ of, hash }) => `${of} ${hash}`)
+      const earlier = refused.get(`${name} ${event.from}`) ?? []
+      const isRefused = next.effects.some(effect => effect.kind === 'send' && isRefusal(effect.message))
+      // Only a request for a comparison needs an answer each time.
+      if (hashes.length > 0 && hashes.every(hash => earlier.includes(hash)) && !body?.isAsking) answers.push(isRefused)
+      if (isRefused) refused.set(`${name} ${event.from}`, [...earlier, ...hashes])
       return next
     },
   })
-  expect(reliableRun(1_000_342, { wrap }).problem).toBeUndefined()
-  expect(refusals.filter(each => /one to three|three to one/.test(each))).toEqual(['one to three', 'three to one'])
+  for (const seed of [1_000_308, 1_000_334, 1_000_342]) {
+    refused.clear()
+    expect(reliableRun(seed, { wrap }).problem).toBeUndefined()
+  }
+  expect(new Set(answers)).toEqual(new Set([false]))
+})
+
+test.each([
+  ['a full window does not wait for a postponed acknowledgement', 1_000_303],
+  ['a client that has left an edge submits its changes once those at the edge are confirmed', 1_000_354],
+])('%s', (_, seed) => {
+  expect(reliableRun(seed).problem).toBeUndefined()
 })
 
 test.each([

@@ -59,17 +59,19 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
     const hasAdvanced = step.effects.length > length && peer.out.next !== next
     mayGo = hasAdvanced && (isByWriter(step, peer) || hasStages(peer, peer.out)) && maySend(step, name, true)
   }
-  const peer = step.state.peers.get(name)
   // A repeated handshake is acknowledged at once.
-  if (peer?.acksRarely && peer.unanswered === 0 && peer.transfer === undefined && awaitsAck(step, peer))
-    sendHandshake(step, name)
+  if (awaitsPostponedAck(step, step.state.peers.get(name))) sendHandshake(step, name)
 }
 
-/** Returns true if a peer needs a catch-up, which would repeat what is in flight. */
-function awaitsAck({ options, state }: Step, peer: Peer): boolean {
-  const { out } = peer
-  if (!options.isReliable || out === undefined || out.isInStep || out.isSlow || out.flights.length === 0) return false
-  return out.next < bufferFirst(state.buffer) && !hasStages(peer, out)
+/**
+ * Returns true if changes wait only for an acknowledgement that a peer may postpone, and it was not asked for that yet.
+ * A peer counts the bytes of a download itself, but it cannot know those of a compact change.
+ */
+function awaitsPostponedAck(step: Step, peer: Peer | undefined): boolean {
+  if (!peer?.acksRarely || peer.unanswered > 0 || peer.transfer !== undefined) return false
+  const { out, name } = peer
+  if (out === undefined || out.isInStep || out.isSlow || out.retries > 0 || out.flights.length === 0) return false
+  return out.next < bufferEnd(step.state.buffer) && !hasStages(peer, out) && !maySend(step, name, true)
 }
 
 /**
@@ -87,7 +89,8 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
   if (peer.transfer?.kind === 'fragments' && next < bufferFirst(state.buffer)) return false
-  if (awaitsAck(step, peer)) return false
+  // A catch-up would repeat what is in flight.
+  if (options.isReliable && next < bufferFirst(state.buffer) && !hasStages(peer, peer.out)) return false
   // The peer would drop further messages that overtake the fragments.
   if (peer.transfer !== undefined && flights.length > earlyMax) return false
   // Acknowledgements may come late, so a lone change does not wait for them.

@@ -107,6 +107,13 @@ test('a catch-up after backpressure does not wait for a postponed acknowledgemen
   expect(net.count()).toBe(25)
 })
 
+test('a window that compact changes have filled does not wait for a postponed acknowledgement', () => {
+  const net = pair({ windowBytes: 200 })
+  net.type(3, 2000)
+  net.type(20, 100)
+  expect(net.count()).toBe(24)
+})
+
 test('a lost change is still sent again', () => {
   const net = pair()
   net.add()
