@@ -61,6 +61,14 @@ export const loadAll = (all: readonly Loadable[]): Promise<unknown> => Promise.a
 
 export const notLoaded = (all: readonly Loadable[]): readonly Loadable[] => all.filter(code => !code.isLoaded())
 
+/** A module that only another lazy module can load, since it shares that module's code. */
+export function within<Module>(outer: Lazy<Module>, innerOf: (module: Module) => Loadable): Loadable {
+  return {
+    isLoaded: () => outer.isLoaded() && innerOf(outer.get()).isLoaded(),
+    load: () => outer.load().then(() => innerOf(outer.get()).load()),
+  }
+}
+
 /** A module that is imported statically. */
 export function present<Module>(module: Module): Lazy<Module> {
   return { get: () => module, isLoaded: () => true, async load() {} }

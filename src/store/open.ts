@@ -6,13 +6,14 @@
 
 import { callSite, withCaller } from '../codec/caller-stack'
 import { runtimeOf, runtimes, strongCode } from '../guarantees/runtimes'
-import { type Loadable, loadAll, notLoaded } from '../runtime/lazy'
+import { type Loadable, loadAll, notLoaded, within } from '../runtime/lazy'
 import { checkOptions, type StoreOptions } from '../runtime/options'
 import { fieldsWith, type Plan } from '../runtime/plan'
 import { isDownloaded, quietly, reportError } from '../runtime/platform'
 import type { Schema } from '../schema/schema'
 import { layoutOf } from '../types/shape'
 import { features } from './features'
+import { topologyOf } from './make-node'
 import { planOf } from './make-plan'
 import { OpenStore } from './open-store'
 import type { ClientUser } from './ownership'
@@ -112,6 +113,15 @@ export const codeForPeers: readonly Loadable[] = [
   ...codeForTransfers,
 ]
 
+const codeForMember = /* @__PURE__ */ within(strongCode, code => code.memberCode)
+const codeForSendingRows = /* @__PURE__ */ within(features.rows, code => code.senderCode)
+
+/** Returns true for a store that connects to a server, and has no option of a server or a member. */
+function isClient(options: StoreOptions): boolean {
+  const { dials, decides } = topologyOf(options)
+  return dials > 0 && !decides && !options.members?.includes(options.replica as string)
+}
+
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): readonly Loadable[] {
   const { engine, observer, authorize, canApply, actions, onDemand, clock, peers = [] } = options
@@ -119,8 +129,11 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
   const isEager = !isDownloaded()
   // A plain client rarely needs more than transfers. In a test, a server in the same process has loaded the rest.
   const isPlainClient = peers.length === 1 && peers[0]?.role === 'client' && clock === undefined
+  // Any tab of another store may become its member when it takes over the storage, and may be offline by then.
+  const hasBothRoles = isEager || !isClient(options)
   return [
     guarantees.map(name => runtimes[name].code),
+    hasBothRoles && guarantees.includes('strong') && codeForMember,
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     (isEager || engine?.relay || agreed.some(({ type }) => layoutOf(type)[1])) && everyType,
     isEager && features.offer,
@@ -130,11 +143,14 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
     // A member compacts when it closes.
     isEager && options.members && features.peers,
     agreed.length > 0 && features.recovery,
+    // A server's first answer names the members. Loading this then would stop the first sync for a round trip.
+    agreed.length > 0 && peers.length > 0 && features.epochs,
     engine !== undefined && features.engines,
     observer && features.observer,
     (authorize || canApply) && features.rules,
     actions?.code,
-    (onDemand || (isEager && fields.some(({ type }) => type.isKeyed))) && features.rows,
+    (onDemand || (isEager && fields.some(({ type }) => type.isKeyed))) &&
+      (hasBothRoles ? codeForSendingRows : features.rows),
   ].flatMap(code => code || [])
 }
 

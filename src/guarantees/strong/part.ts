@@ -7,27 +7,16 @@
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
 import { membersKey } from '../../protocol/base/members'
-import { partFor } from '../../protocol/kernel/effects'
+import { partFor, reply } from '../../protocol/kernel/effects'
 import type { Part } from '../../protocol/kernel/part'
 import { cachedHeapSize } from '../../protocol/replicated/memory-limits'
 import { type Groups, hiddenFor } from '../../protocol/state/partial-state'
 import { closeRequest } from '../membership/in-transit'
-import {
-  denyHiddenAsk,
-  isHiddenFrom,
-  isHiddenFromSelf,
-  type RunTimer,
-  refuseHiddenRequest,
-  setVoting,
-} from '../membership/operations'
+import { hasVote, isHiddenFromSelf, type RunTimer, refuseHiddenRequest, setVoting } from '../membership/operations'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
 import { receiveInWindow, sendHeld } from '../membership/send-window'
-import { checkQueue, leaveQueues, receiveFromMember } from './clients/client-queue'
-import { routeMessage } from './clients/clients'
-import { checkForwarded } from './clients/forward'
-import { denyHiddenData, hasHiddenData, isRepeatedChange } from './clients/permissions'
-import { dropLostVotes, isValidKey, loadAcceptors } from './consensus/acceptor'
-import { isTooLate, refuseOverloaded } from './consensus/deadlines'
+import { isValidKey } from './consensus/acceptor'
+import { adaptToEarlierReleases } from './consensus/earlier-releases'
 import {
   cancelStrong,
   memberConnected,
@@ -37,16 +26,10 @@ import {
   strongInNewEpoch,
   strongTimer,
 } from './consensus/proposer'
-import { completeMessage, shortenSent } from './consensus/short-votes'
-import {
-  carried,
-  endReconfiguration,
-  isTooEarly,
-  renew,
-  settleEnded,
-  startTransfers,
-  transferRemaining,
-} from './reconfigure'
+import { receiveStrong } from './consensus/responses'
+import { votePrefix } from './consensus/vote-records'
+import { replyTo } from './consensus/work'
+import type { Member } from './member'
 import { memoryOf, type StrongAcceptor, selectionsPart } from './register/register-value'
 import { changedData } from './register/state-diff'
 import { dropCopies } from './rows/row-cache'
@@ -61,9 +44,9 @@ import {
 } from './rows/row-client'
 import type { WithRowGuard } from './rows/row-server'
 import {
-  acceptedValue,
   type Ended,
   emptyStrong,
+  isFieldRequest,
   type StrongContext,
   type StrongSettings,
   setStrong,
@@ -78,6 +61,11 @@ type StrongTimer =
   | readonly ['strong', 'call', attempt: number]
   | readonly ['strong', 'forwarded' | 'move' | 'renew']
 
+export interface PartSettings extends StrongSettings {
+  /** Throws while that code is not loaded. */
+  readonly member: () => Member
+}
+
 /**
  * Makes the part.
  *
@@ -85,7 +73,7 @@ type StrongTimer =
  * @throws InvariantError `argument` when a key is too long, ill-formed, or that of the members.
  */
 export function agreedPart(
-  settings: StrongSettings,
+  settings: PartSettings,
   groups: Groups,
 ): Part<WithStrong & WithRowGuard, StrongMessage, StrongRequest, StrongTimer> {
   const wrong = settings.keys.find(key => key === membersKey || !isValidKey(key))
@@ -101,9 +89,14 @@ export function agreedPart(
     requests: ['read', 'update'],
     initial: { strong: emptyStrong() },
     codec: strongCodec,
-    start: (context, event) => loadAcceptors(context, settings, event),
+    start(context, event) {
+      const hasVotes = [...event.records.keys(), ...event.damaged].some(key => key.startsWith(votePrefix))
+      if (hasVotes) settings.member().loadAcceptors(context, settings, event)
+    },
     request(context, event) {
       const { request } = event
+      // A deadline ends an operation synchronously, so the code for its end must be there before it begins.
+      if (request.kind === 'members') settings.member()
       if (request.kind !== 'members' && isHiddenFromSelf(context, groups, request.key))
         refuseHiddenRequest(context, groups, request.key, event)
       else if (isRowRequest(context, event)) requestRows(context, settings, event)
@@ -118,12 +111,12 @@ export function agreedPart(
     },
     timer(context, [, kind, target]) {
       if (kind === 'run') strongTimer(context, target)
-      else if (kind === 'queue') checkQueue(context, target)
+      else if (kind === 'queue') settings.member().checkQueue(context, target)
       else if (kind === 'rows') settings.rowServer().checkRows(context, settings, target)
       else if (kind === 'call') callTimer(context, settings, target)
-      else if (kind === 'forwarded') checkForwarded(context)
-      else if (kind === 'renew' && context.members.next === undefined) renew(context)
-      else startTransfers(context, settings, [])
+      else if (kind === 'forwarded') settings.member().checkForwarded(context)
+      else if (kind === 'renew' && context.members.next === undefined) settings.member().renew(context)
+      else settings.member().startTransfers(context, settings, [])
     },
     connected(context, event) {
       const { peer } = event
@@ -131,30 +124,34 @@ export function agreedPart(
       memberConnected(context, peer)
       findMembers(context, peer)
       if (event.denied?.length) dropCopies(context)
-      if (hiddenFor(context, peer).length > 0) leaveQueues(context, peer)
+      if (hiddenFor(context, peer).length > 0) memberOf(context, settings)?.leaveQueues(context, peer)
       if (!context.rowGuard && settings.fields.some(({ name }) => event.readers?.has(name)))
         partFor(context, selectionsPart)?.connected?.(context, event)
     },
     disconnected(context, peer, isRenewed) {
       recordDisconnected(context, peer)
       findMembers(context, peer)
+      const member = memberOf(context, settings)
       // A client does not repeat its requests when only its permissions are new.
-      if (!isRenewed) leaveRows(context, settings, peer)
-      leaveQueues(context, peer)
+      if (!isRenewed) member?.leaveRows(context, settings, peer)
+      member?.leaveQueues(context, peer)
       proxyLost(context, peer)
     },
     votesLost(context) {
-      dropLostVotes(context)
+      settings.member().dropLostVotes(context)
       setStrong(context, { hints: orderedMap() })
       for (const run of context.strong.running) retry(context, run)
     },
     epochChanged: strongInNewEpoch,
     epochEntered(context) {
       findMembers(context)
-      endReconfiguration(context)
+      memberOf(context, settings)?.endReconfiguration(context)
     },
     followUp: context => followUp(context, settings),
-    afterEvent: (context, before) => shortenSent(context, settings, before as Partial<WithStrong>),
+    afterEvent(context, before) {
+      adaptToEarlierReleases(context, settings)
+      memberOf(context, settings)?.shortenSent(context, before as Partial<WithStrong>)
+    },
     changedKeys(before, after) {
       const keys: string[] = []
       eachChange(before.strong?.acceptors ?? orderedMap<StrongAcceptor>(), after.strong.acceptors, (key, ...both) => {
@@ -172,59 +169,48 @@ export function agreedPart(
   }
 }
 
-function receive(
-  context: StrongContext,
-  settings: StrongSettings,
-  groups: Groups,
-  from: string,
-  received: StrongMessage,
-): void {
-  if (isForCall(context, received)) {
-    receiveForCall(context, settings, from, received)
-    return
-  }
-  if ('key' in received && isTooLate(context, received)) {
-    refuseOverloaded(context, from, received.key, received.name)
-    return
-  }
-  if (received.kind === 'refusal') leaveRows(context, settings, from, received.name.attempt)
-  if (received.kind === 'rows ask') {
-    settings.rowServer().receiveRowsAsk(context, settings, from, received)
-    return
-  }
-  if (received.kind === 'lacks') receiveInWindow(context, from, received.name)
-  const message = from === context.self ? received : completeMessage(context, settings, from, received)
-  if (message === undefined) return
-  if (!('key' in message)) receiveInWindow(context, from, message.name)
-  const mayBeHidden = 'key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)
-  if (mayBeHidden && isHiddenFrom(context, groups, from, message.key)) denyHiddenAsk(context, groups, from, message)
-  else if (mayBeHidden && hasHiddenData(context, from, message.key, acceptedValue(context, message.key)))
-    denyHiddenData(context, from, message.name)
-  else routeMessage(context, settings, from, message, receiveConsensus)
+/**
+ * Returns the code of a member, or undefined on a store that has no vote, and nothing left from having one.
+ *
+ * Invariant: Each step ends with this call. So the step that gives this store a vote waits for the code, and local
+ * changes, writes and deadlines find it loaded.
+ */
+function memberOf(context: StrongContext, settings: PartSettings): Member | undefined {
+  const { acceptors, queues, forwarded, rows, move } = context.strong
+  const hasState = acceptors.size + queues.size + forwarded.size + rows.queues.size > 0 || move !== undefined
+  return hasState || context.isRemoved || hasVote(context) ? settings.member() : undefined
 }
 
-function receiveConsensus(
+function receive(
   context: StrongContext,
-  settings: StrongSettings,
+  settings: PartSettings,
+  groups: Groups,
   from: string,
   message: StrongMessage,
 ): void {
-  if (isTooEarly(context, message)) transferRemaining(context, settings)
-  else receiveFromMember(context, settings, from, message)
+  if (isForCall(context, message)) receiveForCall(context, settings, from, message)
+  else if ('key' in message || memberOf(context, settings))
+    settings.member().receive(context, settings, groups, from, message)
+  else {
+    receiveInWindow(context, from, message.name)
+    receiveStrong(context, from, message)
+  }
 }
 
-function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
-  if (context.strong.rows.queues.size > 0) settings.rowServer().leaveRows(context, settings, peer, attempt)
+function settle(context: StrongContext, settings: PartSettings, ended: Ended): void {
+  const { run, outcome } = ended
+  if (isFieldRequest(run.work) && !memberOf(context, settings)) reply(context, run.id, replyTo(run, outcome))
+  else settings.member().settleEnded(context, settings, ended)
 }
 
-function followUp(context: StrongContext, settings: StrongSettings): boolean {
+function followUp(context: StrongContext, settings: PartSettings): boolean {
   const { strong, voting } = context
   if (strong.ended.length > 0) {
     setStrong(context, { ended: strong.ended.slice(1) })
-    settleEnded(context, settings, strong.ended[0] as Ended)
+    settle(context, settings, strong.ended[0] as Ended)
   } else if (voting.transferred.length > 0) {
     setVoting(context, { transferred: voting.transferred.slice(1) })
-    carried(context, voting.transferred[0] as string)
+    memberOf(context, settings)?.carried(context, voting.transferred[0] as string)
   } else return false
   return true
 }

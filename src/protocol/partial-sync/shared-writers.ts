@@ -28,23 +28,40 @@ import { cachedVoidsOf } from './cached-voids'
 import type { RowsSettings } from './fields'
 import type { Review, RowsContext } from './state'
 
-/** Returns undefined if both sides have all writers. */
-export function sharedWriters(
+function sharedOf(
+  context: RowsContext,
+  settings: RowsSettings,
+  of: DataClass,
+  { seen, chains, stamp }: Dated,
+  cacheKey?: object,
+): SharedWriters {
+  const { voids } = publishedLedger(context, of)
+  return {
+    seen,
+    chains,
+    stamp,
+    fewest: fewPastWriters(settings),
+    voids: cacheKey && hasDots(voids) ? cachedVoidsOf(voids, seen, cacheKey) : voidsOf(voids, seen),
+  }
+}
+
+/** Returns the writers that this store shares with its upstream, or undefined if it has all writers. */
+export function reviewedWriters(
+  context: RowsContext,
+  settings: RowsSettings,
+  of: DataClass,
+): SharedWriters | undefined {
+  if (!isQuietFor(lacksOf(context, settings[of]), of)) return undefined
+  return sharedOf(context, settings, of, reviewed(context, of), context.rows[of].review)
+}
+
+/** Returns the writers of the copy that a follower gets, or undefined if it gets all writers. */
+export function copiedWriters(
   context: RowsContext,
   settings: RowsSettings,
   peer: string,
   of: DataClass,
 ): SharedWriters | undefined {
-  const fewest = fewPastWriters(settings)
-  const { voids } = publishedLedger(context, of)
-  const sharedOf = ({ seen, chains, stamp }: Dated, cacheKey?: object): SharedWriters => ({
-    seen,
-    chains,
-    stamp,
-    fewest,
-    voids: cacheKey && hasDots(voids) ? cachedVoidsOf(voids, seen, cacheKey) : voidsOf(voids, seen),
-  })
-  if (isQuietFor(lacksOf(context, settings[of]), of)) return sharedOf(reviewed(context, of), context.rows[of].review)
   const hidden = hiddenFrom(context, settings[of], peer)
   if (!isQuietFor(hidden, of)) return undefined
   const kept = keptWritersFor(context, settings, of, hidden)
@@ -53,8 +70,8 @@ export function sharedWriters(
     each => each.of === of && each.peers.size > 0 && sameFields(each.hidden, hidden) && hasSameStart(each, kept),
   )
   // A copy with all writers has no list, so its cache lasts until the next void. One without writers needs none.
-  const cacheKey = kept ? listFor(context, of, hidden)?.cacheKey : voids
-  return sharedOf(copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica, cacheKey)
+  const cacheKey = kept ? listFor(context, of, hidden)?.cacheKey : publishedLedger(context, of).voids
+  return sharedOf(context, settings, of, copy?.sync.replica ?? kept?.dots ?? context[of].sync.replica, cacheKey)
 }
 
 type Writers = Pick<SharedWriters, 'seen' | 'chains'>

@@ -26,13 +26,12 @@ import { type Format, listOf, number, oneOf, recordOf } from '../wire/formats'
 import { lacks } from '../wire/outbox-codec'
 import { dots } from '../wire/sync-codec'
 import type { RowsSettings } from './fields'
-import { noSavedLists, type RowsContext, type SavedLists, setRows } from './state'
+import { noSavedLists, type RowsContext, type SavedLists, setRows, writersPrefix } from './state'
 import { upToNow } from './writer-lists'
 
 /** The checksum seed of these records: `wri1` in ASCII. */
 const mark = 0x77726931
 
-const writersPrefix = 'rows/writers/'
 const listsKey = `${writersPrefix}lists`
 const pagePrefix = (list: Pick<WriterList, 'number'>): string => `${writersPrefix}${list.number}/`
 

@@ -13,6 +13,7 @@ import { quorumPart } from '../../../src/guarantees/quorum/part'
 import type { QuorumRequest, WithQuorum } from '../../../src/guarantees/quorum/state'
 import { recoveryPart } from '../../../src/guarantees/recovery/part'
 import { type RecoveryMessage, recoveryCodec } from '../../../src/guarantees/recovery/report'
+import { member } from '../../../src/guarantees/strong/member'
 import { agreedPart } from '../../../src/guarantees/strong/part'
 import { rowServer } from '../../../src/guarantees/strong/rows/row-server'
 import type { WithStrong } from '../../../src/guarantees/strong/state/strong-state'
@@ -124,7 +125,14 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
         membershipPart(options.sync?.isReliable === true, changeFilter, () => epochs),
         weakPart(weak, changeFilter),
         agreedPart(
-          { keys: strong, fields: options.fields ?? [], operationsMax, changeFilter, rowServer: () => rowServer },
+          {
+            keys: strong,
+            fields: options.fields ?? [],
+            operationsMax,
+            changeFilter,
+            member: () => member,
+            rowServer: () => rowServer,
+          },
           groups,
         ),
         quorumPart(quorum, whole, operationsMax),

@@ -2,6 +2,7 @@
 
 import { type Outcome, operationId, struct } from 'meldkit'
 import { expect } from 'vitest'
+import { member } from '../../../src/guarantees/strong/member'
 import { agreedPart } from '../../../src/guarantees/strong/part'
 import { rowServer } from '../../../src/guarantees/strong/rows/row-server'
 import { membersOf } from '../../../src/protocol/base/members'
@@ -34,7 +35,7 @@ export interface ScriptOptions extends Partial<NodeOptions> {
 export function scriptedNode(self: string, members: string, options: ScriptOptions = {}) {
   const { strong: keys = ['n'], fields = [], operationsMax = 1000, changeFilter, sync = { isReliable: true } } = options
   const settings = { keys, fields, operationsMax, changeFilter, isReliable: sync.isReliable === true }
-  const strong = agreedPart({ ...settings, rowServer: () => rowServer }, {})
+  const strong = agreedPart({ ...settings, member: () => member, rowServer: () => rowServer }, {})
   const machine = node({
     ...options,
     eventual: nothing,

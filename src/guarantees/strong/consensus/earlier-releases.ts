@@ -3,6 +3,7 @@
  * without logs.
  */
 
+import type { NodeEffect } from '../../../protocol/kernel/node-event'
 import type { NodeState } from '../../../protocol/state/node-state'
 import { connectionOf } from '../../membership/operations'
 import { RowLog } from '../../row-log/row-log'
@@ -24,7 +25,7 @@ export const knowsDeadlines = (node: Pick<NodeState, 'outbox'>, member: string):
   (connectionOf(node, member)?.level ?? 0) >= 5
 
 /** Returns undefined if this node lacks the type of a log. The peer then takes it for a silent member. */
-export function forEarlierRelease(
+function forEarlierRelease(
   context: StrongContext,
   { fields }: StrongSettings,
   message: StrongMessage,
@@ -37,4 +38,16 @@ export function forEarlierRelease(
   )
   const plain = withoutLogs(known, value, versions)
   return hasLogs(plain) ? undefined : withValue(message, plain)
+}
+
+/** Replaces the messages that a step sends to earlier releases by the forms that those can use. */
+export function adaptToEarlierReleases(context: StrongContext, settings: StrongSettings): void {
+  const { effects } = context
+  for (let at = effects.length - 1; at >= 0; at--) {
+    const effect = effects[at] as NodeEffect
+    if (effect.kind !== 'send' || effect.message.to !== 'strong' || !isEarlierRelease(context, effect.to)) continue
+    const sent = forEarlierRelease(context, settings, effect.message as StrongMessage)
+    if (sent === undefined) effects.splice(at, 1)
+    else if (sent !== effect.message) effects[at] = { kind: 'send', to: effect.to, message: sent }
+  }
 }

@@ -38,7 +38,7 @@ import {
   topicOf,
   withValue,
 } from '../wire/messages'
-import { forEarlierRelease, isEarlierRelease } from './earlier-releases'
+import { isEarlierRelease } from './earlier-releases'
 import { stopHoldingBack } from './retries'
 
 export type State = CasState<RegisterValue>
@@ -56,20 +56,16 @@ export function shortPromise(
   return { to: 'strong', kind: 'short promise', key, name, accepted, base: isShared ? accepted : noBallot, diff }
 }
 
-/** Replaces the messages of a step by the forms that their receivers can use. */
-export function shortenSent(context: StrongContext, settings: StrongSettings, before: Partial<WithStrong>): void {
+/** Shortens the requests that a member sends in a step, for the receivers that can complete them. */
+export function shortenSent(context: StrongContext, before: Partial<WithStrong>): void {
   const { effects } = context
-  for (let at = effects.length - 1; at >= 0; at--) {
+  for (let at = 0; at < effects.length; at++) {
     const effect = effects[at] as NodeEffect
     if (effect.kind !== 'send' || effect.message.to !== 'strong') continue
     const message = effect.message as StrongMessage
-    const sent = isEarlierRelease(context, effect.to)
-      ? forEarlierRelease(context, settings, message)
-      : message.kind === 'ask' && hasVote(context)
-        ? shortAsk(message, promiseOf(context, effect.to, message) ?? before.strong?.acceptors.get(message.key))
-        : message
-    if (sent === undefined) effects.splice(at, 1)
-    else if (sent !== message) effects[at] = { kind: 'send', to: effect.to, message: sent }
+    if (message.kind !== 'ask' || !hasVote(context) || isEarlierRelease(context, effect.to)) continue
+    const sent = shortAsk(message, promiseOf(context, effect.to, message) ?? before.strong?.acceptors.get(message.key))
+    if (sent !== message) effects[at] = { kind: 'send', to: effect.to, message: sent }
   }
 }
 

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { isUnanswered } from '../../../../src/guarantees/membership/in-transit'
 import { appended, LogTail, logAt, logOf, type RowLog } from '../../../../src/guarantees/row-log/row-log'
 import { answerVoteRequest, isValidKey } from '../../../../src/guarantees/strong/consensus/acceptor'
+import { adaptToEarlierReleases } from '../../../../src/guarantees/strong/consensus/earlier-releases'
 import {
   completeMessage,
   type Of,
@@ -60,7 +61,8 @@ function member(self: string, value?: State, accepted = ballot(1), promised = ac
     ...{ context, line, sent },
     shorten(message: StrongMessage, to = 'b') {
       context.effects.push({ kind: 'send', to, message })
-      shortenSent(context, settings, context)
+      adaptToEarlierReleases(context, settings)
+      shortenSent(context, context)
       return sent()[0]!
     },
     complete: (message: StrongMessage, from = 'a') => completeMessage(context, settings, from, message),

@@ -7,6 +7,7 @@ import { appended, extended, isOvergrown, LogTail, type RowLog } from '../../../
 import { valueIn, withChange, withShortLogs } from '../../../../src/guarantees/strong/register/field-data'
 import type { RegisterValue } from '../../../../src/guarantees/strong/register/register-value'
 import { attemptOnRows } from '../../../../src/guarantees/strong/rows/row-attempt'
+import { rowsMember } from '../../../../src/guarantees/strong/selections/member'
 import { selectionPart } from '../../../../src/guarantees/strong/selections/part'
 import { selectionName } from '../../../../src/guarantees/strong/selections/selected-rows'
 import type { RegisterChange, RowsAsk } from '../../../../src/guarantees/strong/wire/messages'
@@ -41,7 +42,10 @@ const rowA = filterOf('n', { prefix: 'A' })
 const selecting = (self: string, members: string, more: ScriptOptions = {}) =>
   nodeOf(self, members, {
     ...more,
-    code: all => ({ ...all, parts: [...all.parts, livePart(['n'], {}) as never, selectionPart(fields)] }),
+    code: all => ({
+      ...all,
+      parts: [...all.parts, livePart(['n'], {}) as never, selectionPart(fields, () => rowsMember)],
+    }),
   })
 
 describe('a client', () => {

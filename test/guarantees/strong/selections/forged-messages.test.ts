@@ -6,6 +6,7 @@ import { livePart } from '../../../../src/guarantees/live/part'
 import { digestOfWhole, valueIn, withChange } from '../../../../src/guarantees/strong/register/field-data'
 import { cutEntry, type RegisterValue, selectionsPart } from '../../../../src/guarantees/strong/register/register-value'
 import { attemptOnRows } from '../../../../src/guarantees/strong/rows/row-attempt'
+import { rowsMember } from '../../../../src/guarantees/strong/selections/member'
 import { selectionCodec } from '../../../../src/guarantees/strong/selections/messages'
 import { selectionPart } from '../../../../src/guarantees/strong/selections/part'
 import { selectionName } from '../../../../src/guarantees/strong/selections/selected-rows'
@@ -51,7 +52,7 @@ function write(writer: string, seat: string, by: string | undefined, whole: Regi
 
 /** A sole member with a secret in the seat A1. Eve may read only the seats that have her name. */
 function member(eve: object = { hasOutbox: true }, later?: Part) {
-  const part = selectionPart([field])
+  const part = selectionPart([field], () => rowsMember)
   const machine = node({
     ...{ eventual: struct({}), causal: struct({}), strong: ['seats'], fields: [field] },
     code: all => ({

@@ -99,7 +99,7 @@ export const strongClientMutants: Mutants<typeof invariants> = {
   'Each client is connected, or is in `renewing`.': {
     name: 'selections outlast their connection',
     path: 'guarantees/strong/selections/part.ts',
-    original: 'setClient(context, key, peer)',
+    original: 'member().setClient(context, key, peer)',
     mutated: 'undefined',
     run: strongWindow,
   },
