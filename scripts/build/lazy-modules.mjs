@@ -6,7 +6,8 @@
 // code into the first load that both a lazy module and an entry point reach. The price: such code is published once for
 // each module that needs it. single-values.mjs makes those copies one value.
 
-import { brokenRule, reach, textOfAll } from './statements.mjs'
+import { bodyOf } from './development-code.mjs'
+import { brokenRule, reach } from './statements.mjs'
 
 const listName = '$shared'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
@@ -16,7 +17,8 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
  * That costs a page little, and keeps the sum of all files small, which an offline page must cache.
  */
 export const relatedModules = {
-  'src/common/types': /\/(rejected-change|sequence-types|basic-types|offer)\.ts$/,
+  'src/common/types': /\/(rejected-change|basic-types|offer)\.ts$/,
+  'src/common/sequences': /\/sequence-(types|rules)\.ts$/,
   'src/common/agreement': /\/((strong|quorum|membership)\/handle|engines)\.ts$/,
   'src/common/transfers': /\/(ranges|fragments|serving|deciding|old-storage)\.ts$/,
   'src/common/rows': /\/row-handles\.ts$/,
@@ -40,7 +42,7 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
   const listed = new Set()
 
   const groups = Object.entries(related).map(([source, members]) => {
-    const reached = importsOf(statements).flatMap(each => (members.test(each) ? reach(exportedBy(each)) : []))
+    const reached = importsOf(statements).flatMap(each => (members.test(each) ? reach(exportedBy(each), loaded) : []))
     const own = statements.filter(each => !loaded.has(each) && reached.filter(all => all.has(each)).length > 1)
     if (importsOf(own).length > 0) throw brokenRule(`Several modules of ${source} load ${importsOf(own)}.`)
     return { source, members, own, listed: new Set() }
@@ -52,39 +54,43 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
     return `[${[...list].map(name => (names.includes(name) ? name : '')).join()}]`
   }
 
-  /** `given` are the statements that the importer has. */
-  function add(source, given) {
+  /** `given` are the statements that the importer has. With `isListed`, it takes those of the store from the list. */
+  function add(source, given, isListed) {
     const group = groups.find(({ members }) => members.test(source))
     const shared = new Set([...given, ...(group?.own ?? [])])
     if (modules.has(source)) throw brokenRule(`${source} is loaded by a lazy module, so no other code can load it.`)
     const exported = [...exportsOf.get(source)]
-    const needed = reach(exportedBy(source))
+    const needed = reach(exportedBy(source), shared)
     const own = statements.filter(statement => needed.has(statement) && !shared.has(statement))
     const used = new Set([...own.flatMap(({ uses }) => uses), ...exported.map(([, local]) => local)])
     for (const { uses } of [...own, ...(group?.own ?? [])])
       for (const { from } of uses.map(name => declared.get(name)))
         if (from !== undefined) throw brokenRule(`${source} is loaded later, so it cannot import ${from}.`)
-    const inner = importsOf(own).map(each => [each, add(each, new Set([...shared, ...own]))])
+    const inner = importsOf(own).map(each => [each, add(each, new Set([...shared, ...own]), isListed)])
     const loads = inner.flatMap(([each, { loads }]) => [each, ...loads])
     for (const name of inner.flatMap(([, { parameters }]) => parameters)) used.add(name)
-    const parameters = [...used].filter(name => given.has(declared.get(name)))
-    const common = [...used].filter(name => shared.has(declared.get(name)) && !parameters.includes(name))
+    const taken = [...used].filter(name => given.has(declared.get(name)))
+    const fromList = taken.filter(name => isListed && loaded.has(declared.get(name)))
+    const parameters = taken.filter(name => !fromList.includes(name))
+    const common = [...used].filter(name => shared.has(declared.get(name)) && !taken.includes(name))
     const loaderOf = each => `$load${loads.indexOf(each)}`
-    const body = textOfAll(own).replace(lazyImport, (_, each) =>
+    const passed = inner.flatMap(([, { parameters }]) => parameters).map(name => declared.get(name))
+    const body = bodyOf(own, [...exportedBy(source), ...passed]).replace(lazyImport, (_, each) =>
       linkCall(`${loaderOf(each)}()`, modules.get(each), loaderOf),
     )
     const result = exported.map(([name, local]) => `${name}: ${local}`).join(', ')
-    const isListed = ofStore.includes(source)
-    const head = [group ? patternOf(common, group.listed) : [], isListed ? patternOf(parameters, listed) : parameters]
+    const head = [group ? patternOf(common, group.listed) : [], isListed ? patternOf(fromList, listed) : [], parameters]
     const text = moduleText([...head.flat(), ...loads.map(loaderOf)], body, `{ ${result} }`)
-    modules.set(source, { parameters: isListed ? [listName] : parameters, group, loads, text })
+    modules.set(source, { parameters, isListed, group, loads, text })
     return modules.get(source)
   }
 
-  for (const source of importsOf(published).sort()) add(source, loaded)
+  for (const source of importsOf(published).sort()) add(source, loaded, ofStore.includes(source))
   for (const { source, own, listed: names } of groups) {
     const taken = [...new Set(own.flatMap(({ uses }) => uses))].filter(name => loaded.has(declared.get(name)))
-    modules.set(source, { text: moduleText([patternOf(taken, listed)], textOfAll(own), `[${[...names].join(', ')}]`) })
+    const exported = [...names].map(name => declared.get(name))
+    const text = moduleText([patternOf(taken, listed)], bodyOf(own, exported), `[${[...names].join(', ')}]`)
+    modules.set(source, { text })
   }
   const uses = [...listed]
   const text = `function ${listName}() {\n  return [${uses.join(', ')}];\n}`
@@ -101,9 +107,8 @@ const importsOf = statements => [
   ...new Set([...statements].flatMap(({ text }) => Array.from(text.matchAll(lazyImport), ([, source]) => source))),
 ]
 
-function linkCall(loading, { parameters, loads }, loaderOf) {
-  const values = parameters.map(name => (name === listName ? `${name}()` : name))
-  return `${loading}.then(($) => $.link(${[...values, ...loads.map(loaderOf)].join(', ')}))`
+function linkCall(loading, { parameters, loads }, loaderOf, first = []) {
+  return `${loading}.then(($) => $.link(${[...first, ...parameters, ...loads.map(loaderOf)].join(', ')}))`
 }
 
 /** Makes each `import()` of a published statement call the function of that module. */
@@ -112,16 +117,24 @@ export function linkImports(statement, modules, declared) {
     statement.uses.push(...names)
     statement.needs.push(...names.map(name => declared.get(name)))
   }
-  function importOf(source) {
+  function listFor(source) {
+    if (!modules.get(source).isListed) return []
+    use([listName])
+    return [`${listName}()`]
+  }
+  /** `first` are arguments that follow those of the group. */
+  function importOf(source, first = []) {
     const { group } = modules.get(source)
-    if (group === undefined) return `import("${source}")`
+    const bound = values => `({ link: $.link.bind(null, ${values.join(', ')}) })`
+    if (group === undefined) return `import("${source}")${first.length > 0 ? `.then(($) => ${bound(first)})` : ''}`
     use([listName])
     const both = `Promise.all([import("${source}"), import("${group.source}")])`
-    return `${both}.then(([$, $common]) => ({ link: $.link.bind(null, $common.link(${listName}())) }))`
+    return `${both}.then(([$, $common]) => ${bound([`$common.link(${listName}())`, ...first])})`
   }
   statement.text = statement.text.replace(lazyImport, (_, source) => {
     use(modules.get(source).parameters)
-    return linkCall(importOf(source), modules.get(source), each => `() => ${importOf(each)}`)
+    const loaderOf = each => `() => ${importOf(each, listFor(each))}`
+    return linkCall(importOf(source), modules.get(source), loaderOf, listFor(source))
   })
 }
 

@@ -120,10 +120,10 @@ export function integersIn(statements, code) {
   return integers
 }
 
-/** Returns the statements with all that they need. */
-export function reach(statements) {
+/** Returns the statements with all that they need. It does not follow the needs of those in `given`. */
+export function reach(statements, given = new Set()) {
   const reached = new Set(statements)
-  for (const { needs } of reached) for (const needed of needs) reached.add(needed)
+  for (const statement of reached) if (!given.has(statement)) for (const needed of statement.needs) reached.add(needed)
   return reached
 }
 

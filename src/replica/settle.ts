@@ -2,7 +2,8 @@
  * Rewrites pending changes after a server has rejected one. They keep their dots (write ids) and chain hashes.
  *
  * A rejected change becomes a blank, which has no visible content. A seed is the change that writes a field's initial
- * content. See docs/internals/crdt.md. Load this file lazily: it imports the code of all types.
+ * content. See docs/internals/crdt.md. Load this file lazily: it imports the rules of most types. Those
+ * of sequences are an argument.
  */
 
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'
@@ -21,7 +22,7 @@ import { namedRecords } from '../types/named-fields'
 import { without } from '../types/sequences/dots'
 import { blankOf } from '../types/settle/blank'
 import { rebasing } from '../types/settle/rebase'
-import { blockOf, cellOf, isDotStore, mapParts, partsOf } from '../types/settle/structure'
+import { blockOf, cellOf, isDotStore, mapParts, partsOf, type Sequences } from '../types/settle/structure'
 import { origin, rebuiltState, usable } from './copies'
 import { type Delta, makeDelta, type Seed, seedingOf } from './replica'
 import { merge } from './verbs'
@@ -120,7 +121,7 @@ function isField(item: unknown): item is CarriedField {
 
 export { rebasesAlone, refills, removesMissing } from '../types/settle/dot-stores'
 export { hasTotals } from '../types/settle/rebase'
-export { cellOf, somePart } from '../types/settle/structure'
+export { cellOf, hasSequences, type Sequences, somePart } from '../types/settle/structure'
 export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 
 /**
@@ -128,11 +129,11 @@ export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting
  *
  * It keeps the seeds that `type` declares. It drops other seeds, and holds nothing in their top-level fields.
  */
-export function blankDelta<T extends AnyCrdt>(type: T, change: Delta<T>): Delta<T> {
+export function blankDelta<T extends AnyCrdt>(type: T, change: Delta<T>, sequences: Sequences): Delta<T> {
   const delta = usable(type, change)
   const seeds = seedsOf(type).filter(seed => getOf(delta.seen, writerOf(seed)))
   const unknown = delta.seen.ids.filter(id => isInitialWriter(id) && !seeds.some(seed => writerOf(seed) === id))
-  const blank = blankOf(type, delta.state)
+  const blank = blankOf(type, delta.state, sequences)
   const state = unknown.length === 0 ? blank : withoutFieldsOf(type, blank, unknown)
   return withSeeds(type, seeds, withState(type, emptyChange(type, delta), state))
 }
@@ -157,6 +158,7 @@ export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<
 }
 
 interface RebaseOptions {
+  readonly sequences: Sequences
   /** The dots of the rejected changes. */
   readonly voids?: CausalContext
   /** Rebases as much as possible instead of failing. */
@@ -176,7 +178,7 @@ export function rebaseDelta<T extends AnyCrdt>(
   change: Delta<T>,
   was: Delta<T>,
   now: Delta<T>,
-  { voids = emptyContext(), isForced = false }: RebaseOptions = {},
+  { sequences, voids = emptyContext(), isForced = false }: RebaseOptions,
 ): Delta<T> | undefined {
   if (was.state === now.state) return change
   const delta = usable(type, change)
@@ -186,7 +188,7 @@ export function rebaseDelta<T extends AnyCrdt>(
   const id = authorOf(delta)
   const last = { id, counter: highestOf(delta.seen, id) }
   const rebase = rebasing(
-    { seen: delta.seen, last, followsOwnVoid: (getOf(voids, id)?.[0] ?? last.counter) < last.counter },
+    { seen: delta.seen, last, followsOwnVoid: (getOf(voids, id)?.[0] ?? last.counter) < last.counter, sequences },
     isForced,
   )
   const state = rebase(type, delta.state, usable(type, was).state, withSeeds(type, seeds, usable(type, now)).state)

@@ -29,6 +29,9 @@ export class NotLoadedError extends Error {
   }
 }
 
+/** The code could not be fetched. A later attempt may succeed. */
+export class LoadError extends Error {}
+
 /** @param what names the feature in errors. */
 export function lazy<Module extends object>(what: string, fetch: () => Promise<Module>): Lazy<Module> {
   let module: Module | undefined
@@ -40,7 +43,7 @@ export function lazy<Module extends object>(what: string, fetch: () => Promise<M
       },
       (cause: unknown) => {
         loading = undefined
-        throw new Error(
+        throw new LoadError(
           `Store: cannot load the code for ${what} (${String(cause)}). ` +
             'Serve all chunks of the build, and cache them for offline use.',
           { cause },

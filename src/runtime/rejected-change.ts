@@ -4,17 +4,23 @@
  */
 
 import { inspectable } from '../core/base/inspect'
-import { once } from '../core/base/memo'
+import { memoByIdentity, once } from '../core/base/memo'
 import type { DataClass } from '../protocol/base/data-class'
 import type { NodeEffect } from '../protocol/kernel/node-event'
 import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
+import { hasSequences } from '../replica/settle'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import type { RejectedChange, Rejection } from './access/rule-check'
 import { type Plan, shownFields } from './plan'
 
 export { settling } from '../protocol/outbox/settling'
+
+/** Returns true if rebasing the changes of a schema needs `features.sequenceRules`. */
+export const needsSequenceRules: (plan: Plan) => boolean = /* @__PURE__ */ memoByIdentity((plan: Plan) =>
+  plan.local.some(({ type }) => hasSequences(type)),
+)
 
 type Change = NonNullable<Extract<NodeEffect, { kind: 'rejected' }>['change']>
 

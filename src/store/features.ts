@@ -35,6 +35,7 @@ export const features = {
     rejections.load().then(() => rejections.get().loadDeciding()),
   ),
   rejections,
+  sequenceRules: /* @__PURE__ */ lazy('rejected changes of sequences', () => import('../types/settle/sequence-rules')),
   transfers: transfersCode,
   uploading: /* @__PURE__ */ lazy('long uploads', () => import('../protocol/outbox/client/uploading')),
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../protocol/old-storage/old-storage')),

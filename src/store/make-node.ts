@@ -150,7 +150,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   }
   if (how.onDemand) parts.push(findPart('rows') as Part)
   return {
-    node: node(options, { ...replicatedCode, ...outboxCode, schema, parts, findPart }),
+    node: node(options, { ...replicatedCode, ...outboxCodeOf(plan), schema, parts, findPart }),
     codecs(name) {
       return name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec
     },
@@ -161,11 +161,21 @@ const epochs = () => features.epochs.get().epochs
 const serving = () => features.serving.get().serving
 const peers = () => features.peers.get().peers
 
-const outboxCode: OutboxCode = {
-  serving,
-  deciding: () => features.deciding.get().deciding,
-  settling: () => features.rejections.get().settling,
-  uploading: () => features.uploading.get().uploading,
+const sequences = () => features.sequenceRules.get().sequenceRules
+
+function outboxCodeOf(plan: Plan): OutboxCode {
+  /** The rules for a schema's sequences load with the first rejection, since a later one may find the page offline. */
+  function withSequences<Code>(code: Code): Code {
+    if (features.rejections.get().needsSequenceRules(plan)) sequences()
+    return code
+  }
+  return {
+    serving,
+    deciding: () => withSequences(features.deciding.get().deciding),
+    settling: () => withSequences(features.rejections.get().settling),
+    sequences,
+    uploading: () => features.uploading.get().uploading,
+  }
 }
 
 const replicatedCode: ReplicatedCode = {

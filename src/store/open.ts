@@ -110,6 +110,7 @@ export const codeForPeers: readonly Loadable[] = [
   features.serving,
   features.deciding,
   features.rejections,
+  features.sequenceRules,
   ...codeForTransfers,
 ]
 

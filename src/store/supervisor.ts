@@ -18,7 +18,7 @@ import { heldElsewhere } from '../protocol/outbox/client/queries'
 import type { WithTabs } from '../protocol/state/tab-state'
 import { StorageError, type StorageSession, type WaitingForLock } from '../runtime/adapter'
 import type { NodeInstance } from '../runtime/context'
-import { withCode } from '../runtime/lazy'
+import { LoadError, withCode } from '../runtime/lazy'
 import { isVote, tryWriting } from '../runtime/persistence/disk'
 import {
   checkMembership,
@@ -430,7 +430,8 @@ export class Supervisor implements OwnRoom {
       await this.#replace(session)
     } catch (error) {
       this.#refuse(error)
-      this.#host.settled()
+      if (error instanceof LoadError) this.#retryLater()
+      else this.#host.settled()
     }
   }
 

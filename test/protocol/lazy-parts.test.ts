@@ -34,6 +34,7 @@ test('with edges, hidden fields, takeovers and changing members', () => {
       serving: onDemand('serving', all.serving),
       deciding: onDemand('deciding', all.deciding),
       settling: onDemand('settling', all.settling),
+      sequences: onDemand('settling', all.sequences),
       uploading: onDemand('uploading', all.uploading),
     })
     // Each start is a new process.

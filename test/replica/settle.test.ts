@@ -20,15 +20,8 @@ import {
   withInitial,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import {
-  blankDelta,
-  hasCustomBlank,
-  lostSeeds,
-  omitsSeed,
-  rebaseDelta,
-  restampDelta,
-  unwrittenSeeds,
-} from '../../src/replica/settle'
+import { hasCustomBlank, lostSeeds, omitsSeed, restampDelta, unwrittenSeeds } from '../../src/replica/settle'
+import { blankDelta, rebaseDelta } from '../types/settle/all-rules'
 
 describe('a change from the future', () => {
   const [now, future] = [1_800_000_000_000, 1_900_000_000_000]

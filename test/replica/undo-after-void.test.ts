@@ -21,8 +21,8 @@ import {
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { blankDelta, rebaseDelta } from '../../src/replica/settle'
 import { mayHideVoid, undoRevealsVoid } from '../../src/replica/undo-after-void'
+import { blankDelta, rebaseDelta } from '../types/settle/all-rules'
 
 const Doc = struct({
   title: lwwRegister(''),

@@ -4,6 +4,7 @@
 
 import { InvariantError } from '../../core/base/error'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
+import { sequenceRules } from '../../types/settle/sequence-rules'
 import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
 import {
@@ -19,6 +20,8 @@ import {
   shown,
 } from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
+
+const sequences = () => sequenceRules
 
 /** The laws that report why a step of a history threw. */
 export const failureLaws: readonly Law[] = [
@@ -150,8 +153,8 @@ function rejectionProblem(
   for (const [i, op] of ops.entries()) {
     const [next, delta] = applyOp(world, was, op)
     if (next === was) continue
-    const rebased = i === rejected ? undefined : rebaseDelta(type, delta, was, now)
-    const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta)))
+    const rebased = i === rejected ? undefined : rebaseDelta(type, delta, was, now, { sequences })
+    const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta, sequences)))
     isComparable &&= i <= rejected || subject.dependsOnView?.(op) !== true
     if (rebased !== undefined && isComparable) [allowed] = applyOp(world, allowed, op)
     const got = shown(world, after)

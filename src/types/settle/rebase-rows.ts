@@ -1,35 +1,21 @@
 /**
- * Rebases the rows of maps and movable lists, and the nodes of trees. `was` is a row with the rejected changes, and
- * `now` without them.
+ * Rebases the rows of maps and movable lists. `was` is a row with the rejected changes, and `now` without them.
  *
  * A row's *marks* record its creations, its deletions, and the edits that protect it from deletion.
  */
 
-import {
-  type CausalContext,
-  type CollectedDots,
-  collectDot,
-  contextOfDots,
-  emptyContext,
-  hasSeen,
-  subtractContexts,
-} from '../../clocks/causal-context'
+import { type CausalContext, hasSeen } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
-import { countReplicas, mapReplicas } from '../../clocks/replica-map'
+import { mapReplicas } from '../../clocks/replica-map'
 import { withItem } from '../../core/collections/arrays'
-import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { type CounterState, makeRow } from '../counter-rows'
-import { type DotFun, dotEntry, hasLive, isLive, joinDotFuns, latestEntry, liveEntries, removeLive } from '../dot-fun'
-import type { ProductState } from '../product'
+import { type DotFun, dotEntry, isLive, removeLive } from '../dot-fun'
 import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
 import { mapItems } from '../sequences/arrays'
 import { dotOnly, hasDot, onlyIn, without } from '../sequences/dots'
-import { elementsOf, positionOf } from '../sequences/list/movable-state'
 import { isEmptyTree } from '../sequences/span-tree'
-import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
-import { countingMoves, isKeepMark, type Moves, type ParentRef, topFinder } from '../sequences/tree/tree-moves'
-import { movesIn, type TreeSlot, type TreeState } from '../sequences/tree/tree-shape'
+import type { SequenceState } from '../sequences/state'
 import { returnedRows } from './counters'
 import { withoutRejected } from './dot-stores'
 import {
@@ -67,24 +53,22 @@ function hasWrites(type: AnyCrdt, delta: unknown, own: CausalContext): boolean {
 }
 
 /** Returns the delta that removes what is live in `now` and not in `was`: what rejected changes had removed. */
-function clearReturned(type: AnyCrdt, was: unknown, now: unknown): unknown {
+function clearReturned(type: AnyCrdt, was: unknown, now: unknown, change: Rebasing): unknown {
   if (was === now) return type.bottom
   if (isDotStore(type)) return removeLive(onlyIn(now as DotFun<unknown>, was as DotFun<unknown>))
   if (isCounter(type, now)) return returnedRows(was as CounterState, now as CounterState)
-  if (isSequence(type)) {
-    const shown = (state: unknown): CausalContext => (type.clear(state) as SequenceState).pending.lost
-    return patchDelta([], subtractContexts(shown(now), shown(was)))
-  }
-  if (hasParts(type)) return mapParts(type, now, [was], (child, part, [old]) => clearReturned(child, old, part))
+  if (isSequence(type)) return change.sequences().returnedElements(type, was as SequenceState, now as SequenceState)
+  if (hasParts(type)) return mapParts(type, now, [was], (child, part, [old]) => clearReturned(child, old, part, change))
   return type.clear(was) === type.bottom ? type.clear(now) : type.bottom
 }
 
 /**
- * Returns what a change wrote into a row after it had cleared it. `own` has the dots of the change.
+ * Returns what a change wrote into a row after it had cleared it.
  *
  * Returns undefined if the writes of a custom type cannot be separated from its removals.
  */
-function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: CausalContext): unknown {
+function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, change: Rebasing): unknown {
+  const own = change.seen
   if (type.clear(was) === type.bottom) return delta
   if (isDotStore(type)) {
     const kept = (delta as DotFun<unknown>).filter(entry => isLive(entry) || hasDot(own, entry))
@@ -95,26 +79,15 @@ function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: Causa
       if (hasSeen(own, id, row.baseAt)) return row
       return row.at === 0 ? undefined : makeRow(row.at, row.sum, 0, 0)
     })
-  if (isSequence(type)) return withoutLost(delta as SequenceState, own)
+  if (isSequence(type)) return change.sequences().withoutLost(delta as SequenceState, own)
   if (hasParts(type))
-    return mapParts(type, delta, [was], (child, part, [old]) => withoutClearing(child, part, old, own))
+    return mapParts(type, delta, [was], (child, part, [old]) => withoutClearing(child, part, old, change))
   return isOnlyClearing(type, delta, was) ? type.bottom : undefined
 }
 
 function isOnlyClearing(type: AnyCrdt, delta: unknown, was: unknown): boolean {
   const clearing: unknown = type.clear(was)
   return joinDeltas(type, clearing, delta) === clearing
-}
-
-function withoutLost(delta: SequenceState, own: CausalContext): SequenceState {
-  const { root, pending } = delta
-  const foreign = subtractContexts(pending.lost, own)
-  const lost = subtractContexts(pending.lost, foreign)
-  const gone = pending.gone && subtractContexts(pending.gone, foreign)
-  const patches = pending.patches.filter(dot => hasDot(own, dot))
-  const isEmpty = isEmptyTree(root) && pending.pieces.length + patches.length + countReplicas(lost) === 0
-  const rest = isEmpty ? noPending<never>() : makePending(null, pending.pieces, gone, lost, emptyContext(), patches)
-  return stateWith(delta, [], rest)
 }
 
 /** Returns true for the type under a key of an `orMap`, or of an element of a movable list. */
@@ -130,14 +103,14 @@ function isElement(type: AnyCrdt): boolean {
 export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebasing): Row | undefined {
   if (isPresent(now) && replacesHidden(type, delta, was, now)) {
     // The change replaced a row that a rejected deletion had hidden. It now edits that row.
-    const writes = withoutClearing(type, delta, was, change.seen) as Row | undefined
+    const writes = withoutClearing(type, delta, was, change) as Row | undefined
     const blank = joinDeltas(type, was, type.clear(was) as Row)
     const edit = writes && rebaseContent(type, writes, blank, now, change)
     return edit && withReturnedCovered(edit, blank, now)
   }
   if (!isClearing(type, delta, was)) return rebaseEdit(type, delta, was, now, change)
   const rebased = rebaseContent(type, delta, was, now, change)
-  return rebased && withReturnedCleared(type, rebased, delta, was, now)
+  return rebased && withReturnedCleared(type, rebased, delta, was, now, change)
 }
 
 /** Returns true if a delta clears a row that its author saw as deleted, and creates it again. */
@@ -151,11 +124,18 @@ function replacesHidden(type: AnyCrdt, delta: Row, was: Row, now: Row): boolean 
 }
 
 /** Extends a rebased delta that clears `was`, so that it also clears the content that has reappeared in `now`. */
-function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
+export function withReturnedCleared(
+  type: AnyCrdt,
+  rebased: Row,
+  delta: Row,
+  was: Row,
+  now: Row,
+  change: Rebasing,
+): Row {
   if (clearsAll(type, delta, was)) return joinDeltas(type, rebased, type.clear(now))
   // The undo of a creation removes only that. Unlike a deletion, it leaves what the rejected changes wrote.
   const left = joinDeltas(type, joinDeltas(type, was, delta), type.clear(now) as Row)
-  return hasContent(type, left) ? rebased : joinDeltas(type, rebased, clearReturned(type, was, now) as Row)
+  return hasContent(type, left) ? rebased : joinDeltas(type, rebased, clearReturned(type, was, now, change) as Row)
 }
 
 function marksIn(row: Row): readonly Mark[] {
@@ -197,7 +177,7 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
 /**
  * Rebases each part of a row or tree node. Its marks or moves inherit no removals, because no write replaces them all.
  */
-function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
+export function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
   return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
     step === 0 ? withoutRejected(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
   ) as Row | undefined
@@ -218,104 +198,4 @@ export function isMovableList(type: AnyCrdt): boolean {
   const [, elements, more] = partsOf(type) ?? []
   const element = elements && more === undefined ? cellOf(elements) : undefined
   return element !== undefined && isElement(element)
-}
-
-/** Rebases the elements, and deletes the slot of each position that this removes. */
-export function rebaseMovableList(
-  type: AnyCrdt,
-  delta: ProductState,
-  was: ProductState,
-  now: ProductState,
-  { rebase }: Rebasing,
-): ProductState | undefined {
-  const rebased = mapParts(type, delta, [was, now], (child, part, [old, next]) => rebase(child, part, old, next))
-  if (rebased === undefined || rebased === delta) return rebased as ProductState | undefined
-  let slots: CollectedDots
-  champEach(elementsOf(rebased as ProductState), (element, key) => {
-    const before = positionOf(champGet(elementsOf(delta), key) as Row)
-    for (const { id, counter } of without(positionOf(element), before)) slots = collectDot(slots, id, counter)
-  })
-  if (!slots) return rebased as ProductState
-  return joinDeltas(type, rebased as ProductState, withItem(type.bottom, 0, patchDelta([], contextOfDots(slots))))
-}
-
-/** Returns true for a tree: a map from nodes to their moves. */
-export function isTree(type: AnyCrdt): boolean {
-  const slot = cellOf(type)
-  const moves = slot && partsOf(slot)?.[0]
-  return moves !== undefined && blockOf(moves) === 'moves'
-}
-
-/**
- * Returns undefined if the delta edits, moves or creates a node that needs a rejected change to be visible. Moves need
- * no correction, because timestamps order them and positions are whole paths.
- */
-export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now: TreeState, change: Rebasing): unknown {
-  const parentInNow = parentAfter(now, delta)
-  const topInWas = topFinder(parentAfter(was, delta))
-  const topInNow = topFinder(parentInNow)
-  const needsRejected = (node: string): boolean => {
-    const top = topInNow(node)
-    if (top === null || topInWas(node) !== null) return false
-    // The moves form a cycle.
-    if (top === false || parentInNow(top) !== false) return true
-    const path = [node]
-    while (path.at(-1) !== top) path.push(parentInNow(path.at(-1) as string) as string)
-    return !isDeletedConcurrently(path, was, now)
-  }
-  const isRejected = (node: ParentRef): boolean =>
-    typeof node === 'string' && isNodeCreated(champGet(was, node)) && !isNodeCreated(champGet(now, node))
-  return mapParts(type, delta, [was, now], (slot, part, others, step) => {
-    const [edit, old, next] = [part, ...others] as [TreeSlot, TreeSlot, TreeSlot]
-    const node = step as string
-    const moves = movesIn(edit)
-    const isCleared = !hasLive(moves) && hasLive(movesIn(old)) && without(liveEntries(movesIn(old)), moves).length === 0
-    const isDeleting = moves.some(isDeletion)
-    if (moves.some(({ value }) => value !== undefined && isRejected(value.parent))) return undefined
-    const isRestored = onlyIn(movesIn(next), movesIn(old)).some(isDeletion) && !movesIn(next).some(isKeepMark)
-    if (!isCleared && !isDeleting && (isRejected(node) || isRestored || needsRejected(node))) return undefined
-    const rebased = rebaseContent(slot, edit, old, next, change)
-    if (rebased === undefined) return undefined
-    if (isCleared) return withReturnedCleared(slot, rebased, edit, old, next)
-    // A deletion only counts if it removes the marks that keep the node.
-    const marks = isDeleting ? onlyIn(movesIn(next), movesIn(old)).filter(isKeepMark) : []
-    return marks.length === 0 ? rebased : joinDeltas(slot, rebased, withItem(slot.bottom, 0, removeLive(marks)))
-  })
-}
-
-function isDeletion(move: Moves[number]): boolean {
-  return move.value?.parent === false && !isKeepMark(move)
-}
-
-function isNodeCreated(slot: TreeSlot | undefined): boolean {
-  return movesIn(slot).some(({ value }) => value !== undefined && value.parent !== false)
-}
-
-/**
- * Returns true if rejected moves had only won against another writer's concurrent deletion of the last node of `path`.
- * An edit below it then counts as concurrent to that deletion, as it would if the deletion had arrived after it.
- */
-function isDeletedConcurrently(path: readonly string[], was: TreeState, now: TreeState): boolean {
-  const movesOf = (state: TreeState, node: string): Moves => movesIn(champGet(state, node))
-  const top = path.at(-1) as string
-  const deletion = latestEntry(movesOf(now, top))
-  // A rejected undo has removed the deletion.
-  if (deletion === undefined || onlyIn([deletion], movesOf(was, top)).length > 0) return false
-  // Only a visible node can move, so the writer of a later move had not seen the deletion.
-  return path.some(node =>
-    onlyIn(movesOf(was, node), movesOf(now, node)).some(
-      ({ id, stamp }) => id !== deletion.id && stamp >= deletion.stamp,
-    ),
-  )
-}
-
-/** Returns a function that finds the parent of a node by its latest move, once a delta is merged. */
-function parentAfter(state: TreeState, delta: TreeState): (node: string) => ParentRef {
-  return node => {
-    const old = movesIn(champGet(state, node))
-    const added = movesIn(champGet(delta, node))
-    const moves = added.length === 0 ? old : joinDotFuns(old, added, emptyContext(), emptyContext())
-    const move = latestEntry(countingMoves(moves))?.value
-    return move === undefined ? false : move.parent
-  }
 }

@@ -11,13 +11,13 @@ import { showsSameWhole } from '../looks-same'
 import type { SequenceState } from '../sequences/state'
 import { rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutRejected } from './dot-stores'
-import { isMovableList, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rebase-rows'
-import { rebaseSequence } from './sequences'
+import { isMovableList, rebaseRow } from './rebase-rows'
 import {
   blockOf,
   hasParts,
   isDotStore,
   isSequence,
+  isTree,
   itemTypeOf,
   joinDeltas,
   mapParts,
@@ -27,10 +27,10 @@ import {
 
 /** Returns the function that rebases the parts of one change. With `isForced` it never fails. */
 export function rebasing(
-  { seen, last, followsOwnVoid }: Omit<Rebasing, 'rebase'>,
+  { seen, last, followsOwnVoid, sequences }: Omit<Rebasing, 'rebase'>,
   isForced: boolean,
 ): Rebasing['rebase'] {
-  const change: Rebasing = { seen, last, followsOwnVoid, rebase }
+  const change: Rebasing = { seen, last, followsOwnVoid, sequences, rebase }
   const own: Rebasing['rebase'] = (type, delta, was, now) => type.rebase?.(delta, was, now, rebase as RebaseOf)
 
   function rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
@@ -51,8 +51,8 @@ export function rebasing(
       return rebased && withoutRejected(rebased, was, now)
     }
     if (type.rebase) return own(type, delta, was, now)
-    if (isMovableList(type)) return rebaseMovableList(type, delta, was, now, change)
-    if (isTree(type)) return rebaseTree(type, delta, was, now, change)
+    if (isMovableList(type)) return sequences().rebaseMovableList(type, delta, was, now, change)
+    if (isTree(type)) return sequences().rebaseTree(type, delta, was, now, change)
     switch (blockOf(type, delta)) {
       case 'counter':
         return rebaseCounter(delta, was, now, change)
@@ -61,7 +61,7 @@ export function rebasing(
       case 'causalLength':
         return rebaseLength(delta, was, now)
       case 'sequence':
-        return rebaseSequence(type, delta, was, now, change)
+        return sequences().rebaseSequence(type, delta, was, now, change)
       case 'row':
       case 'element':
         return rebaseRow(type, delta, was, now, change)

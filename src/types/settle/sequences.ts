@@ -59,7 +59,7 @@ import {
   writerLogOf,
 } from '../sequences/state'
 import { eachPart } from '../sequences/tombstones'
-import { deltaOfPieces } from './blank'
+import { deltaOfPieces } from './blank-sequence'
 import { isSequence, itemTypeOf, joinDeltas, mapParts, type Rebasing } from './structure'
 
 // An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the

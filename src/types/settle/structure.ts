@@ -12,8 +12,12 @@ import { type AnyChamp, champEntries, champGet, champOf } from '../../core/colle
 import type { Scalar } from '../../core/collections/key'
 import type { BlockKind } from '../block'
 import { type CarriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'
-import type { AnyCrdt, State } from '../contract'
+import type { AnyCrdt, BlankOf, State } from '../contract'
 import type { ProductState } from '../product'
+import type { ListState } from '../sequences/list/list-edit'
+import type { Content } from '../sequences/span'
+import type { Piece, SequenceState } from '../sequences/state'
+import type { TreeState } from '../sequences/tree/tree-shape'
 import { inferredBlock } from './undeclared'
 
 /** The change that is being rebased. */
@@ -24,9 +28,31 @@ export interface Rebasing {
   readonly last: Dot
   /** True if an earlier change of its author was rejected. */
   readonly followsOwnVoid: boolean
+  readonly sequences: Sequences
   /** Rebases one part of its delta. */
   rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined
 }
+
+type Rebase<S> = (type: AnyCrdt, delta: S, was: S, now: S, change: Rebasing) => unknown
+
+/** The rules for texts, lists and trees (`sequence-rules.ts`). */
+export interface SequenceRules {
+  readonly rebaseSequence: Rebase<SequenceState>
+  readonly rebaseMovableList: Rebase<ProductState>
+  readonly rebaseTree: Rebase<TreeState>
+  blankSequence(type: AnyCrdt, delta: SequenceState, blankOf: BlankOf): SequenceState
+  /** Returns the delta that deletes the elements which `now` shows, and `was` does not. */
+  returnedElements(type: AnyCrdt, was: SequenceState, now: SequenceState): SequenceState
+  /** Returns a delta without the removals of other changes' elements. `own` has the dots of its change. */
+  withoutLost(delta: SequenceState, own: CausalContext): SequenceState
+  /** Returns true if an insertion of a delta waits in a state. */
+  waitsIn(delta: SequenceState, state: SequenceState): boolean
+  piecesOf(pending: SequenceState['pending']): readonly Piece<Content>[]
+  childStateAt(state: ListState, at: Dot, item: AnyCrdt): unknown
+}
+
+/** Throws while those rules are not loaded. It is called only for a delta or a row with a sequence or a tree. */
+export type Sequences = () => SequenceRules
 
 /** Returns the building block of a type; undefined for a custom type with a state of its own. */
 export function blockOf(type: AnyCrdt, state?: unknown): BlockKind | undefined {
@@ -48,6 +74,21 @@ export function cellOf(type: AnyCrdt & { readonly cell?: AnyCrdt }): AnyCrdt | u
 /** Returns true for a text, a list, and the slots of a movable list. */
 export function isSequence(type: AnyCrdt): boolean {
   return blockOf(type) === 'sequence'
+}
+
+/** Returns true for a tree: a map from nodes to their moves. */
+export function isTree(type: AnyCrdt): boolean {
+  const slot = cellOf(type)
+  const moves = slot && partsOf(slot)?.[0]
+  return moves !== undefined && blockOf(moves) === 'moves'
+}
+
+/** Returns true if a type or one of its parts needs `SequenceRules`. */
+export function hasSequences(type: AnyCrdt): boolean {
+  // The parts of a product need not be whole types.
+  const { children = [] } = type as Partial<AnyCrdt>
+  const inner = new Set([...children.map(([, child]) => child), ...(partsOf(type) ?? []), cellOf(type)])
+  return isSequence(type) || isTree(type) || [...inner].some(each => each !== undefined && hasSequences(each))
 }
 
 /** Returns the type of a sequence's elements; undefined for text and plain values. */

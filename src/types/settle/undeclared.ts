@@ -8,7 +8,9 @@ import { noRow as noBoundedRow } from '../bounded-counter'
 import type { AnyCrdt } from '../contract'
 import { noRow } from '../counter-rows'
 import { emptyDotFun, joinDotFuns } from '../dot-fun'
-import { emptyState } from '../sequences/state'
+
+/** Those of `SequenceState`. Comparing with its empty value would load the code of sequences for every type. */
+const sequenceMembers = 'floor,pending,revivals,root,writerLogs'
 
 /** Counters are only recognized by a `state` that is not empty. */
 export function inferredBlock(
@@ -18,7 +20,7 @@ export function inferredBlock(
   if (bottom === emptyDotFun()) return kind === 'causal' || join === joinDotFuns ? 'dotStore' : 'lastWrite'
   if (isTupleOf(parts, bottom)) return 'product'
   if (bottom === emptyChamp() && cell !== undefined) return 'dotMap'
-  if (bottom === emptyState()) return 'sequence'
+  if (membersOf(bottom) === sequenceMembers) return 'sequence'
   if (bottom !== emptyReplicaMap()) return undefined
   const rows = state as ReplicaMap<unknown>
   const first = firstReplica(rows, '' as ReplicaId)

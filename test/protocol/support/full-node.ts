@@ -44,6 +44,7 @@ import type { OutboxMessage } from '../../../src/protocol/wire/outbox-messages'
 import * as wire from '../../../src/protocol/wire/wire'
 import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
+import { sequenceRules } from '../../../src/types/settle/sequence-rules'
 
 export type NodeMessage =
   | ClassMessage
@@ -146,6 +147,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       serving: () => serving,
       deciding: () => deciding,
       settling: () => settling,
+      sequences: () => sequenceRules,
       uploading: () => uploading,
       peers: () => peers,
     }),

@@ -32,6 +32,7 @@ import { topFinder } from '../../../src/types/sequences/tree/tree-moves'
 import { comparePositions, makeStep } from '../../../src/types/sequences/tree/tree-position'
 import { hasTotals } from '../../../src/types/settle/rebase'
 import { meetsWaiting, neighborsOf, staysWaiting } from '../../../src/types/settle/waiting'
+import { sequences } from '../settle/all-rules'
 
 const id = replicaId('alice')
 const Text = text()
@@ -121,7 +122,7 @@ test.each<[string, AnyCrdt]>([
   const early = merge(type, merge(type, replica(type, 'bob'), one), delta)
   for (const isPending of [staysWaiting, meetsWaiting])
     expect([early, three].map(({ state }) => isPending(type, delta.state, state))).toEqual([true, false])
-  expect(neighborsOf(type, delta.state)).toEqual(rangeContext(id, 3, 3))
+  expect(neighborsOf(type, delta.state, sequences)).toEqual(rangeContext(id, 3, 3))
   expect(hasTotals(type, delta.state)).toBe(false)
 })
 

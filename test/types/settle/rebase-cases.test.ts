@@ -36,7 +36,7 @@ import { plainOf } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { emptyContext, joinContexts } from '../../../src/clocks/causal-context'
 import { replicaId } from '../../../src/clocks/replica-id'
-import { blankDelta, emptyChange, rebaseDelta } from '../../../src/replica/settle'
+import { emptyChange } from '../../../src/replica/settle'
 import type { BlockKind } from '../../../src/types/block'
 import { makeRow } from '../../../src/types/counter-rows'
 import { type DotFun, dotEntry, isLive, liveEntries, removeLive } from '../../../src/types/dot-fun'
@@ -44,6 +44,7 @@ import { countsApart, rebaseCounter } from '../../../src/types/settle/counters'
 import { rebaseDotStore, withoutRejected } from '../../../src/types/settle/dot-stores'
 import type { Rebasing } from '../../../src/types/settle/structure'
 import { inferredBlock } from '../../../src/types/settle/undeclared'
+import { blankDelta, rebaseDelta } from './all-rules'
 
 type Recipe = (edit: Edit<AnyCrdt>) => unknown
 /** A recipe, a next value, `undo`, or `sync`, with which Ann receives all changes so far. */

@@ -46,6 +46,7 @@ import {
 } from '../../../src/types/settle/harmless-undo'
 import { hasTotals, rebasing } from '../../../src/types/settle/rebase'
 import { joinDeltas, type Rebasing } from '../../../src/types/settle/structure'
+import { sequences } from './all-rules'
 
 type Recipe = (edit: Edit<AnyCrdt>) => unknown
 const id = replicaId('a')
@@ -68,11 +69,11 @@ function history(type: AnyCrdt, ...steps: unknown[]) {
   const [first, second, third] = changes.slice(-3)
   const { seen, state: delta } = third!.delta
   const [before, was, rejected] = [first!.state, second!.state, second!.delta.state]
-  const now = joinDeltas(type, before, blankOf(type, rejected))
+  const now = joinDeltas(type, before, blankOf(type, rejected, sequences))
   const last = { id, counter: seen.values[0]!.at(-1)! }
   /** Returns the state after the last change, or undefined if that must be rejected too. */
   function merged({ onto = now, isForced = false } = {}) {
-    const rebased = rebasing({ seen, last, followsOwnVoid: true }, isForced)(type, delta, was, onto)
+    const rebased = rebasing({ seen, last, followsOwnVoid: true, sequences }, isForced)(type, delta, was, onto)
     return rebased && joinDeltas(type, onto, rebased)
   }
   function outcome(...options: Parameters<typeof merged>): unknown {

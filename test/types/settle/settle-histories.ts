@@ -26,7 +26,7 @@ import { changeInScope } from '../../../src/replica/change'
 import { storedChanges } from '../../../src/replica/changes-since'
 import { nextChangeOf } from '../../../src/replica/next-change'
 import { deltaOf } from '../../../src/replica/replica'
-import { blankDelta, rebaseDelta } from '../../../src/replica/settle'
+import { blankDelta, rebaseDelta } from './all-rules'
 
 type Version = Delta<AnyCrdt>
 type Work = Parameters<typeof changeInScope<AnyCrdt>>[2]

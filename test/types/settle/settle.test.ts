@@ -59,9 +59,10 @@ import { changeInScope } from '../../../src/replica/change'
 import { nextChangeOf } from '../../../src/replica/next-change'
 import { portableCodec } from '../../../src/replica/portable'
 import { deltaOf } from '../../../src/replica/replica'
-import { blankDelta, emptyChange, rebaseDelta, restampDelta } from '../../../src/replica/settle'
+import { emptyChange, restampDelta } from '../../../src/replica/settle'
 import { fixtures } from '../../support/arbitraries'
 import { slow } from '../../support/depth'
+import { blankDelta, rebaseDelta } from './all-rules'
 
 type Recipe<T extends AnyCrdt> = (edit: Edit<T>) => unknown
 /** A recipe in an array is rejected. */

@@ -149,7 +149,7 @@ export function settledHere(
   const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
   if (!isStale) return entries
   const privateMaps = privateMapsIn(lacksOf(context, settings[of]), of)
-  return settings.settling().settleAll(settings[of].type, version, voids, entries, privateMaps)
+  return settings.settling().settleAll(settings[of].type, version, voids, entries, privateMaps, settings.sequences)
 }
 
 /**

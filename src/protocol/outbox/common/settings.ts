@@ -5,6 +5,7 @@
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import type { Delta, Replica, Seed } from '../../../replica/replica'
+import type { Sequences } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import type { DataClass } from '../../base/data-class'
 import type { FieldSet } from '../../base/field-set'
@@ -34,6 +35,8 @@ export interface OutboxCode {
   readonly deciding: () => Deciding
   /** For a follower after a rejection, or after its authority lost data. */
   readonly settling: () => Settling
+  /** For `deciding` and `settling`, if the data has a text, a list or a tree. */
+  readonly sequences: Sequences
   /** For a plain client with a long outbox, or a long repair. */
   readonly uploading: () => Uploading
 }
@@ -203,6 +206,7 @@ export interface Settling {
     voids: CausalContext,
     entries: readonly Entry[],
     privateMaps: readonly string[],
+    sequences: Sequences,
   ): readonly Entry[]
   /** Reconciles a storage that a tab takes over with the tab's state in memory. */
   readonly compareTakenOver: Step<[of: DataClass, previous: NodeState], TakenOver>

@@ -56,7 +56,12 @@ export function requestHolds({ context, settings, from, of }: Inbound, entries: 
   // An insertion is rejected if the element next to it is missing. So if another server has that element, it must
   // arrive first.
   const heldFor = ({ delta }: Entry): CausalContext =>
-    authoredDots(joinContexts(dotsOf(delta), subtractContexts(neighborsOf(settings[of].type, delta.state), seen)))
+    authoredDots(
+      joinContexts(
+        dotsOf(delta),
+        subtractContexts(neighborsOf(settings[of].type, delta.state, settings.sequences), seen),
+      ),
+    )
   const dots = unionOf(entries, heldFor)
   const asked = equalsOf(context, settings)
   const next = {

@@ -9,7 +9,7 @@ import {
 } from '../../../clocks/causal-context'
 import { merge } from '../../../replica/merge'
 import { type Delta, emptyDelta, type Seed } from '../../../replica/replica'
-import { neighborsOf, omitsSeed, rebasesAlone } from '../../../replica/settle'
+import { neighborsOf, omitsSeed, rebasesAlone, type Sequences } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import { type FieldSet, hasField, isEmpty } from '../../base/field-set'
 import { privateMapsIn } from '../../base/pseudo-fields'
@@ -73,6 +73,7 @@ export function settleEntries(
   { of, type }: ClassSettings,
   base: Base,
   dropped: Reason | undefined,
+  sequences: Sequences,
 ): Settled {
   const { ledger, reasons } = context.outbox[of]
   const { outbox: before, reported } = followerOf(context, of)
@@ -87,7 +88,11 @@ export function settleEntries(
   const recentMax = hasUpstream(context) && entries.length <= entriesMax ? entriesMax : undefined
   const settled: Settled = {
     outbox: emptyOutbox(endOf(before)),
-    pass: withLoss(type, startPass(start, ledger.voids, undecided, privateMapsIn(base.lacks, of)), base.ledger),
+    pass: withLoss(
+      type,
+      startPass(start, ledger.voids, undecided, privateMapsIn(base.lacks, of), sequences),
+      base.ledger,
+    ),
     vetoed: emptyContext(),
     reasons: [],
     unreported: [],
@@ -128,7 +133,7 @@ export function settleEntries(
   function keep(entry: Entry, form: Entry): void {
     advance(entry, form)
     if (form.isVetoed) settled.vetoed = joinContexts(settled.vetoed, dotsOf(entry.delta))
-    if (refused !== undefined) settled.moved.push(...fieldsWithMoves(type, entry, form))
+    if (refused !== undefined) settled.moved.push(...fieldsWithMoves(type, entry, form, sequences))
   }
 
   function makeVoid(entry: Entry, reason: string): void {
@@ -136,7 +141,7 @@ export function settleEntries(
     const why = known.get(keyOf(dots)) ?? { dots, reason, data: [] }
     if (!known.has(keyOf(dots))) settled.reasons.push(why)
     noteRejected(entry, why)
-    advance(entry, asPlaceholder(type, entry))
+    advance(entry, asPlaceholder(type, entry, sequences))
   }
 
   function drop(entry: Entry, why: Reason): void {
@@ -165,10 +170,13 @@ export function settleEntries(
 }
 
 /** Returns the fields in which a rebase has moved an insertion of an entry next to another element. */
-function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly string[] {
+function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry, sequences: Sequences): readonly string[] {
   if (made.delta === settled.delta) return []
   return fieldsAcross(type, made.delta.state, settled.delta.state)
-    .filter(({ type: field, states }) => !contextLeq(neighborsOf(field, states[0]), neighborsOf(field, states[1])))
+    .filter(
+      ({ type: field, states }) =>
+        !contextLeq(neighborsOf(field, states[0], sequences), neighborsOf(field, states[1], sequences)),
+    )
     .map(({ name }) => name)
 }
 

@@ -15,7 +15,7 @@ import type { ReplicaId } from '../../../clocks/replica-id'
 import { addWriters } from '../../../codec/size-writer'
 import { merge } from '../../../replica/merge'
 import { type Delta, makeDelta } from '../../../replica/replica'
-import { authorOf, hasTotals, rebaseDelta } from '../../../replica/settle'
+import { authorOf, hasTotals, rebaseDelta, type Sequences } from '../../../replica/settle'
 import type { AnyCrdt } from '../../../types/contract'
 import { showsSame } from '../../../types/shows-same'
 import { commonDots, hasDots, voidsOnlyIn } from '../../base/ledger'
@@ -41,14 +41,15 @@ export function dependentOn(
   overturned: CausalContext,
   bases: readonly [old: Base, next: Base],
   entries: readonly Entry[],
+  sequences: Sequences,
 ): CausalContext {
-  const found = dependentInOrder(type, overturned, bases, entries)
+  const found = dependentInOrder(type, overturned, bases, entries, sequences)
   if (!hasDots(found)) return found
   // If two tabs replace the same overturned value, the first entry hides that value from the second.
   return [...new Set(entries.map(({ delta }) => authorOf(delta)))].reduce((all, id) => {
     const own = asSeenBy(id, entries)
     const hasSeenAll = own.every((entry, at) => entry === entries[at])
-    return hasSeenAll ? all : joinContexts(all, dependentInOrder(type, overturned, bases, own))
+    return hasSeenAll ? all : joinContexts(all, dependentInOrder(type, overturned, bases, own, sequences))
   }, found)
 }
 
@@ -58,6 +59,7 @@ function dependentInOrder(
   overturned: CausalContext,
   [{ version: old }, { version, ledger }]: readonly [Base, Base],
   entries: readonly Entry[],
+  sequences: Sequences,
 ): CausalContext {
   const [undecided, next] = undecidedIn(type, version, ledger, entries)
   if (undecided.length === 0) return emptyContext()
@@ -73,7 +75,7 @@ function dependentInOrder(
   /** Returns `ideal` with the rebased form of an entry, or undefined if that is impossible or differs in its effect. */
   const withRebased = (delta: Version, isOpen: boolean, after: Version): Version | undefined => {
     if (isOpen && hasTotalsOf(type, delta, continued)) return undefined
-    const form = isOpen ? rebaseDelta(type, delta, was, ideal) : delta
+    const form = isOpen ? rebaseDelta(type, delta, was, ideal, { sequences }) : delta
     if (form === undefined) return undefined
     const rebased = form === delta && ideal === actual ? after : merge(type, ideal, form)
     return hasSameEffect(type, [delta, form], [after, rebased]) ? rebased : undefined

@@ -17,7 +17,7 @@ import { countReplicas } from '../../../clocks/replica-map'
 import { type Champ, champEntries, champGet } from '../../../core/collections/champ'
 import { merge } from '../../../replica/merge'
 import { type Delta, emptyDelta, makeDelta } from '../../../replica/replica'
-import { authorOf, blankDelta, rebaseDelta, removesMissing } from '../../../replica/settle'
+import { authorOf, blankDelta, rebaseDelta, removesMissing, type Sequences } from '../../../replica/settle'
 import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../../replica/undo-after-void'
 import { type AnyCrdt, namedSeen } from '../../../types/contract'
 import { hasProperties, isCreated, type Row } from '../../../types/row-marks'
@@ -40,6 +40,7 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   readonly irreversible: CausalContext
   /** The stored names of the maps that may have a read rule. */
   readonly privateMaps: readonly string[]
+  readonly sequences: Sequences
   /** Set only if the server has lost content: the ledger, and the merged original forms of the rejected changes. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
@@ -64,6 +65,7 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   voids: CausalContext,
   entries: readonly Entry[],
   privateMaps: readonly string[],
+  sequences: Sequences,
   hasUndo = entries.some(({ undoes }) => undoes !== undefined),
 ): Pass<Version> {
   const hasSeveralWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
@@ -76,6 +78,7 @@ export function startPass<Version extends Delta<AnyCrdt>>(
     irreversible: emptyContext(),
     hasUndo,
     privateMaps,
+    sequences,
   }
 }
 
@@ -109,14 +112,14 @@ export const voidFor = (reason: string): Rebased => ({ kind: 'void', reason })
 
 /** Rebases an entry that is not void itself. */
 export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Rebased {
-  const { voids, irreversible } = pass
+  const { voids, irreversible, sequences } = pass
   const { undoes = emptyContext() } = entry
   if (!contextsDisjoint(undoes, voids)) return voidFor(undoesVoid)
   if (!contextsDisjoint(undoes, irreversible)) return voidFor(restoresVoid)
   if (entry.isVetoed) return voidFor(hasDots(undoes) ? restoresVoid : needsVoid)
   if (needsMissing(type, pass, entry)) return voidFor(needsLost)
   const { was, now } = authorsVersions(type, pass, entry)
-  const delta = rebaseDelta(type, entry.delta, was, now, { voids })
+  const delta = rebaseDelta(type, entry.delta, was, now, { sequences, voids })
   if (delta === entry.delta) return keptAs(entry)
   if (delta === undefined || createsPrivateRow(type, pass, entry.delta, delta)) return voidFor(needsVoid)
   return keptAs({ ...entry, delta })
@@ -153,7 +156,7 @@ export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided
   const isCertain = form.reason === undoesVoid && !entry.isVetoed
   if (isCertain && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided)) return form
   const { was, now } = authorsVersions(type, pass, entry)
-  const delta = rebaseDelta(type, entry.delta, was, now, { isForced: true }) ?? entry.delta
+  const delta = rebaseDelta(type, entry.delta, was, now, { sequences: pass.sequences, isForced: true }) ?? entry.delta
   return keptAs({ ...entry, delta, isVetoed: true })
 }
 
@@ -163,8 +166,8 @@ export function isIn(changes: CausalContext, { delta }: Entry): boolean {
   return hasSeen(changes, ids[0] as ReplicaId, values[0]?.[0] as number)
 }
 
-export function asPlaceholder(type: AnyCrdt, entry: Entry): Entry {
-  return { ...entry, delta: blankDelta(type, entry.delta), undoes: undefined, isVoid: true, isVetoed: false }
+export function asPlaceholder(type: AnyCrdt, entry: Entry, sequences: Sequences): Entry {
+  return { ...entry, delta: blankDelta(type, entry.delta, sequences), undoes: undefined, isVoid: true, isVetoed: false }
 }
 
 /**
@@ -198,6 +201,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     irreversible: isIrreversible ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
     privateMaps: pass.privateMaps,
+    sequences: pass.sequences,
     loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, delta) } : loss,
     lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, delta.state) : undefined,
   }
@@ -245,13 +249,14 @@ export function settleAll(
   voids: CausalContext,
   entries: readonly Entry[],
   privateMaps: readonly string[],
+  sequences: Sequences,
 ): readonly Entry[] {
-  let pass = startPass(base, voids, entries, privateMaps)
+  let pass = startPass(base, voids, entries, privateMaps, sequences)
   const settledForm = (entry: Entry): Entry => {
     if (entry.isVoid) return entry
-    if (isIn(voids, entry)) return asPlaceholder(type, entry)
+    if (isIn(voids, entry)) return asPlaceholder(type, entry, sequences)
     const form = rebasedOrVetoed(type, pass, entry, base.seen)
-    return form.kind === 'kept' ? form.entry : asPlaceholder(type, entry)
+    return form.kind === 'kept' ? form.entry : asPlaceholder(type, entry, sequences)
   }
   return entries.map(entry => {
     const settled = settledForm(entry)

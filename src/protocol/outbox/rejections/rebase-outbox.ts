@@ -82,7 +82,13 @@ export function settleOutbox(
 ): void {
   const ledger = ledgerIn(context, of)
   const { outbox: before, reported } = followerOf(context, of)
-  const settled = settleEntries(context, settings[of], base ?? currentBase(context, settings[of]), dropped)
+  const settled = settleEntries(
+    context,
+    settings[of],
+    base ?? currentBase(context, settings[of]),
+    dropped,
+    settings.sequences,
+  )
   const { outbox, pass } = settled
   for (const rejection of settled.unreported) report(context, settings[of], rejection)
   if (settled.moved.length > 0) warnOfMoves(context, settled.moved)
@@ -138,7 +144,7 @@ export function settleAfterReset(
   const standing = standingDots(outbox)
   const overturned = subtractContexts(overturnedBy(old, next), outbox.dots)
   const entries = hasDots(overturned) ? withSeeds(type, allEntries(type, outbox, schemasOf(context)), seeds) : []
-  const vetoed = dependentOn(type, overturned, [old, next], entries)
+  const vetoed = dependentOn(type, overturned, [old, next], entries, settings.sequences)
   if (seeds.length === 0 && !hasDots(vetoed) && contextsDisjoint(standing, next.ledger.voids)) return false
   settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds, vetoed })
   return true

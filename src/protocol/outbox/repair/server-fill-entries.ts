@@ -83,7 +83,7 @@ function filled(
   if (isPlaceholder) return { kind: 'filled', next }
   const problem =
     problemOf(inbound, held.replica, next.replica, delta, false, { isJoined }) ??
-    missingCause(type, known.ledger, delta, next.replica)
+    missingCause(inbound, known.ledger, delta, next.replica)
   return problem === undefined ? { kind: 'filled', next } : { kind: 'refused', problem }
 }
 

@@ -66,11 +66,11 @@ export function problemOf(
   const rejection = judge?.(from, { before, after, checking }, isWhole ? delta : undefined)
   const ledger = ledgerIn(context, of)
   if (rejection?.reason === splitRowReason)
-    return lostRowCause(type, ledger, delta, before) ?? missingCause(type, ledger, delta, after) ?? rejection
+    return lostRowCause(type, ledger, delta, before) ?? missingCause(inbound, ledger, delta, after) ?? rejection
   if (rejection !== undefined) return Object.assign(rejection, { reads: [...checking.reads] })
   const reason = growthProblem(inbound, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }
-  return isWhole ? missingCause(type, ledger, delta, after) : undefined
+  return isWhole ? missingCause(inbound, ledger, delta, after) : undefined
 }
 
 /** A row that the server has lost looks like a deleted one, but its author may still return it. */
@@ -90,15 +90,17 @@ function lostRowCause(type: AnyCrdt, ledger: Ledger, delta: Delta<AnyCrdt>, befo
  * that element, because a refused repair records no missing dots.
  */
 export function missingCause(
-  type: AnyCrdt,
+  inbound: Inbound,
   ledger: Ledger,
   delta: Delta<AnyCrdt>,
   after: Version,
 ): Rejection | undefined {
-  if (!hasMissing(ledger) && !staysWaiting(type, delta.state, after.state)) return undefined
+  const type = typeOf(inbound)
+  const { sequences } = inbound.settings
+  if (!hasMissing(ledger) && !staysWaiting(type, delta.state, after.state, sequences)) return undefined
   const fields = fieldsAcross(type, delta.state, after.state).filter(
     ({ name, type: field, states: [change, merged] }) => {
-      if (staysWaiting(field, change, merged)) return true
+      if (staysWaiting(field, change, merged, sequences)) return true
       const missing = subtractContexts(lostIn(ledger, name), delta.seen)
       if (contextsDisjoint(delta.ahead, missing)) return false
       return !contextsDisjoint(subtractContexts(aheadIn(field, change), ledger.voids), missing)
@@ -150,14 +152,15 @@ export function safePlaceholder(
   change: Delta<AnyCrdt>,
 ): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
   const type = typeOf(inbound)
-  const placeholder = blankDelta(type, change)
+  const { sequences } = inbound.settings
+  const placeholder = blankDelta(type, change, sequences)
   const after = merge(type, before, placeholder)
   // Comparing values costs O(size of the fields), so avoid it. A built-in placeholder changes a value only if content
   // was waiting for its dots, or if it replaces initial content.
   const isSafe =
     after.state === before.state ||
     (contextsDisjoint(before.ahead, placeholder.seen) &&
-      !meetsWaiting(type, placeholder.state, before.state) &&
+      !meetsWaiting(type, placeholder.state, before.state, sequences) &&
       !unwrittenSeeds(type, before.state).some(seed => omitsSeed(placeholder, seed)) &&
       !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))

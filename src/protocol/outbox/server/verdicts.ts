@@ -115,7 +115,7 @@ export function startDecisions(
     entries,
     count: 0,
     lengths,
-    pass: withLoss(type, startPass(replica, ledger.voids, entries, privateMaps, hasUndo), ledger),
+    pass: withLoss(type, startPass(replica, ledger.voids, entries, privateMaps, settings.sequences, hasUndo), ledger),
     ready: [],
     replica,
     parked: [],
