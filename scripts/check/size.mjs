@@ -4,7 +4,7 @@
 // nothing. `--files` lists the scripts.
 
 import { once } from 'node:events'
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { basename, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -31,6 +31,30 @@ const applications = [
     add: (text, letter) => text.insert(0, letter),
     budget: { vite: 143_200, esbuild: 146_600 },
     cacheBudget: { vite: 567_500, esbuild: 624_300 },
+  },
+]
+
+/** The sources that some lazy modules must not have, so that a page downloads only its role and its types. */
+const absent = [
+  {
+    modules: ['runtime-row-handles', 'handles-row-handles', 'common-rows'],
+    sources: [
+      /partial-sync\/(sender|send|patch|sinks|servable|selectors|turns|updates|neighbors|writer-lists|writer-records)$/,
+      /selection\/(selection|selector|search|row-index|count|count-plans|rights)$/,
+      /strong\/(rows\/row-(server|batch)|selections\/(member|server|updates|answer|guard))$/,
+    ],
+  },
+  {
+    modules: ['strong-handle', 'common-agreement'],
+    sources: [/strong\/(member|reconfigure|clients\/.*|rows\/row-server)$/],
+  },
+  {
+    modules: ['runtime-rejected-change', 'common-types'],
+    // `arrays` and `dots` have helpers for any list of writes, and `span-tree` contributes only a test for emptiness.
+    sources: [
+      /types\/sequences\/(?!(arrays|dots|span-tree)$)/,
+      /(sequence-rules|settle\/(sequences|blank-sequence|rebase-moves))$/,
+    ],
   },
 ]
 
@@ -84,6 +108,12 @@ if (chromium === undefined) {
   process.exit(1)
 }
 await ensureBuilt()
+for (const { modules, sources } of absent)
+  for (const name of modules)
+    for (const [, source] of readFileSync(join(root, 'dist/lazy', `${name}.js`), 'utf8').matchAll(
+      /^\/\/ (src\/.*)\.ts$/gm,
+    ))
+      if (sources.some(pattern => pattern.test(source))) fail(`The lazy module ${name} has code of ${source}.`)
 const meldkit = await import('meldkit')
 const { open } = await import('meldkit/store')
 const { webSocketServer } = await import('meldkit/transport/websocket-server')

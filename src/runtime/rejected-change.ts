@@ -50,3 +50,6 @@ export function withChange(rejection: Rejection, plan: Plan, of: DataClass, chan
 /** A server that rejects changes needs this module too. Loading its code from here lets the bundler share one copy. */
 export const loadDeciding = (): Promise<typeof import('../protocol/outbox/deciding')> =>
   import('../protocol/outbox/deciding')
+
+export const loadSequenceRules = (): Promise<typeof import('../replica/sequence-rules')> =>
+  import('../replica/sequence-rules')

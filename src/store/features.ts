@@ -35,7 +35,9 @@ export const features = {
     rejections.load().then(() => rejections.get().loadDeciding()),
   ),
   rejections,
-  sequenceRules: /* @__PURE__ */ lazy('rejected changes of sequences', () => import('../types/settle/sequence-rules')),
+  sequenceRules: /* @__PURE__ */ lazy('rejected changes of sequences', () =>
+    rejections.load().then(() => rejections.get().loadSequenceRules()),
+  ),
   transfers: transfersCode,
   uploading: /* @__PURE__ */ lazy('long uploads', () => import('../protocol/outbox/client/uploading')),
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../protocol/old-storage/old-storage')),

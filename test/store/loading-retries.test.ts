@@ -8,7 +8,7 @@ import { trackOf, undoStorageCode } from '../../src/edit/undo-stack'
 import { callsOf } from '../../src/guarantees/actions/handle'
 import { rowsCode } from '../../src/guarantees/eventual/handle'
 import { callsCode, strongCode } from '../../src/guarantees/runtimes'
-import { rowsCode as strongRowsCode } from '../../src/guarantees/strong/handle'
+import { rowsCode as strongRowsCode } from '../../src/guarantees/strong/handles/lazy-code'
 import { type Lazy, lazy } from '../../src/runtime/lazy'
 import { ownTime } from './support'
 

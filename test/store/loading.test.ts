@@ -36,8 +36,8 @@ import { ownTime, pause, until } from './support'
 
 // Test files share their modules. A store that an earlier file has left running would load code here too.
 vi.hoisted(() => void vi.resetModules())
-// Its first load also loads `rejections`.
-beforeAll(() => features.deciding.load())
+// Their first loads also load `rejections`.
+beforeAll(() => Promise.all([features.deciding.load(), features.sequenceRules.load()]))
 
 /** Forgets all lazy modules, as in a new worker of a page. Each load is listed, and waits for `gate`. */
 function unloaded(gate: () => unknown = () => {}): string[] {
@@ -92,7 +92,7 @@ test('eventual and causal data sync, reconnect, export and reopen, and only the 
   ann.import(bob.export())
   await bob.close()
   expect([...(await opened(schema, { storage })).cart.value]).toEqual(['milk'])
-  expect(loads).toEqual(['serving', 'sending', 'deciding'])
+  expect(loads).toEqual(['serving', 'sending', 'deciding', 'rejections'])
 })
 
 test.each<[string, Schema, StoreOptions]>([
@@ -126,7 +126,7 @@ test('a member votes on a field that its schema lacks, and keeps its vote over a
   const loads = unloaded()
   const bob = await opened(cart(), { ...on('bob'), storage })
   expect(await ann.stock.update(left => left - 1)).toMatchObject({ kind: 'ok', value: 9 })
-  expect(loads).toEqual(['serving', 'sending', 'deciding', 'recovery', 'strong'])
+  expect(loads).toEqual(['serving', 'sending', 'deciding', 'rejections', 'recovery', 'strong'])
   await Promise.all([ann.close(), bob.close()])
   const later = unloaded()
   await opened(cart(), { ...on('bob'), storage })
@@ -155,7 +155,7 @@ test('members can be changed without strong fields', async () => {
   const forSync = loads.length
   expect(await ann.members.add(['bob'])).toMatchObject({ kind: 'ok', value: { members: ['ann', 'bob'] } })
   expect(loads.slice(0, forSync)).toEqual(['serving', 'sending'])
-  expect(loads.slice(forSync)).toEqual(['strong', 'members', 'epochs', 'deciding'])
+  expect(loads.slice(forSync)).toEqual(['strong', 'members', 'epochs', 'deciding', 'rejections'])
 })
 
 test('a deadline also holds while code loads', async () => {
@@ -373,7 +373,7 @@ test(
 
 test('rows of a strong map are pending until their code has loaded, and a wrong filter is reported', async () => {
   unloaded()
-  const { rowsCode } = await import('../../src/guarantees/strong/handle')
+  const { rowsCode } = await import('../../src/guarantees/strong/handles/lazy-code')
   const real = { ...rowsCode }
   onTestFinished(() => void Object.assign(rowsCode, real))
   Object.assign(

@@ -15,7 +15,9 @@ export const preload = (...more: readonly Loadable[]): Promise<unknown> =>
     ]),
     // These are left for later if the module around them was first loaded in a test with a DOM.
     import('../../src/runtime/row-handles').then(({ senderCode }) => senderCode.load()),
-    import('../../src/guarantees/strong/handle').then(({ memberCode, rowsCode }) => loadAll([memberCode, rowsCode])),
+    import('../../src/guarantees/strong/handles/lazy-code').then(({ memberCode, rowsCode }) =>
+      loadAll([memberCode, rowsCode]),
+    ),
     import('../../src/guarantees/strong/handles/row-handles').then(({ rowsMemberCode }) => rowsMemberCode.load()),
     import('../../src/types/facets'),
     import('../../src/edit/undo-storage'),

@@ -3,8 +3,8 @@
  */
 
 import { InvariantError } from '../../core/base/error'
+import { sequenceRules } from '../../replica/sequence-rules'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
-import { sequenceRules } from '../../types/settle/sequence-rules'
 import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
 import {

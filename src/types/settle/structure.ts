@@ -35,7 +35,7 @@ export interface Rebasing {
 
 type Rebase<S> = (type: AnyCrdt, delta: S, was: S, now: S, change: Rebasing) => unknown
 
-/** The rules for texts, lists and trees (`sequence-rules.ts`). */
+/** The rules for texts, lists and trees (`replica/sequence-rules.ts`). */
 export interface SequenceRules {
   readonly rebaseSequence: Rebase<SequenceState>
   readonly rebaseMovableList: Rebase<ProductState>

@@ -12,7 +12,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { type ReactNode, StrictMode, Suspense, startTransition, useLayoutEffect, useState } from 'react'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { rowsCode } from '../../../src/guarantees/eventual/handle'
-import { rowsCode as strongRowsCode } from '../../../src/guarantees/strong/handle'
+import { rowsCode as strongRowsCode } from '../../../src/guarantees/strong/handles/lazy-code'
 import { slow } from '../../support/depth'
 import { doing, html, show, shows, takeOver } from './support'
 

@@ -42,9 +42,9 @@ import type { ClassMessage, MembersMessage, MessageCodec } from '../../../src/pr
 import { outboxCodec } from '../../../src/protocol/wire/outbox-codec'
 import type { OutboxMessage } from '../../../src/protocol/wire/outbox-messages'
 import * as wire from '../../../src/protocol/wire/wire'
+import { sequenceRules } from '../../../src/replica/sequence-rules'
 import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
-import { sequenceRules } from '../../../src/types/settle/sequence-rules'
 
 export type NodeMessage =
   | ClassMessage

@@ -100,6 +100,37 @@ describe('one value for each declaration', () => {
   })
 })
 
+describe('a lazy module', () => {
+  function linked(modules: Record<string, string>): Map<string, { text: string }> {
+    const code = compiled({ main: 'var main = () => [used(), import("src/lazy.ts")];', ...modules })
+    const program = parse(code)
+    const open = program.declared.get('main')
+    const integers = integersIn(program.statements, code)
+    const loaded = new Set([...reach([open])].filter(statement => !integers.has(statement)))
+    return lazyModules({ ...program, open, published: reach([open]) }, loaded)
+  }
+  const used = 'var limit = 7;\nfunction used() { return limit }'
+
+  test('repeats only the integers that its own code uses', () => {
+    const textWith = (lazy: string) => linked({ used, lazy }).get('src/lazy.ts')!.text
+    expect(textWith('var lazy = () => used();')).not.toContain('limit')
+    expect(textWith('var lazy = () => limit;')).toContain('var limit = 7')
+  })
+
+  test.each(['production', 'development'])('has its warnings only for development: %s', slow, mode => {
+    const lazy = `function warn() { return "a warning" }
+function both() { return "always" }
+function lazy() { if (process.env.NODE_ENV !== "production") return [warn(), both()]; return [both()] }`
+    const stdin = { contents: linked({ used, lazy }).get('src/lazy.ts')!.text }
+    const define = { 'process.env.NODE_ENV': JSON.stringify(mode) }
+    const { text } = buildSync({ stdin, define, bundle: true, minify: true, globalName: 'made', write: false })
+      .outputFiles[0]!
+    const expected = mode === 'production' ? ['always'] : ['a warning', 'always']
+    expect([...runInNewContext(`${text}; made.link([]).lazy()`)]).toEqual(expected)
+    expect(text.includes('a warning')).toBe(mode !== 'production')
+  })
+})
+
 describe('the rules for src/', () => {
   function build(modules: Record<string, string>): void {
     const program = parse(compiled(modules))

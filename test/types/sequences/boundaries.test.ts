@@ -121,7 +121,7 @@ test.each<[string, AnyCrdt]>([
   const [three, delta] = change(type, two, edit => edit.at(0).insert(2, 'c'))
   const early = merge(type, merge(type, replica(type, 'bob'), one), delta)
   for (const isPending of [staysWaiting, meetsWaiting])
-    expect([early, three].map(({ state }) => isPending(type, delta.state, state))).toEqual([true, false])
+    expect([early, three].map(({ state }) => isPending(type, delta.state, state, sequences))).toEqual([true, false])
   expect(neighborsOf(type, delta.state, sequences)).toEqual(rangeContext(id, 3, 3))
   expect(hasTotals(type, delta.state)).toBe(false)
 })

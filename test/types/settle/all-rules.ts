@@ -1,9 +1,9 @@
 // The functions of `replica/settle.ts`, with the rules for sequences loaded.
 
 import type { Delta } from '../../../src/replica/replica'
+import { sequenceRules } from '../../../src/replica/sequence-rules'
 import * as settle from '../../../src/replica/settle'
 import type { AnyCrdt } from '../../../src/types/contract'
-import { sequenceRules } from '../../../src/types/settle/sequence-rules'
 
 export const sequences = () => sequenceRules
 

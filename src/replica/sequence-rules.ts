@@ -1,18 +1,18 @@
 /** The rules for texts, lists and trees. A store whose data has none of them never loads this. */
 
-import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
-import { countReplicas } from '../../clocks/replica-map'
-import { itemsOf } from '../../core/collections/sorted'
-import type { AnyCrdt } from '../contract'
-import { hasDot } from '../sequences/dots'
-import { childStateAt } from '../sequences/list/list-edit'
-import { overlapping, piecesOf } from '../sequences/pending'
-import { isEmptyTree } from '../sequences/span-tree'
-import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
-import { blankSequence } from './blank-sequence'
-import { rebaseMovableList, rebaseTree } from './rebase-moves'
-import { rebaseSequence } from './sequences'
-import type { SequenceRules } from './structure'
+import { type CausalContext, emptyContext, subtractContexts } from '../clocks/causal-context'
+import { countReplicas } from '../clocks/replica-map'
+import { itemsOf } from '../core/collections/sorted'
+import type { AnyCrdt } from '../types/contract'
+import { hasDot } from '../types/sequences/dots'
+import { childStateAt } from '../types/sequences/list/list-edit'
+import { overlapping, piecesOf } from '../types/sequences/pending'
+import { isEmptyTree } from '../types/sequences/span-tree'
+import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../types/sequences/state'
+import { blankSequence } from '../types/settle/blank-sequence'
+import { rebaseMovableList, rebaseTree } from '../types/settle/rebase-moves'
+import { rebaseSequence } from '../types/settle/sequences'
+import type { SequenceRules } from '../types/settle/structure'
 
 export const sequenceRules: SequenceRules = {
   rebaseSequence,
