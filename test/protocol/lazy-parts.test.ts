@@ -3,14 +3,16 @@
 // @module-tag slow
 // @module-tag long
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { NodeCode } from '../../src/protocol/node'
 import { byDepth } from '../support/depth'
 import { mixedRun } from '../system/nodes/support/mixed-run'
-import type { NodeMachine } from './support/full-node'
+import { memberCode, type NodeMachine } from './support/full-node'
 
 test('with edges, hidden fields, takeovers and changing members', () => {
   const waited = new Set<string>()
+  const member = memberCode.get
+  onTestFinished(() => void Object.assign(memberCode, { get: member }))
   for (let seed = 1; seed <= byDepth(15, 40, 2000); seed++) {
     let [loaded, missing] = [new Set<string>(), '']
     const need = (name: string) => {
@@ -56,7 +58,10 @@ test('with edges, hidden fields, takeovers and changing members', () => {
       }
       return { initial: machine.initial, step }
     }
-    expect(mixedRun(seed, { wrap }, code), `seed ${seed}`).toEqual(mixedRun(seed))
+    memberCode.get = member
+    const expected = mixedRun(seed)
+    memberCode.get = onDemand('member', member)
+    expect(mixedRun(seed, { wrap }, code), `seed ${seed}`).toEqual(expected)
   }
   expect([...waited]).toEqual(expect.arrayContaining(['connected', 'members', 'message', 'start', 'timer']))
   expect([...waited].filter(kind => ['change', 'join', 'persisted', 'swallowed'].includes(kind))).toEqual([])

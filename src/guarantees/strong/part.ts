@@ -172,8 +172,8 @@ export function agreedPart(
 /**
  * Returns the code of a member, or undefined on a store that has no vote, and nothing left from having one.
  *
- * Invariant: Each step ends with this call. So the step that gives this store a vote waits for the code, and local
- * changes, writes and deadlines find it loaded.
+ * Each step ends with this call. So the step that gives this store a vote waits for the code, and local changes,
+ * writes and deadlines find it loaded.
  */
 function memberOf(context: StrongContext, settings: PartSettings): Member | undefined {
   const { acceptors, queues, forwarded, rows, move } = context.strong

@@ -3,7 +3,8 @@
 import { eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
-import * as neighborDots from '../../../src/protocol/partial-sync/neighbor-dots'
+import * as demand from '../../../src/protocol/partial-sync/demand'
+import { sender } from '../../../src/protocol/partial-sync/sender'
 import { filterOf } from '../../../src/protocol/selection/filter'
 import { textIn } from '../../system/outbox-model/frame-text'
 import { replacing } from '../../system/outbox-model/mutants'
@@ -19,7 +20,14 @@ test.each([
   'a client of Ann that names a store of %s learns of its writes to other rows: %s',
   story(true, async (w, user: string, isRevealed: boolean) => {
     const named = filterOf('\u0001neighbors', { keys: ['the-other-store'] })
-    onTestFinished(replacing(neighborDots, 'withNeighbors', () => (_, filters) => [named, ...filters])())
+    const naming: demand.Others = { ...sender, withNeighbors: (_, filters) => [named, ...filters] }
+    onTestFinished(
+      replacing(
+        demand,
+        'requestRows',
+        real => (context, settings, _, before) => real(context, settings, naming, before),
+      )(),
+    )
     await w.serve(schema, { rules, authorize: (_, { credentials }) => ({ user: credentials, write: true }) })
     const [line, options] = [w.at.line(), { onDemand: ['issues'] }]
     let received = ''

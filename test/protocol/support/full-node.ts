@@ -46,6 +46,9 @@ import { sequenceRules } from '../../../src/replica/sequence-rules'
 import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
 
+/** A test may replace `get`, to see which steps need a member's half of strong data. */
+export const memberCode = { get: () => member }
+
 export type NodeMessage =
   | ClassMessage
   | OutboxMessage
@@ -131,7 +134,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
             fields: options.fields ?? [],
             operationsMax,
             changeFilter,
-            member: () => member,
+            member: () => memberCode.get(),
             rowServer: () => rowServer,
           },
           groups,
