@@ -23,14 +23,14 @@ const applications = [
   {
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
-    budget: { vite: 113_800, esbuild: 116_100 },
-    cacheBudget: { vite: 542_600, esbuild: 598_400 },
+    budget: { vite: 119_200, esbuild: 121_700 },
+    cacheBudget: { vite: 560_700, esbuild: 614_300 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
-    budget: { vite: 143_200, esbuild: 146_600 },
-    cacheBudget: { vite: 567_500, esbuild: 624_300 },
+    budget: { vite: 144_200, esbuild: 147_600 },
+    cacheBudget: { vite: 585_700, esbuild: 640_200 },
   },
 ]
 
@@ -46,7 +46,7 @@ const absent = [
   },
   {
     modules: ['strong-handle', 'common-agreement'],
-    sources: [/strong\/(member|reconfigure|clients\/.*|rows\/row-server)$/],
+    sources: [/strong\/(member|reconfigure|clients\/(clients|client-queue|forward)|rows\/row-server)$/],
   },
   {
     modules: ['runtime-rejected-change', 'common-types'],

@@ -1,6 +1,6 @@
 /**
- * The half of partial sync for followers and neighbors: it runs on a server, an edge, or a tab beside other tabs. A page
- * whose only peer is its server never loads it.
+ * The half of partial sync for followers and neighbors: it runs on a server, an edge, or a tab beside other tabs. A
+ * page whose only peer is its server never loads it.
  */
 
 import { revealVoids } from '../outbox/common/post-voids'
