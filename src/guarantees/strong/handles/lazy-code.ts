@@ -4,9 +4,11 @@ import { lazy } from '../../../runtime/lazy'
 
 export const memberCode = /* @__PURE__ */ lazy('a member of strong data', () => import('../member'))
 
+const importRows = () => import('./row-handles')
+
 /** The code of `rows`. A member loads its own half of it too, so that it can go on serving other tabs offline. */
 export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', async () => {
-  const code = await import('./row-handles')
+  const code = await importRows()
   if (memberCode.isLoaded()) await code.rowsMemberCode.load()
   return code
 })
