@@ -9,7 +9,7 @@ import { runtimeOf, runtimes, strongCode } from '../guarantees/runtimes'
 import { type Loadable, loadAll, notLoaded, within } from '../runtime/lazy'
 import { checkOptions, type StoreOptions } from '../runtime/options'
 import { fieldsWith, type Plan } from '../runtime/plan'
-import { isDownloaded, quietly, reportError } from '../runtime/platform'
+import { isDownloaded, quietly, reportError, systemClock } from '../runtime/platform'
 import type { Schema } from '../schema/schema'
 import { layoutOf } from '../types/shape'
 import { features } from './features'
@@ -131,7 +131,8 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
   // A plain client rarely needs more than transfers. In a test, a server in the same process has loaded the rest.
   const isPlainClient = peers.length === 1 && peers[0]?.role === 'client' && clock === undefined
   // Any tab of another store may become its member when it takes over the storage, and may be offline by then.
-  const hasBothRoles = isEager || !isClient(options)
+  // A test with its own clock may run the server in this page, and virtual time does not wait for code.
+  const hasBothRoles = isEager || !isClient(options) || (clock ?? systemClock) !== systemClock
   return [
     guarantees.map(name => runtimes[name].code),
     hasBothRoles && guarantees.includes('strong') && codeForMember,
