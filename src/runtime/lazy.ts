@@ -29,6 +29,9 @@ export class NotLoadedError extends Error {
   }
 }
 
+/** The code could not be fetched. A later attempt may succeed. */
+export class LoadError extends Error {}
+
 /** @param what names the feature in errors. */
 export function lazy<Module extends object>(what: string, fetch: () => Promise<Module>): Lazy<Module> {
   let module: Module | undefined
@@ -40,7 +43,7 @@ export function lazy<Module extends object>(what: string, fetch: () => Promise<M
       },
       (cause: unknown) => {
         loading = undefined
-        throw new Error(
+        throw new LoadError(
           `Store: cannot load the code for ${what} (${String(cause)}). ` +
             'Serve all chunks of the build, and cache them for offline use.',
           { cause },
@@ -60,6 +63,14 @@ export function lazy<Module extends object>(what: string, fetch: () => Promise<M
 export const loadAll = (all: readonly Loadable[]): Promise<unknown> => Promise.all(all.map(code => code.load()))
 
 export const notLoaded = (all: readonly Loadable[]): readonly Loadable[] => all.filter(code => !code.isLoaded())
+
+/** A module that only another lazy module can load, since it shares that module's code. */
+export function within<Module>(outer: Lazy<Module>, innerOf: (module: Module) => Loadable): Loadable {
+  return {
+    isLoaded: () => outer.isLoaded() && innerOf(outer.get()).isLoaded(),
+    load: () => outer.load().then(() => innerOf(outer.get()).load()),
+  }
+}
 
 /** A module that is imported statically. */
 export function present<Module>(module: Module): Lazy<Module> {

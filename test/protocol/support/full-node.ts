@@ -13,6 +13,7 @@ import { quorumPart } from '../../../src/guarantees/quorum/part'
 import type { QuorumRequest, WithQuorum } from '../../../src/guarantees/quorum/state'
 import { recoveryPart } from '../../../src/guarantees/recovery/part'
 import { type RecoveryMessage, recoveryCodec } from '../../../src/guarantees/recovery/report'
+import { member } from '../../../src/guarantees/strong/member'
 import { agreedPart } from '../../../src/guarantees/strong/part'
 import { rowServer } from '../../../src/guarantees/strong/rows/row-server'
 import type { WithStrong } from '../../../src/guarantees/strong/state/strong-state'
@@ -41,9 +42,13 @@ import type { ClassMessage, MembersMessage, MessageCodec } from '../../../src/pr
 import { outboxCodec } from '../../../src/protocol/wire/outbox-codec'
 import type { OutboxMessage } from '../../../src/protocol/wire/outbox-messages'
 import * as wire from '../../../src/protocol/wire/wire'
+import { sequenceRules } from '../../../src/replica/sequence-rules'
 import { ownLevel } from '../../../src/runtime/connections/earlier-releases'
 import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
+
+/** A test may replace `get`, to see which steps need a member's half of strong data. */
+export const memberCode = { get: () => member }
 
 export type NodeMessage =
   | ClassMessage
@@ -125,7 +130,14 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
         membershipPart(options.sync?.isReliable === true, changeFilter, () => epochs),
         weakPart(weak, changeFilter),
         agreedPart(
-          { keys: strong, fields: options.fields ?? [], operationsMax, changeFilter, rowServer: () => rowServer },
+          {
+            keys: strong,
+            fields: options.fields ?? [],
+            operationsMax,
+            changeFilter,
+            member: () => memberCode.get(),
+            rowServer: () => rowServer,
+          },
           groups,
         ),
         quorumPart(quorum, whole, operationsMax),
@@ -139,6 +151,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       serving: () => serving,
       deciding: () => deciding,
       settling: () => settling,
+      sequences: () => sequenceRules,
       uploading: () => uploading,
       peers: () => peers,
     }),
