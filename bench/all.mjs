@@ -21,6 +21,7 @@ const parts = {
   rooms: ['rooms'],
   costs: ['costs'],
   mixed: ['mixed'],
+  postgres: ['postgres'],
   tickets: ['tickets'],
   scale: ['scale'],
   lines: ['lines'],
@@ -29,7 +30,7 @@ const parts = {
   aged: ['aged'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'buckets', 'tickets', 'scale', 'lines', 'stalls', 'aged']
+const unshuffled = ['summary', 'engines', 'buckets', 'postgres', 'tickets', 'scale', 'lines', 'stalls', 'aged']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */
