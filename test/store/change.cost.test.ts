@@ -56,7 +56,7 @@ test('changes that alternate between two stores cost as much as those of one', a
 test.each(['pending changes', 'confirmed data', 'rows on demand'])(
   'once a page is idle, its first change does not visit the reloaded %s',
   async kind => {
-    const schema = { rows: eventual(lwwMap<object>()), note: causal(text()) }
+    const schema = { rows: eventual(lwwMap<Record<string, number[]>>()), note: causal(text()) }
     const hub = inProcessHub()
     const storage = memoryStorage()
     const options = kind === 'rows on demand' ? ({ storage, onDemand: ['rows'] } as const) : { storage }

@@ -19,7 +19,8 @@ export const knowsPastWriters = (connection: { readonly level?: number | undefin
   (connection?.level ?? 0) >= 7
 
 /** Returns true if the release of a connection's peer lets a client leave pauses unacknowledged. */
-export const knowsRareAcks: typeof knowsPastWriters = knowsPastWriters
+export const knowsRareAcks = (connection: { readonly level?: number | undefined } | undefined): boolean =>
+  (connection?.level ?? 0) >= 7
 
 /** With the headers of DTLS and SCTP, this fits the 1,200 bytes that WebRTC and QUIC assume of every route. */
 export const datagramBytesMax = 1100
