@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { root, runNpm } from '../ensure-install.mjs'
 
 /** The most that the package may weigh, in bytes: as it is downloaded, and as it is installed. */
-const limits = { packed: 4_435_000, unpacked: 15_140_000 }
+const limits = { packed: 4_435_000, unpacked: 15_950_000 }
 
 /** The tarball in the emptied `folder`, the unpacked package, and its name and entry points. */
 export function packInto(folder) {

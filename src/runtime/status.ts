@@ -178,7 +178,7 @@ export interface PeerStatus {
 /** The save and sync state of an eventual or causal field. When in doubt, `isSaved` and `isSynced` are false. */
 export interface FieldStatus {
   /**
-   * True if the current value is in the storage. Without a storage, memory counts as saved. So do others' changes that
+   * True if the current value is in the storage. Without a storage, memory counts as saved. So do remote changes that
    * the server has just sent, which a client saves within half a second.
    */
   readonly isSaved: boolean

@@ -6,7 +6,7 @@
 import { afterTurn, systemClock } from '../../runtime/platform'
 import type { LevelLike, LevelOperation } from './level'
 
-/** What a sublevel has from version 2 of `abstract-level` on. */
+/** The members of a sublevel, from version 2 of `abstract-level` on. */
 interface Sublevel extends LevelLike {
   readonly parent: LevelLike
   readonly status: string
@@ -86,7 +86,7 @@ function writeNext(root: LevelLike, group: Group): void {
   void writeTogether(root, writes).then(goOn)
 }
 
-/** Returns a level for one session. If it is a sublevel, it shares its batches with the others of its database. */
+/** Returns a level for one session. If it is a sublevel, it shares its batches with all sublevels of its database. */
 export function withSharedBatches(level: LevelLike): LevelLike {
   let joined: Group | undefined
   return {

@@ -16,7 +16,7 @@ export function onDisk({ shell: { state }, lastSaved }: NodeInstance, of: DataCl
 }
 
 /**
- * Returns true if all visible changes are saved, except for others' changes that the server has just sent. A client
+ * Returns true if all visible changes are saved, except for remote changes that the server has just sent. A client
  * saves those a little later (`protocol/storage/delayed-writes.ts`), and the status must not flicker meanwhile.
  */
 export function countsAsSaved(instance: NodeInstance, of: DataClass): boolean {

@@ -93,8 +93,8 @@ test('a reader saves the first change at once, and the next ones within half a s
     expect((await afterCrash('reader')).note.value.length).toBe(3)
   }))
 
-describe('what cannot wait', slow, () => {
-  test('a pending change is on disk before its receipt says so, with the changes that it has seen', () =>
+describe('a write that cannot wait', slow, () => {
+  test('a pending change is on disk before its receipt reports that, with the changes that it has seen', () =>
     inWorld({}, async world => {
       const { reader, type, afterCrash } = await typingIn(world)
       await type(3)
@@ -162,7 +162,7 @@ describe('what cannot wait', slow, () => {
 })
 
 describe('the status of a reader', slow, () => {
-  test('does not change while others type', () =>
+  test('does not change while another client types', () =>
     inWorld({}, async world => {
       const { reader, type } = await typingIn(world)
       await type(1)

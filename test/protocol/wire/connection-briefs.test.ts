@@ -117,7 +117,7 @@ test('an acknowledgement can ask for the full form', () => {
   expect(there.decode(here.encode(message), {})).toEqual(message)
 })
 
-test('damaged places and reports are refused, or read as some other message', () => {
+test('damaged indexes and reports are refused, or read as some other message', () => {
   const messages = [0, 1, 0, 1].flatMap((by, i) => [messageAt(i + 1, [1, i], writers[by]), reportOf('eventual', i + 1)])
   fc.assert(
     fc.property(fc.nat(7), fc.nat(8), fc.nat(255), fc.nat(3), (which, at, byte, cut) => {

@@ -164,7 +164,7 @@ describe('the active connection', () => {
     expect(first.end.sent.length).toBe(1)
   })
 
-  test('of a client takes its others along, since the client may not know that it had changed', () => {
+  test('of a client takes its older ones along, since the client may not know that it had changed', () => {
     const node = testNode(hello('a'))
     const [first, second, third] = [1, 2, 3].map(() => guest(node, hello('b'), true))
     third!.end.handlers.closed('gone')

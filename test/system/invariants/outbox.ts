@@ -153,8 +153,8 @@ const ofOutboxes = {
 } satisfies Invariants
 
 const ofDisk = {
-  'With a disk, a step that changes the outbox writes it or sets `isDirty`, or `isStale` if it only drops `durable` entries.':
-    ofChange(({ outbox, durable }, old, { node, before, of }) => {
+  'With a disk, a changed outbox is written or `isDirty`, or `isStale` if only `durable` entries have left.': ofChange(
+    ({ outbox, durable }, old, { node, before, of }) => {
       const { disk } = node.outbox[of]
       const isOnlyDropped = () =>
         endOf(outbox) === endOf(old.outbox) &&
@@ -167,7 +167,8 @@ const ofDisk = {
         (disk.isStale && isOnlyDropped()) ||
         disk.records !== before.outbox[of].disk.records
       )
-    }),
+    },
+  ),
   'A pending dot becomes `saved` only when a write with it has ended.': ofChange(({ outbox }, _, step) => {
     const [{ saved }, old] = [step.node.outbox[step.of].disk, step.before.outbox[step.of].disk]
     if (saved === old.saved || saved === undefined || old.saved === undefined) return true

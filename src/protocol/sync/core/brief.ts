@@ -1,7 +1,7 @@
 /**
  * A compact encoding of a single change, for a peer that has the writer's previous change.
  *
- * A peer without that change cannot decode it. It says so, or else does not acknowledge. The retry carries the
+ * A peer without that change cannot decode it. It reports that, or else does not acknowledge. The retry carries the
  * full encoding.
  */
 

@@ -159,14 +159,13 @@ export const outboxMutants: Mutants<typeof invariants> = {
     mutated: '[first + 1, dots]',
     run: typing,
   },
-  'With a disk, a step that changes the outbox writes it or sets `isDirty`, or `isStale` if it only drops `durable` entries.':
-    {
-      name: 'saved entries stay on disk',
-      path: 'protocol/outbox/client/shown.ts',
-      original: 'markStale(context, settings)',
-      mutated: 'undefined',
-      run: typing,
-    },
+  'With a disk, a changed outbox is written or `isDirty`, or `isStale` if only `durable` entries have left.': {
+    name: 'saved entries stay on disk',
+    path: 'protocol/outbox/client/shown.ts',
+    original: 'markStale(context, settings)',
+    mutated: 'undefined',
+    run: typing,
+  },
   'A pending dot becomes `saved` only when a write with it has ended.': {
     name: 'entries count as saved when their write starts',
     path: 'protocol/storage/outbox-records.ts',
