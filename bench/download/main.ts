@@ -56,7 +56,7 @@ if (options.write) {
   ])
   const page = paragraphs(
     '# What a page downloads',
-    'A signed-in buyer opens an event of the [starter](../../examples/starter) for the first time. The first screen ' +
+    'A signed-in buyer opens an event of the [starter](../starter.md) for the first time. The first screen ' +
       'shows the seats of a strong map and a window of orders. Then the server rejects a change.',
     table,
     'The sizes are those of the scripts that Chromium requests from a production build, minified and gzipped. They ' +
