@@ -277,7 +277,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'adapters/storage': {
     holds: 'adapters to disks and browsers',
-    mayImport: [...toCodec, 'runtime/adapter'],
+    mayImport: [...toCodec, 'runtime/adapter', 'runtime/platform'],
     packages: { 'classic-level': 'adapters/storage/classic-level' },
     impure: true,
   },

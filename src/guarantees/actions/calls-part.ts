@@ -364,17 +364,16 @@ function storeCalls(context: CallsContext): void {
     if (entry !== undefined) storeEntry(context, entry)
     calls.unstoredResults = champDelete(calls.unstoredResults, position)
   }
+  if (calls.unstored < calls.end || calls.unstoredResults.size > 0) for (const of of classes) endDelay(context, of)
 }
 
-/** Writes finish in order, so one in flight counts. Asks for the write of the causes that are still queued. */
+/** Writes finish in order, so one in flight counts. */
 function hasSavedCauses(context: StepContext, { after }: Entry): boolean {
   return classes.every(of => {
     let unsaved = subtractContexts(shownOf(context, of).seen, savedOf(context, of))
     for (const disk of [context[of].disk, context.outbox[of].disk])
       if (disk?.writing) unsaved = subtractContexts(unsaved, disk.writing.seen)
-    if (after === undefined || contextsDisjoint(after[of], unsaved)) return true
-    endDelay(context, of)
-    return false
+    return after === undefined || contextsDisjoint(after[of], unsaved)
   })
 }
 

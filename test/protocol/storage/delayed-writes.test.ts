@@ -98,11 +98,10 @@ describe('a write that cannot wait', slow, () => {
     inWorld({}, async world => {
       const { reader, type, afterCrash } = await typingIn(world)
       await type(3)
-      const startMs = world.now()
       const receipt = reader.note.change(note => note.insert(3, '!'))
       expect([receipt.state().isSaved, reader.status().data.note?.isSaved]).toEqual([false, false])
-      await world.wait(receipt.reached('saved'))
-      expect(world.now() - startMs).toBeLessThan(10)
+      await world.pass(10)
+      expect(receipt.state().isSaved).toBe(true)
       expect(String((await afterCrash('reader')).note.value)).toBe('xxx!')
     }))
 
@@ -154,9 +153,9 @@ describe('a write that cannot wait', slow, () => {
       for (let i = 0; i < 5; i++) {
         room.note.change(note => note.insert(0, 'x'))
         await world.pass(40)
-        const startMs = world.now()
-        await world.wait(second.note.change(note => note.insert(0, 'y')).reached('saved'))
-        expect(world.now() - startMs).toBeLessThan(100)
+        const receipt = second.note.change(note => note.insert(0, 'y'))
+        await world.pass(100)
+        expect(receipt.state().isSaved).toBe(true)
       }
     }))
 })

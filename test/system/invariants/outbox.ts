@@ -210,5 +210,7 @@ export const invariants = { ...ofNode, ...ofVoids, ...ofFollowers, ...ofOutboxes
 export const outbox: Area = {
   invariants,
   reads: node => [node.outbox, ...classes.map(of => syncedOf(node, of))],
-  statedIn: ['outbox-state', 'link', 'pages', 'entry', 'tab-state'].map(name => `protocol/state/${name}.ts`),
+  statedIn: ['outbox-state', 'outbox-disk', 'link', 'pages', 'entry', 'tab-state'].map(
+    name => `protocol/state/${name}.ts`,
+  ),
 }
