@@ -16,7 +16,7 @@ import type { NodeStart } from '../kernel/node-event'
 import type { StepContext } from '../kernel/part'
 import { isConfirmedSynced } from '../outbox/client/queries'
 import { isFollowing } from '../outbox/client/roles'
-import { keepOwn, write } from '../replicated/class-data'
+import { isWriting, keepOwn, write } from '../replicated/class-data'
 import type { OldStorage } from '../replicated/peers'
 import type { DeferredMerge } from '../state/class-state'
 import { fieldsOf, lacksOf } from '../state/partial-state'
@@ -103,7 +103,7 @@ function tryMerge(context: StepContext, settings: ClassSettings, { number, versi
   const next = merge(type, replica, delta)
   if (next !== replica) keepOwn(context, settings, next, delta)
   // Delete the record in the same write, so that changes which the server rejects are not sent again.
-  if (context[of].disk.writing ?? context.outbox[of].disk.writing) return false
+  if (isWriting(context, of)) return false
   write(context, settings)
   persist(context, keyOf(of, number), undefined)
   return true

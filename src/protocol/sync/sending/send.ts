@@ -65,7 +65,7 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
 
 /**
  * Returns true if changes wait only for an acknowledgement that a peer may postpone, and it was not asked for that yet.
- * A peer counts the bytes of a download itself, but it cannot know those of a compact change.
+ * The peer cannot know that compact changes have filled its window. The stages of a download are acknowledged at once.
  */
 function awaitsPostponedAck(step: Step, peer: Peer | undefined): boolean {
   if (!peer?.acksRarely || peer.unanswered > 0 || peer.transfer !== undefined) return false
