@@ -33,7 +33,7 @@ import { type NodeStatus, status as nodeStatus } from '../protocol/status'
 import { namesHeld } from '../protocol/sync/core/leaf-fields'
 import { loadedTransfers } from '../runtime/connections/framing'
 import { contextBehind, type StoreContext } from '../runtime/context'
-import { countsAsSaved } from '../runtime/persistence/on-disk'
+import { isOnlyDelayed, onDisk } from '../runtime/persistence/on-disk'
 import { labelOf, shownFields } from '../runtime/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../runtime/status'
 import { byClass } from '../schema/schema'
@@ -226,7 +226,7 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   const { peers } = node[of].sync
   const replica = shownOf(node, of)
   const state = replica.state as StructState
-  if (marks.saved !== state && countsAsSaved(source.currentNode(), of)) marks.saved = state
+  if (marks.saved !== state && contextLeq(replica.seen, onDisk(source.currentNode(), of))) marks.saved = state
   if (marks.synced === state) return
   const { follower } = node.outbox[of]
   if (follower !== undefined && awaitsServer(node)) {
@@ -261,14 +261,13 @@ function statusOf(
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
   const callsPaused = source.state<{ readonly calls?: { readonly pause?: string } }>().calls?.pause
   const upgrades = byClass(needsUpgrade)
+  const isDelayed = byClass(of => isOnlyDelayed(source.currentNode(), of))
   const data = shownFields(plan.local).map(({ label, of, at, type }): [string, FieldStatus] => {
     const now = (shownOf(state, of).state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
     const { saved, synced } = marks[of]
-    return [
-      label,
-      { isSaved: isAsIn(saved), isSynced: synced !== undefined && isAsIn(synced), needsUpgrade: upgrades[of] },
-    ]
+    const isSaved = isDelayed[of] || isAsIn(saved)
+    return [label, { isSaved, isSynced: synced !== undefined && isAsIn(synced), needsUpgrade: upgrades[of] }]
   })
   return {
     replica: source.self(),

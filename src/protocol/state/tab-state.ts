@@ -36,6 +36,10 @@ export interface Tabs {
   readonly filters?: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** In a waiting store: the changes on disk, by the reports of the latest holder. */
   readonly saved?: Dots
+  /** In a waiting store: the changes that will be `due` when a running timer ends. */
+  readonly dueNext?: Dots | undefined
+  /** In a waiting store: the changes that a working holder has saved by now, even if it delayed its write. */
+  readonly due?: Dots | undefined
   readonly firstCopy?: FirstCopy
   readonly isAskTimed?: boolean
   /** In a closing store: the changes that no server has, and that the connected holder has yet to write. */
@@ -45,3 +49,7 @@ export interface Tabs {
 export interface WithTabs {
   tabs: Tabs
 }
+
+/** Returns the name of the sibling that has the lock. */
+export const holderOf = ({ tabs }: WithTabs): string | undefined =>
+  [...tabs.siblings].find(([, { isHolder }]) => isHolder)?.[0]

@@ -50,6 +50,19 @@ export function delayWrite(context: StepContext, { of, groupMs }: ClassSettings)
   setTimer(context, [of, 'delayed'], Math.max(groupMs, writtenMs + delayMs - nowMs(context)))
 }
 
+/** Records that a write has begun. If nothing in it was urgent, a timer notices when it stalls. */
+export function beginWrite(context: StepContext, settings: ClassSettings, isDelayed: boolean): void {
+  setDisk(context, settings.of, { writtenMs: nowMs(context) })
+  if (isDelayed) delayWrite(context, settings)
+}
+
+/** Handles a timer that ends during a write. If that is late or holds up another, `isDirty` tells the status. */
+export function awaitWrite(context: StepContext, of: DataClass): void {
+  const { isStale, writtenMs } = context.outbox[of].disk
+  const isQueued = isStale || context[of].disk.gathered !== undefined
+  if (isQueued || nowMs(context) >= writtenMs + delayMs) setDisk(context, of, { isDirty: true })
+}
+
 /** Schedules the deletion of the records whose entries have left the outbox. */
 export function markStale(context: StepContext, settings: ClassSettings): void {
   const { of, isVolatile } = settings

@@ -4,7 +4,7 @@ import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } fr
 import type { DataClass } from '../../protocol/base/data-class'
 import { hasDots } from '../../protocol/base/ledger'
 import { confirmedOf, savedOf, shownOf } from '../../protocol/kernel/outbox-context'
-import type { WithTabs } from '../../protocol/state/tab-state'
+import { holderOf, type WithTabs } from '../../protocol/state/tab-state'
 import type { NodeInstance } from '../context'
 
 /**
@@ -16,22 +16,21 @@ export function onDisk({ shell: { state }, lastSaved }: NodeInstance, of: DataCl
 }
 
 /**
- * Returns true if all visible changes are saved, except for remote changes that the server has just sent. A client
- * saves those a little later (`protocol/storage/delayed-writes.ts`), and the status must not flicker meanwhile.
+ * Returns true if the only unsaved changes are remote ones that the server has just sent. A client saves those a little
+ * later (`protocol/storage/delayed-writes.ts`), and the status must not flicker meanwhile.
  */
-export function countsAsSaved(instance: NodeInstance, of: DataClass): boolean {
+export function isOnlyDelayed(instance: NodeInstance, of: DataClass): boolean {
   const { shell, disk } = instance
   const { state } = shell
-  const saved = onDisk(instance, of)
-  const { seen } = shownOf(state, of)
-  if (contextLeq(seen, saved)) return true
   const { follower, disk: outboxDisk } = state.outbox[of]
   if (follower === undefined) return false
   if (disk.found !== undefined)
     return disk.failure === undefined && !disk.isReleased && !outboxDisk.isDirty && outboxDisk.writing === undefined
   const { tabs } = state as Partial<WithTabs>
-  if (!(tabs && hasDots(saved) && [...tabs.siblings.values()].some(({ isHolder }) => isHolder))) return false
-  const unsaved = subtractContexts(seen, saved)
+  const saved = onDisk(instance, of)
+  if (!(tabs && hasDots(saved) && holderOf({ tabs }) !== undefined)) return false
+  const unsaved = subtractContexts(shownOf(state, of).seen, saved)
+  if (tabs.due && !contextsDisjoint(unsaved, tabs.due[of])) return false
   const isConfirmed = contextLeq(unsaved, confirmedOf(state, of).seen) && contextsDisjoint(unsaved, follower.unverified)
   return isConfirmed && !unsaved.ids.some(id => tabs.writers.includes(id))
 }

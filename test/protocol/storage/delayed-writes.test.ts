@@ -183,21 +183,53 @@ describe('the status of a reader', slow, () => {
       const tabs = [await tab(), await tab()]
       const shown: unknown[] = []
       for (const each of tabs) each.note.subscribe(() => shown.push(each.status().data.note?.isSaved))
-      for (let i = 0; i < 20; i++) {
+      for (let i = 0; i < 150; i++) {
         room.note.change(note => note.insert(0, 'x'))
         await world.pass(40)
       }
-      expect([shown.length >= 40, new Set(shown)]).toEqual([true, new Set([true])])
+      expect([shown.length >= 300, new Set(shown)]).toEqual([true, new Set([true])])
     }))
 
-  test.each(['stalls', 'is full'])('shows unsaved changes if its disk %s', fault =>
+  test.each([
+    ['stalls', 20],
+    ['stalls', 1],
+    ['is full', 20],
+    ['is full', 1],
+  ])('shows unsaved changes if its disk %s, after %i of them', (fault, count) =>
     inWorld({}, async world => {
       const { reader, disks, type } = await typingIn(world)
+      const shown: unknown[] = []
+      reader.subscribeStatus(({ data }) => shown.push(data.note?.isSaved))
       if (fault === 'stalls') disks.reader.inner.delayMs = 10_000
       else disks.reader.inner.isFull = true
-      await type(20)
-      expect(reader.status().data.note?.isSaved).toBe(false)
+      await type(count)
+      await world.pass(600)
+      expect([reader.status().data.note?.isSaved, shown.at(-1)]).toEqual([false, false])
+      expect(reader.status().data.log?.isSaved).toBe(true)
+      Object.assign(disks.reader.inner, { delayMs: 2, isFull: false })
+      await world.pass(60_000)
+      expect([reader.status().data.note?.isSaved, shown.at(-1)]).toEqual([true, true])
       world.errors.length = 0
+    }),
+  )
+
+  test.each([1, 100])('shows in a waiting tab that the write of the holder stalls, after %i changes', count =>
+    inWorld({}, async world => {
+      const { tab, room, disk } = await browserIn(world, schema)
+      room.note.change(note => note.insert(0, 'x'))
+      const [, waiting] = [await tab(), await tab()]
+      const shown: unknown[] = []
+      waiting.subscribeStatus(({ data }) => shown.push(data.note?.isSaved))
+      const { delayMs } = disk
+      disk.delayMs = 10_000
+      for (let i = 0; i < 110; i++) {
+        if (i < count) room.note.change(note => note.insert(0, 'x'))
+        await world.pass(40)
+      }
+      expect([waiting.status().data.note?.isSaved, shown.at(-1)]).toEqual([false, false])
+      disk.delayMs = delayMs
+      await world.pass(12_000)
+      expect([waiting.status().data.note?.isSaved, shown.at(-1)]).toEqual([true, true])
     }),
   )
 })

@@ -21,7 +21,7 @@ import {
 } from '../../kernel/outbox-context'
 import type { StepContext } from '../../kernel/part'
 import { rowsHooks } from '../../kernel/row-hooks'
-import type { FirstCopy, WithTabs } from '../../state/tab-state'
+import { type FirstCopy, holderOf, type WithTabs } from '../../state/tab-state'
 import { awaitsTab } from '../client/queries'
 import { isNewTab } from '../client/roles'
 import type { OutboxSettings } from '../common/settings'
@@ -44,9 +44,6 @@ export function hashOf(value: unknown): number {
 export const viewHash = ({ traffic }: StepContext): number => hashOf(traffic.local?.().view)
 
 const hasServer = (context: StepContext): boolean => allContacts(context).some(each => isServer(context.outbox, each))
-
-export const holderOf = ({ tabs }: Context): string | undefined =>
-  [...tabs.siblings].find(([, { isHolder }]) => isHolder)?.[0]
 
 /** Returns the holder if it is a client with the same user, permissions and `onDemand`. */
 function donorIn(context: Context): string | undefined {

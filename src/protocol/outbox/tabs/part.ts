@@ -23,13 +23,13 @@ import { byClass, findContact, savedOf, shownOf } from '../../kernel/outbox-cont
 import type { Part, StepContext } from '../../kernel/part'
 import type { NodeOptions, NodeState } from '../../state/node-state'
 import { lacksOf } from '../../state/partial-state'
-import type { Dots, Sibling, Tabs, WithTabs } from '../../state/tab-state'
+import { type Dots, holderOf, type Sibling, type Tabs, type WithTabs } from '../../state/tab-state'
 import { type Format, flag, number, recordOf, texts } from '../../wire/formats'
 import type { MessageCodec } from '../../wire/node-message'
 import { requestSavedReports } from '../client/follow'
 import { unsentDots } from '../client/queries'
 import { type UsedFilters, usedFiltersFormat, withReport } from './filters'
-import { hashOf, holderOf, viewHash } from './first-copy'
+import { hashOf, viewHash } from './first-copy'
 
 interface Bodies {
   readonly hello: Sibling & { readonly storage: number; readonly isAsking: boolean }
@@ -49,6 +49,8 @@ type TabsRequest =
   | { readonly to: 'tabs'; readonly kind: 'writers'; readonly writers: readonly string[] }
 
 const askMs = 500
+/** A holder may first have to fetch a change, and then delays its write. */
+const dueMs = 2000
 const writersMax = 256
 
 function tabsCodec(): MessageCodec<TabsMessage> {
@@ -114,7 +116,7 @@ export function tabsPart(options: NodeOptions): Part {
       else if (options.isVolatile) setTabs(context, { awaited: byClass(of => onlyHere(context, options, of)) })
     },
     message: (context, from, message) => receive(context, !options.isVolatile, from, message),
-    timer: askForSkipped,
+    timer: (context, [, name]) => (name === 'due' ? makeDue(context) : askForSkipped(context)),
     connected: (context, { peer }) => forget(context, peer),
     disconnected: forget,
     handOver: ({ tabs }) => [{ to: 'tabs', kind: 'writers', writers: tabs.writers }],
@@ -225,11 +227,26 @@ function followHolder(context: Context, before: NodeState & Partial<WithTabs>): 
   const hasHolder = holderOf(context) !== undefined
   if (awaited && (!hasHolder || isWithin(awaited, saved ?? byClass(emptyContext))))
     setTabs(context, { awaited: undefined })
+  if (hasHolder) watchUnsaved(context)
   if (isAskTimed || !hasHolder || !hasPartialMaps(context.partial.lacks)) return
   const isSame = classes.every(of => context.outbox[of].follower === before.outbox[of].follower)
   if (isSame && siblings === before.tabs?.siblings) return
   setTabs(context, { isAskTimed: true })
   setTimer(context, ['tabs'], askMs)
+}
+
+/** Gives the holder a deadline for the changes that it has not reported. After it, the status shows them as unsaved. */
+function watchUnsaved(context: Context): void {
+  const { saved, due, dueNext } = context.tabs
+  if (saved === undefined || dueNext !== undefined) return
+  const shown = byClass(of => shownOf(context, of).seen)
+  if (isWithin(shown, saved) || (due && isWithin(shown, due))) return
+  setTabs(context, { dueNext: shown })
+  setTimer(context, ['tabs', 'due'], dueMs)
+}
+
+function makeDue(context: Context): void {
+  setTabs(context, { due: context.tabs.dueNext, dueNext: undefined })
 }
 
 /** Changes in the outbox are left out, because the holder must get those with their content. */
