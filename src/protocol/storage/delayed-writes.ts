@@ -56,7 +56,7 @@ export function beginWrite(context: StepContext, settings: ClassSettings, isDela
   if (isDelayed) delayWrite(context, settings)
 }
 
-/** Handles a timer that ends during a write. If that is late or holds up another, `isDirty` tells the status. */
+/** Handles a timer that ends during a write. If that is late or holds up another, the status reports it. */
 export function awaitWrite(context: StepContext, of: DataClass): void {
   const { isStale, writtenMs } = context.outbox[of].disk
   const isQueued = isStale || context[of].disk.gathered !== undefined
