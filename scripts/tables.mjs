@@ -31,7 +31,8 @@ const headlines = {
   'The long text, stored': 'Store a text with its 260,000 keystrokes',
   'Type them and encode each': 'Type those keystrokes and encode each',
   'Write 100,000 entries at once': 'Write 100,000 entries into a map',
-  'The same: p99 latency': 'Send a keystroke to 700 clients: p99 latency',
+  'The same: p99 latency': 'Send a keystroke to 700 clients: p99 latency, once warm',
+  'The same: first keystroke': 'Send the first keystroke to them',
 }
 
 function headlineFigures(root) {
