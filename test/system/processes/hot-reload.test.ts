@@ -50,7 +50,8 @@ test.skipIf(isMissing)(
     try {
       await server.listen()
       const page = await browser.newPage()
-      await page.goto(server.resolvedUrls!.local[0]!)
+      // Vite compiles each source file of the library for this first visit.
+      await page.goto(server.resolvedUrls!.local[0]!, { timeout: 120_000 })
       const shows = (text: string) =>
         expect.poll(() => page.evaluate('document.body.textContent.trim()'), { timeout: 30_000 }).toBe(text)
       const locks = `navigator.locks.query().then(({ held, pending }) =>
