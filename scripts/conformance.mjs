@@ -48,7 +48,7 @@ export const properties = [
   },
   {
     name: 'ordered stream without gaps',
-    laws: ['relay: one order', 'relay: one at a time', 'relay: next is next', 'relay: ends are compared'],
+    laws: ['relay: one order', 'relay: one at a time', 'relay: next is next', 'relay: ends are watched'],
   },
   { name: 'new stores load snapshots', laws: ['relay: snapshots', 'relay: stores converge'] },
   { name: 'stores converge under faults', laws: ['relay: stores converge under faults'] },

@@ -19,7 +19,6 @@ import { type RecordChange, StorageError } from '../runtime/adapter'
 import type { EngineOutcome, EnginePosition, RelayEngine, RelayMark } from '../runtime/engine-adapter'
 import type { Clock } from '../runtime/platform'
 import { storageFailure } from './errors'
-import { endWatcherOf } from './recent-writes'
 import { applyChanges, changeList, isEmpty, type Records, recordMap, text, unlimited } from './records'
 import { ignore } from './scheduling'
 
@@ -158,7 +157,7 @@ export interface LogReader {
 
 /** The timeout for a snapshot, and for reading the messages after it. */
 export const loadMs = 60_000
-/** How long a stream is followed after the last wait. */
+/** How long a stream is followed after the last wait, or watched after the last write. */
 const lingerMs = 5000
 /** The first bytes of a message, which hold its checksum and the key of its claim. */
 const startBytes = 64
@@ -175,12 +174,12 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   const loaded = await engine.loadSnapshot(stream, { deadlineMs: loadMs })
   if (loaded.kind !== 'ok') throw cannotOpen(source, loaded.reason)
   const snapshot = loaded.value
-  const watchEnd = endWatcherOf(engine.inspector, clock)
   /** The last message, its checksum, and the position before it. */
   let last: { readonly mark: RelayMark; readonly sum: number; readonly after: EnginePosition | undefined } | undefined
   let following: Promise<() => void> | undefined
   let cancelLinger = ignore
   let unwatch = ignore
+  let isPublishing = false
   let checkDone = ignore
 
   function unfollow(): void {
@@ -212,7 +211,23 @@ export async function openLog(source: LogSource): Promise<LogReader> {
     log.onEntry(entry, owner)
   }
 
+  /** Notices that a failover has lost a write. Only an answer ends the watch, so it outlasts an outage. */
+  function watch(mark: RelayMark): void {
+    const endMs = clock.monotonicMs() + lingerMs
+    const unwatchEarlier = unwatch
+    const onAnswer = (isSame: boolean): void => {
+      // The next write changes the end, and makes the same comparison.
+      if (isPublishing) return
+      if (!isSame || clock.monotonicMs() >= endMs) unwatch()
+      if (!isSame) log.onOtherEnd()
+    }
+    unwatch = engine.inspector?.watchEnd?.({ ...mark, stream }, onAnswer) ?? ignore
+    // An engine without any subscription would give up its listening connection.
+    unwatchEarlier()
+  }
+
   function follow(): void {
+    unwatch()
     let repeated = last
     // An engine may deliver messages until its subscription has been ended.
     const ifCurrent = (run: () => void): void => {
@@ -263,13 +278,14 @@ export async function openLog(source: LogSource): Promise<LogReader> {
         checkDone()
       }),
     async publish(message, deadlineMs) {
-      const before = watchEnd && last
-      unwatch()
+      const before = engine.inspector?.watchEnd && last
+      isPublishing = true
       const sent = await engine.publish(stream, message, {
         deadlineMs,
         isQuiet: true,
         ...(before && { after: before.mark }),
       })
+      isPublishing = false
       // The subscription may have been faster.
       if (sent.kind !== 'ok' || !before || before !== last || log.problem !== undefined) return sent
       // A subscription would resume after this position, and so never see the message.
@@ -277,7 +293,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
       if (!sent.isNext) return sent
       unfollow()
       read(message, sent.value)
-      unwatch = watchEnd({ ...last.mark, stream }, () => log.onOtherEnd())
+      watch(last.mark)
       return sent
     },
     stop() {

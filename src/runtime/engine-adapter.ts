@@ -222,14 +222,12 @@ export interface RelayInspector {
   /** Resolves to the position of a stream's last message, or undefined if it has none. */
   readonly end: (stream: string, deadline: EngineDeadline) => Promise<Ok<EnginePosition | undefined> | Failed>
   /**
-   * Resolves to true for each stream that still ends with the given message, in the order requested.
+   * Reports again and again whether a stream still ends with the given message. Returns an unsubscribe function.
    *
-   * A room server calls it for the writes that it has not read back. Without it, the server reads back every write.
+   * It reports a loss as soon as `follow` would report a gap, and nothing while the server does not answer. A room
+   * server watches the writes that it has not read back. Without this method, it reads back every write.
    */
-  readonly compareEnds?: (
-    ends: readonly RelayEnd[],
-    deadline: EngineDeadline,
-  ) => Promise<Ok<readonly boolean[]> | Failed>
+  readonly watchEnd?: (end: RelayEnd, listener: (isSame: boolean) => void) => () => void
 }
 
 /** Identifies a message of a stream. An engine that has lost data may reuse positions, so it compares both parts. */

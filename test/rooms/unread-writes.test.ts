@@ -5,28 +5,23 @@ import { describe, expect, test, vi } from 'vitest'
 import { claimRoom } from '../../src/rooms/log-storage'
 import { encodeEntry, readLog } from '../../src/rooms/room-log'
 import type { RoomSession } from '../../src/rooms/saved-storage'
-import { markingEngine } from '../support/marking-engine'
+import { markingEngine, pollMs } from '../support/marking-engine'
 import { fakeClock, finish, pass } from './fake-time'
 
 const record = (key: string, length = 1) => [{ key, value: new Uint8Array(length) }]
 const deletion = (key: string) => [{ key, value: undefined }]
 
-/** A process that owns rooms, each with the record `first`. */
-async function owning(streams = ['room'], changed = (engine: RelayEngine) => engine) {
+/** A process that owns a room with the record `first`. */
+async function owning(changed = (engine: RelayEngine) => engine) {
   const [clock, server] = [fakeClock(), markingEngine()]
   const engine = changed(server.relay())
   const [publish, follow] = [vi.spyOn(engine, 'publish'), vi.spyOn(engine, 'follow')]
   const hooks = { mayReplace: async () => false, won() {}, lost: vi.fn(), closed() {}, onError: vi.fn() }
   let claims = 0
   const next = () => ({ key: `a${++claims}`, address: 'ws://a' })
-  const sessions: RoomSession[] = []
-  for (const stream of streams) {
-    const session = (await finish(
-      claimRoom({ engine, clock, stream, replaces: '', revision: 0, next, ...hooks }),
-    )) as RoomSession
-    await finish(session.write(record('first')))
-    sessions.push(session)
-  }
+  const claim = { engine, clock, stream: 'room', replaces: '', revision: 0, next, ...hooks }
+  const session = (await finish(claimRoom(claim))) as RoomSession
+  await finish(session.write(record('first')))
   vi.clearAllMocks()
   async function stored(): Promise<string[]> {
     const records = await finish(readLog({ engine: server.relay(), clock, stream: 'room' }))
@@ -34,23 +29,44 @@ async function owning(streams = ['room'], changed = (engine: RelayEngine) => eng
   }
   const rival = encodeEntry({ kind: 'claim', key: 'b', address: 'ws://b', replaces: 'a1' })
   const takeOver = () => server.relay().publish('room', rival, { deadlineMs: 1000 })
-  return { ...hooks, server, engine, publish, follow, sessions, session: sessions[0]!, stored, takeOver }
+  return { ...hooks, server, engine, publish, follow, session, stored, takeOver }
 }
 
 describe('a write', () => {
-  test('is one call, and a busy room is neither read nor checked', async () => {
-    const { session, engine, publish, follow, stored } = await owning()
-    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
+  test('is one call and no read', async () => {
+    const { session, publish, follow, stored } = await owning()
     for (const key of 'abcd') {
       await session.write(record(key))
       await pass(900)
     }
-    expect([publish, follow, compareEnds].map(({ mock }) => mock.calls.length)).toEqual([4, 0, 0])
+    expect([publish, follow].map(({ mock }) => mock.calls.length)).toEqual([4, 0])
     expect(await stored()).toEqual([...'abcd', 'first'])
   })
 
-  test('is read back if the engine cannot compare ends', async () => {
-    const { session, publish } = await owning(['room'], ({ inspector, ...engine }) => engine)
+  test('is not mistaken for a loss while its answer is on the way', async () => {
+    const { session, server, publish } = await owning()
+    const plain = server.relay().publish
+    publish.mockImplementationOnce(async (...args) => {
+      const sent = await plain(...args)
+      await new Promise(done => setTimeout(done, 3 * pollMs))
+      return sent
+    })
+    await finish(session.write(record('a')))
+    await pass(10_000)
+    expect(publish).toHaveBeenCalledTimes(1)
+  })
+
+  test('that is read back ends the watch on the one before', async () => {
+    const { session, server, publish } = await owning()
+    const plain = server.relay().publish
+    publish.mockImplementationOnce(async (...args) => ({ ...(await plain(...args)), isNext: false }))
+    await finish(session.write(record('a')))
+    await pass(10_000)
+    expect(publish).toHaveBeenCalledTimes(1)
+  })
+
+  test('is read back if the engine cannot watch ends', async () => {
+    const { session, publish } = await owning(({ inspector, ...engine }) => engine)
     await finish(session.write(record('a')))
     expect(publish.mock.lastCall![2]).not.toHaveProperty('after')
   })
@@ -85,22 +101,27 @@ describe('a write', () => {
 })
 
 describe('after its last write', () => {
-  test('a room is checked five times, in one call with the other rooms', async () => {
-    const { engine, sessions, follow } = await owning(['room', 'other'])
-    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
-    for (const session of sessions) await session.write(record('a'))
-    await pass(60_000)
-    expect(compareEnds.mock.calls.map(([ends]) => ends.length)).toEqual([2, 2, 2, 2, 2])
+  test('a room is watched for five seconds, and not read', async () => {
+    const { session, follow } = await owning()
+    await session.write(record('a'))
+    await pass(5000 + pollMs)
     expect([follow.mock.calls.length, vi.getTimerCount()]).toEqual([0, 0])
   })
 
-  test.each([
-    ['at once', 0],
-    ['during a long outage', 60_000],
-  ])('a room writes back what the engine loses %s', async (_, outageMs) => {
+  test.each([0, 4950])('a loss after %i ms is written back at the next poll of the engine', async afterMs => {
+    const { session, server, stored } = await owning()
+    await session.write(record('a'))
+    await pass(afterMs)
+    server.lose()
+    // The memory engine delivers each message with a timer.
+    await pass(pollMs + 10)
+    expect(await stored()).toEqual(['a', 'first'])
+  })
+
+  test('a room writes back what the engine loses during a long outage', async () => {
     const { server, stored } = await owning()
     server.cut()
-    await pass(outageMs)
+    await pass(60_000)
     server.lose()
     server.heal()
     await pass(2000)
@@ -114,12 +135,10 @@ describe('after its last write', () => {
     expect(lost.mock.calls).toMatchObject([[{ code: 'locked' }]])
   })
 
-  test('a closed room is not checked', async () => {
-    const { engine, session } = await owning()
-    const compareEnds = vi.spyOn(engine.inspector!, 'compareEnds')
+  test('a closed room is not watched', async () => {
+    const { session } = await owning()
     await finish(session.close())
-    await pass(10_000)
-    expect(compareEnds).not.toHaveBeenCalled()
+    expect(vi.getTimerCount()).toBe(0)
   })
 })
 

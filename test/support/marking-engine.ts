@@ -1,8 +1,9 @@
-// A memory engine whose relays also report `isNext` and compare ends, as those of PostgreSQL do.
+// A memory engine whose relays also report `isNext` and watch ends, as those of PostgreSQL do.
 
-import { ok } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import type { RelayEngine, RelayMark } from 'meldkit/store'
+
+export const pollMs = 100
 
 export function markingEngine(): MemoryEngine {
   const server = memoryEngine()
@@ -15,6 +16,7 @@ export function markingEngine(): MemoryEngine {
   function relay(): RelayEngine {
     const engine = server.relay()
     const inspector = engine.inspector!
+    const watches = new Set<() => void>()
     return {
       ...engine,
       async publish(stream, message, by) {
@@ -26,15 +28,21 @@ export function markingEngine(): MemoryEngine {
       },
       inspector: {
         ...inspector,
-        async compareEnds(ends, by) {
-          const results: boolean[] = []
-          for (const end of ends) {
-            const last = await inspector.end(end.stream, by)
-            if (last.kind !== 'ok') return last
-            results.push(last.value === end.position && has(end.stream, end))
+        watchEnd(end, listener) {
+          let timer = setTimeout(poll, pollMs)
+          const stop = () => void (watches.delete(stop) && clearTimeout(timer))
+          async function poll(): Promise<void> {
+            const last = await inspector.end(end.stream, { deadlineMs: pollMs })
+            if (watches.has(stop) && last.kind === 'ok') listener(last.value === end.position && has(end.stream, end))
+            if (watches.has(stop)) timer = setTimeout(poll, pollMs)
           }
-          return ok(results)
+          watches.add(stop)
+          return stop
         },
+      },
+      close() {
+        for (const stop of watches) stop()
+        return engine.close()
       },
     }
   }

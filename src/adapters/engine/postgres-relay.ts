@@ -10,7 +10,8 @@ import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../runtime/engine-adapter'
 import { type Row, roleColumns } from '../postgres/driver'
 import { type Unconfirmed, unconfirmedWrites } from '../postgres/unconfirmed'
-import { compareEnds, sharedAppends } from './postgres-appends'
+import { sharedAppends } from './postgres-appends'
+import { endWatcher } from './postgres-ends'
 import { bytesOfName, channel, hexOfName, plainBytes } from './postgres-schema'
 import type { Executor, Session, Statement } from './postgres-session'
 import type { Wake } from './postgres-wake'
@@ -111,7 +112,6 @@ function inspectorOf({ read, check }: Executor, ignored: readonly string[]): Rel
         const [row] = await query(end, [bytesOfName(stream)])
         return (row?.last ?? undefined) as string | undefined
       }, deadline),
-    compareEnds: (ends, deadline) => read(({ query }) => compareEnds(query, ends), deadline),
   }
 }
 
@@ -169,7 +169,7 @@ export function relayOver(label: string, executor: Executor, wake: Wake, ignored
         const [row] = await query(load, [bytesOfName(stream)])
         return row?.snapshot == null ? undefined : { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
       }, deadline),
-    inspector: inspectorOf(executor, ignored),
+    inspector: { ...inspectorOf(executor, ignored), watchEnd: endWatcher(executor, wake) },
     async close() {
       executor.close()
       wake.close()

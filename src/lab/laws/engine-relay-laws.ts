@@ -262,12 +262,13 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
   ),
 
   engineLaw(
-    'relay: ends are compared',
-    'compareEnds is true exactly for the streams whose last message has the given position and start.',
+    'relay: ends are watched',
+    'watchEnd reports true exactly while the last message of a stream has the given position and start. ' +
+      'It reports nothing after it was unsubscribed.',
     async world => {
       const engine = world.client()
       const { inspector } = world.client()
-      if (inspector?.compareEnds === undefined) return
+      if (inspector?.watchEnd === undefined) return
       const stream = world.name('s')
       const other = world.name('t')
       const absent = world.name('u')
@@ -284,10 +285,17 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
           true,
         ],
       ] as const
-      const ends = cases.map(([, end]) => end)
-      const found = answerOf(await inspector.compareEnds(ends, world.inTime), 'comparing ends')
+      const reports: boolean[][] = cases.map(() => [])
+      const [stopOlder] = cases.map(([, end], at) => inspector.watchEnd!(end, isSame => void reports[at]!.push(isSame)))
+      await until(world, 'a report for each end', () => reports.every(({ length }) => length > 0))
       for (const [at, [what, , expected]] of cases.entries())
-        demand(found[at] === expected, `the result for ${what} was ${found[at]}`)
+        demand(!reports[at]!.includes(!expected), `the result for ${what} was ${!expected}`)
+      const [ofOlder = [], ofLast = []] = reports
+      stopOlder!()
+      const count = ofOlder.length
+      await publish(world, engine, stream, 'later')
+      await until(world, 'the report of a changed end', () => ofLast.includes(false))
+      demand(ofOlder.length === count, 'a watch continued after it was unsubscribed')
     },
   ),
 

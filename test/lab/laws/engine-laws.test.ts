@@ -7,6 +7,7 @@ import {
   type CacheEngine,
   type EngineEntry,
   open,
+  type RelayEnd,
   type RelayEngine,
   type RelayListener,
   type StrongEngine,
@@ -103,17 +104,19 @@ const afterMark =
   })
 const nextFor = (text: string) =>
   afterMark(async (send, message) => ({ ...(await send()), ...(String(message).startsWith(text) && { isNext: true }) }))
-const comparedAs =
-  (at: number, result: boolean): Patch =>
-  ({ inspector }) => ({
-    inspector: {
-      ...inspector!,
-      async compareEnds(...args) {
-        const found = await inspector!.compareEnds!(...args)
-        return found.kind === 'ok' ? ok(found.value.map((each, i) => (i === at ? result : each))) : found
-      },
-    },
-  })
+type EndListener = (isSame: boolean) => void
+/** Changes the watch with this number, counted from 0. */
+const endWatch =
+  (at: number, change: (watch: (listener: EndListener) => () => void, listener: EndListener) => () => void): Patch =>
+  ({ inspector }) => {
+    let count = 0
+    const watchEnd = (end: RelayEnd, listener: EndListener) => {
+      const watch = (each: EndListener) => inspector!.watchEnd!(end, each)
+      return count++ === at ? change(watch, listener) : watch(listener)
+    }
+    return { inspector: { ...inspector!, watchEnd } }
+  }
+const comparedAs = (at: number, result: boolean) => endWatch(at, (watch, listener) => watch(() => listener(result)))
 const noUnsubscribe = () => () => {}
 
 // Stores import their engine code lazily, and virtual time does not wait for imports.
@@ -210,6 +213,9 @@ test.each<[string, string, Patch]>([
   ['relay: ends', 'the last message was false', comparedAs(1, false)],
   ['relay: ends', 'another start was true', comparedAs(2, true)],
   ['relay: ends', 'without messages was true', comparedAs(3, true)],
+  ['relay: ends', 'a report for each end', endWatch(4, noUnsubscribe)],
+  ['relay: ends', 'the report of a changed end', comparedAs(1, true)],
+  ['relay: ends', 'after it was unsubscribed', endWatch(0, (watch, listener) => watch(listener) && (() => {}))],
   ['relay: each', 'under a stall was answered', afterMark(async () => ok('2'))],
   ['relay: each', 'had a deadline of 200 ms', afterMark(send => send().finally(() => sleep(2700)))],
   ['relay: each', '1 times after its publish was failed', afterMark(send => send().then(() => failed('timeout')))],

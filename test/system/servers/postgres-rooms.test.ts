@@ -1,6 +1,6 @@
 // Rooms on a real PostgreSQL server share statements, and each still has its own outcome.
 
-import { postgresRelay } from 'meldkit/engine/postgres'
+import { type PostgresOptions, postgresRelay } from 'meldkit/engine/postgres'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startPgBouncer } from '../../../scripts/servers/pgbouncer'
@@ -10,7 +10,7 @@ import { claimRoom } from '../../../src/rooms/log-storage'
 import { revisionIn } from '../../../src/rooms/records'
 import { readLog } from '../../../src/rooms/room-log'
 import type { RoomSession } from '../../../src/rooms/saved-storage'
-import { systemClock as clock } from '../../../src/runtime/platform'
+import { type Clock, systemClock as clock } from '../../../src/runtime/platform'
 import { faultyProxy } from '../../adapters/engine/faults'
 import { tracked } from '../../rooms/fake-time'
 import { deadline, serve } from '../../rooms/support'
@@ -18,6 +18,8 @@ import { ignore, poolFor, requireStandby, routeTo, sessions } from './support/po
 
 const record = (key: string, length = 1) => [{ key, value: new Uint8Array(length) }]
 const bytesOf = (text: string) => `'${text}'::bytea`
+/** A part of the text of each kind of statement. */
+const kinds = { many: 'WITH allowed', one: 'WITH moved', alone: 'WITH next', read: 'position > $2', ends: 'ON after =' }
 let count = 0
 
 describe.skipIf(!haveServers('postgres', 'pgbouncer'))('rooms on PostgreSQL', () => {
@@ -36,33 +38,32 @@ describe.skipIf(!haveServers('postgres', 'pgbouncer'))('rooms on PostgreSQL', ()
   })
 
   /** Returns an engine, and a spy that is called before each of its statements with the kind and the first value. */
-  function spiedRelay(config: pg.PoolConfig = {}) {
+  function spiedRelay(config: pg.PoolConfig = {}, options: PostgresOptions = {}) {
     const sending = vi.fn<(kind: string, first: string) => void>()
     const pool = poolFor({ port, ...config }).on('connect', client => {
       const query = client.query.bind(client)
       const spied = (request: pg.QueryConfig) => {
-        const kinds = { many: 'WITH allowed', one: 'WITH moved', alone: 'WITH next', read: 'position > $2' }
-        const kind = Object.entries(kinds).find(([, text]) => request.text.includes(text))?.[0]
+        const kind = Object.entries(kinds).find(([, text]) => request.text?.includes(text))?.[0]
         sending(kind ?? 'other', Buffer.from(request.values?.[0] ?? '').toString())
         return query(request)
       }
       Object.assign(client, { query: spied })
     })
-    const engine = postgresRelay(pool, { listen: false })
+    const engine = postgresRelay(pool, { listen: false, ...options })
     onTestFinished(() => engine.close())
     return { engine, sending, sent: (kind: string) => sending.mock.calls.filter(([each]) => each === kind) }
   }
 
   /** A process that owns four rooms. If all write at once, the last three share a statement. */
-  async function owning(config?: pg.PoolConfig) {
-    const relay = spiedRelay(config)
+  async function owning(config?: pg.PoolConfig, options?: PostgresOptions, roomClock = clock) {
+    const relay = spiedRelay(config, options)
     const streams = [1, 2, 3, 4].map(() => `room${++count}`)
     const [onError, lost] = [vi.fn(), vi.fn()]
     const all: RoomSession[] = []
     for (const stream of streams) {
       const hooks = { mayReplace: async () => false, won() {}, closed() {}, lost, onError }
       const next = () => ({ key: `a${++count}`, address: 'ws://a' })
-      const claim = { engine: relay.engine, clock, stream, replaces: '', revision: 0, next, ...hooks }
+      const claim = { engine: relay.engine, clock: roomClock, stream, replaces: '', revision: 0, next, ...hooks }
       const session = (await claimRoom(claim)) as RoomSession
       onTestFinished(() => session.close())
       await session.write(record('first'))
@@ -241,6 +242,35 @@ describe.skipIf(!haveServers('postgres', 'pgbouncer'))('rooms on PostgreSQL', ()
       await restore()
       await expect.poll(() => keysIn(streams)).toEqual(streams.map(() => 'first,x'))
       expect(onError.mock.calls).toMatchObject(streams.map(() => [{ code: 'damaged' }]))
+    })
+
+    /** With this clock, a room acts only when its engine wakes it. */
+    const stoppedClock: Clock = { ...clock, monotonicMs: () => 0, after: () => ignore }
+
+    test('silent rooms notice the loss at the next poll, with one statement for all', async () => {
+      const { writeAll, streams, sent } = await owning({}, { lookMs: 20 }, stoppedClock)
+      const restore = await backUp()
+      await Promise.all(writeAll('x'))
+      const isOfAll = ([, first]: readonly string[]) => streams.every(stream => first!.includes(stream))
+      await expect.poll(() => sent('ends').filter(isOfAll).length).toBeGreaterThan(10)
+      await restore()
+      await expect.poll(() => keysIn(streams)).toEqual(streams.map(() => 'first,x'))
+    })
+
+    test('silent rooms notice the loss as soon as the listening connection is back', async () => {
+      const name = `rooms${++count}`
+      const options = { listen: true, lookMs: 3_600_000 }
+      const { writeAll, streams } = await owning({ application_name: name }, options, stoppedClock)
+      const listening = () =>
+        sessions(admin, `application_name = '${name}' AND state = 'idle' AND query LIKE 'LISTEN%'`)
+      await expect.poll(listening).toHaveLength(1)
+      const [pid] = await listening()
+      const restore = await backUp()
+      await Promise.all(writeAll('x'))
+      expect(await listening()).toEqual([pid])
+      await restore()
+      await admin.query('SELECT pg_terminate_backend($1)', [pid])
+      await expect.poll(() => keysIn(streams)).toEqual(streams.map(() => 'first,x'))
     })
 
     test('a write notices that the position of its predecessor was used again', async () => {
