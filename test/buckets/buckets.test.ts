@@ -51,7 +51,7 @@ describe.each(setups)('%s on %i servers', (name, count) => {
     expect(okValue(await bucket().change('k', add))).toBe(1)
   })
 
-  test('simultaneous changes all count, from one instance and from many', async () => {
+  test('simultaneous changes all count, from one instance and from many', slow, async () => {
     const { backends } = serversOf(count)
     const shared = buckets(schema, backends())[name]
     const changes = upTo(40).map(at => (at % 4 === 0 ? buckets(schema, backends())[name] : shared).change('k', add))
@@ -128,7 +128,7 @@ describe.each(setups)('%s on %i servers', (name, count) => {
       expect(outcome).toHaveProperty('result', `was ${okValue(outcome)! - 1}`)
     })
 
-    test('the change stays unknown, and is not repeated, once the key has forgotten it', async () => {
+    test('the change stays unknown, and is not repeated, once the key has forgotten it', slow, async () => {
       const { cold, recipe, operation } = await interrupted(true)
       for (const _ of upTo(65)) await cold().change('k', add)
       const before = okValue(await cold().read('k'))
@@ -250,7 +250,7 @@ describe('strong keys', () => {
     expect(okValue(await db().notes.change('k', note => note.insert(5, '!')))).toBe('Hello!')
   })
 
-  test('they keep nothing of deleted entries', async () => {
+  test('they keep nothing of deleted entries', slow, async () => {
     const { backends, servers } = serversOf(1)
     const { locks } = buckets({ locks: strong(lwwMap<number>()) }, backends())
     const size = () => servers.eu!.texts.get('~b/locks/k')!.length

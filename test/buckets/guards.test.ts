@@ -5,6 +5,7 @@ import { type BucketSchema, buckets } from 'meldkit/buckets'
 import { added, evolve, inside, mapped, renamed } from 'meldkit/schema'
 import { describe, expect, test } from 'vitest'
 import { okValue, seeded, upTo } from '../quorum/support/kv'
+import { slow } from '../support/depth'
 import { errorNaming, naming } from '../support/naming'
 import { testServers } from './support/test-servers'
 
@@ -103,7 +104,7 @@ describe.each(setups)('%s on %i servers', (name, count, declare) => {
   test.each([
     ['stored', (notes: { insert(at: number, text: string): void }) => notes.insert(0, randomText(400_000))],
     ['compressed', (notes: { insert(at: number, text: string): void }) => notes.insert(0, 'x'.repeat(300_000))],
-  ])('a change that makes a value too large fails, and changes nothing (%s)', async (_, recipe) => {
+  ])('a change that makes a value too large fails, and changes nothing (%s)', slow, async (_, recipe) => {
     const { notes } = buckets({ notes: declare(text()) }, serversOf(count).backends())
     await notes.change('k', note => note.insert(0, 'Hello'))
     expect(await notes.change('k', recipe)).toMatchObject(failure('too large', '262144', 'sizeMax'))
@@ -183,7 +184,7 @@ describe('data of another program', () => {
     expect(servers.eu!.texts.get(key)).toBe('hello')
   })
 
-  test('damaged records and manifests fail a call, or are read correctly', async () => {
+  test('damaged records and manifests fail a call, or are read correctly', slow, async () => {
     const { backends, servers } = testServers(['eu'])
     const { texts } = servers.eu!
     await buckets(schema, backends()).things.change('k', counter => counter.increment(7))

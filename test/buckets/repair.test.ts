@@ -26,7 +26,7 @@ function setUp(count = 3) {
 }
 
 describe.each([1, 3])('on %i servers', count => {
-  test.each([1, 2])('%i repairs at once free deleted keys after the grace, and keep the rest', async runs => {
+  test.each([1, 2])('%i repairs at once free deleted keys after the grace, and keep the rest', slow, async runs => {
     const { db, pass, stored } = setUp(count)
     for (const name of guarantees) {
       for (const at of upTo(5)) await (await db()[name].change(`key ${at}`, add)).done

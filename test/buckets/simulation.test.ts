@@ -18,7 +18,7 @@ test.each(['eventual with expiry and lost data', 'quorum with two versions', 'st
   name => check([name, { ...scenarios[name], rounds: 2 }], 1),
 )
 
-test('a seed repeats its run', async () => {
+test('a seed repeats its run', slow, async () => {
   const tallies: Tally[] = [new Map(), new Map()]
   for (const tally of tallies) await simulate({ ...scenarios['quorum with lost data'], rounds: 1 }, 2, tally)
   expect(tallies[0]).toEqual(tallies[1])

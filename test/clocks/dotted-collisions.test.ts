@@ -15,6 +15,7 @@ import {
   writeDotted,
 } from 'meldkit/clocks'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 type Held = DottedValues<unknown>
 
@@ -120,7 +121,7 @@ describe('in any history of writes from old states', () => {
     expect(joined.filter(held => held.values.some(row => row.collisions)).length).toBeGreaterThan(40)
   })
 
-  test('the join is commutative, associative and idempotent', () => {
+  test('the join is commutative, associative and idempotent', slow, () => {
     check((a, b, c) => {
       const joined = join(a, b)
       expect(join(b, a)).toEqual(joined)
@@ -129,14 +130,14 @@ describe('in any history of writes from old states', () => {
     })
   })
 
-  test('a write contains the state that it started from', () => {
+  test('a write contains the state that it started from', slow, () => {
     check((a, b) => {
       const next = replace(a, b, 'new', 'a')
       expect(join(next, a)).toBe(next)
     })
   })
 
-  test('a write or discard removes only values that its reader saw', () => {
+  test('a write or discard removes only values that its reader saw', slow, () => {
     check((read, other) => {
       const held = join(read, other)
       const seen = currentValues(read).map(value => JSON.stringify(value))
@@ -146,7 +147,7 @@ describe('in any history of writes from old states', () => {
     })
   })
 
-  test('a write that has read everything leaves one value', () => {
+  test('a write that has read everything leaves one value', slow, () => {
     check(held => expect(currentValues(join(held, replace(held, held, 'new', 'a')))).toEqual(['new']))
   })
 })

@@ -102,6 +102,7 @@ describe('a snapshot', () => {
 describe('the log', () => {
   test.each([[[]], [['cards', 'prices']]])(
     'names the writer of each row after a reconnect, with onDemand %j',
+    slow,
     async onDemand => {
       const { app, ann, bob } = await shop({ onDemand })
       const cy = await app.client('shop', { replica: 'cy' })
@@ -153,7 +154,7 @@ describe('the log', () => {
     expect(others()).toEqual([])
   })
 
-  test('has calls, strong updates and presence', async () => {
+  test('has calls, strong updates and presence', slow, async () => {
     const { app, ann, bob } = await shop({ onDemand: ['seats'] })
     ann.seats.rows({ prefix: 'A' }).subscribe(() => {})
     await app.advance('2s')
@@ -255,7 +256,7 @@ describe('inspecting', () => {
     expect(observer.read).not.toHaveBeenCalled()
   })
 
-  test.each([true, false])('leaves a rejection to the application (with onRejected: %s)', async hasListener => {
+  test.each([true, false])('leaves a rejection to the application (with onRejected: %s)', slow, async hasListener => {
     const report = hasListener ? vi.fn() : silence()
     const { app, ann } = await shop(hasListener ? { onRejected: report } : {})
     inspect(ann, quiet)
@@ -381,7 +382,7 @@ describe('a store on its own', () => {
 })
 
 describe('a client', () => {
-  test('explains the state of each field', async () => {
+  test('explains the state of each field', slow, async () => {
     const { app, ann } = await shop({ onDemand: ['prices', 'seats'] })
     const detail = (name: string) => fieldOf(ann, name).detail
     expect([detail('count'), detail('prices'), detail('stock')]).toEqual([
@@ -404,26 +405,30 @@ describe('a client', () => {
     ])
   })
 
-  test('logs a finished call, a user who leaves, and the first parts of a rejected change with its time', async () => {
-    const { app, ann, bob } = await shop()
-    bob.here.change(here => here.set('left'))
-    ann.prices.change(prices => prices.set('a', 1))
-    await app.advance('1s')
-    const lines = linesOf(ann)
-    await callsOf<typeof actions>(ann).add(2)
-    await bob.close()
-    await app.advance('60s')
-    expect(lines().filter(line => !line.includes('count'))).toEqual([
-      'called add(2)',
-      'finished call of add(2)',
-      'bob left here',
-    ])
-    ann.prices.change(prices => {
-      for (const key of 'bcdef') prices.set(key, -1)
-    })
-    await app.settle()
-    expect(snapshotOf(ann).rejections).toMatchObject([
-      { subject: expect.stringMatching(/^(prices\.\w: -1, ){3}…$/), timeMs: expect.any(Number) },
-    ])
-  })
+  test(
+    'logs a finished call, a user who leaves, and the first parts of a rejected change with its time',
+    slow,
+    async () => {
+      const { app, ann, bob } = await shop()
+      bob.here.change(here => here.set('left'))
+      ann.prices.change(prices => prices.set('a', 1))
+      await app.advance('1s')
+      const lines = linesOf(ann)
+      await callsOf<typeof actions>(ann).add(2)
+      await bob.close()
+      await app.advance('60s')
+      expect(lines().filter(line => !line.includes('count'))).toEqual([
+        'called add(2)',
+        'finished call of add(2)',
+        'bob left here',
+      ])
+      ann.prices.change(prices => {
+        for (const key of 'bcdef') prices.set(key, -1)
+      })
+      await app.settle()
+      expect(snapshotOf(ann).rejections).toMatchObject([
+        { subject: expect.stringMatching(/^(prices\.\w: -1, ){3}…$/), timeMs: expect.any(Number) },
+      ])
+    },
+  )
 })

@@ -111,7 +111,7 @@ test('a tab of a room client stays offline when it takes over the storage', asyn
   expect(lines().filter(line => line.includes('tags'))).toEqual([expect.stringMatching(/^ann:[\w-]+ added tags.a$/)])
 })
 
-test('a tab without the storage passes on its changes when it is closed offline', async () => {
+test('a tab without the storage passes on its changes when it is closed offline', slow, async () => {
   const { other, onServer } = await twoTabs()
   await other.client.close()
   await eventually(() => onServer('jazz')).toEqual({ count: 1, tags: ['b'] })
@@ -126,7 +126,7 @@ test('the switch does not restart a subscription that failed to start', async ()
   expect(watch).toHaveBeenCalledTimes(1)
 })
 
-test('engines get no calls and deliver nothing while the switch is off', async () => {
+test('engines get no calls and deliver nothing while the switch is off', slow, async () => {
   const server = memoryEngine()
   const schema = {
     likes: eventual(pnCounter()),

@@ -43,7 +43,7 @@ describe('the draft of a long list', () => {
     ['list of records', list(Row)],
     ['movable list of values', movableList<Row>()],
     ['movable list of records', movableList(Row)],
-  ])('acts like an array: %s', (_, type: meldkit.AnyCrdt) => {
+  ])('acts like an array: %s', slow, (_, type: meldkit.AnyCrdt) => {
     const start = filled(type, range(100).map(rowOf))
     fc.assert(
       fc.property(recipes, recipe => {

@@ -25,7 +25,7 @@ test('calls of onChange do not overlap, and the changes during one join the next
 test.each([
   [2, 3],
   [Infinity, 6],
-])('onChange that fails %s times is called %s times', async (failures, calls) => {
+])('onChange that fails %s times is called %s times', slow, async (failures, calls) => {
   let count = 0
   const onChange = () => (++count <= failures ? Promise.reject(new Error('index is down')) : undefined)
   const { join, server, errors } = await serve({ onChange, clock: retries })

@@ -5,6 +5,7 @@ import type { RelayEngine, RelayListener, StorageSession } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { claimRoom } from '../../src/rooms/log-storage'
 import { encodeEntry } from '../../src/rooms/room-log'
+import { slow } from '../support/depth'
 import { hurried, until } from './support'
 
 /** Claims a room in an engine whose stream gets what `delivered` makes of each message, all at once. */
@@ -54,7 +55,7 @@ test('no snapshot is taken if another claim follows that write, since it would u
   expect(saveSnapshot).not.toHaveBeenCalled()
 })
 
-test('no snapshot is taken during a write, whose last part may still arrive', async () => {
+test('no snapshot is taken during a write, whose last part may still arrive', slow, async () => {
   const { write, saveSnapshot, session, count } = await claimed((message, count) => (count <= 2 ? [message] : []))
   const writing = write(500_000).catch(error => error.code)
   await until(() => count() > 2)

@@ -179,7 +179,7 @@ describe('a backup', () => {
     await expect.poll(() => ann.stock.read(deadline)).toMatchObject({ kind: 'ok', value: 0 })
   })
 
-  test('moves a room to a server with another storage and another name', async () => {
+  test('moves a room to a server with another storage and another name', slow, async () => {
     const old = await open(schema)
     old.cart.change(cart => cart.add('exported'))
     await old.close()

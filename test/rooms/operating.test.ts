@@ -9,6 +9,7 @@ import { limiter, Throttle } from '../../src/rooms/rate-limits'
 import { forwardedTicket } from '../../src/rooms/visit'
 import { frameOf } from '../../src/runtime/connections/frame'
 import { planOf } from '../../src/store/make-plan'
+import { slow } from '../support/depth'
 import { fakeClock, pass } from './fake-time'
 import { two } from './members'
 import { deadline, hurried, items, type Options, refusalOf, schema, serve } from './support'
@@ -40,22 +41,26 @@ test('forwarded permissions lose the fields and actions that this process lacks'
   })
 })
 
-test.each(['check', 'first write'])('a server does not start if its engine fails the %s, and closes it', async step => {
-  const [relay, warn] = [memoryEngine().relay(), silence()]
-  const check = async () => (step === 'check' ? failed('Bad check') : ok(['No fsync']))
-  const engine = {
-    ...relay,
-    inspector: { ...relay.inspector!, check },
-    publish: async () => failed('Bad first write'),
-    close: vi.fn(relay.close),
-  }
-  await expect(serve({ engine })).rejects.toMatchObject({
-    code: 'failed',
-    message: expect.stringContaining(`Bad ${step}`),
-  })
-  expect(engine.close).toHaveBeenCalledOnce()
-  expect(warn.mock.calls.flat()).toEqual(step === 'check' ? [] : [expect.stringContaining('No fsync')])
-})
+test.each(['check', 'first write'])(
+  'a server does not start if its engine fails the %s, and closes it',
+  slow,
+  async step => {
+    const [relay, warn] = [memoryEngine().relay(), silence()]
+    const check = async () => (step === 'check' ? failed('Bad check') : ok(['No fsync']))
+    const engine = {
+      ...relay,
+      inspector: { ...relay.inspector!, check },
+      publish: async () => failed('Bad first write'),
+      close: vi.fn(relay.close),
+    }
+    await expect(serve({ engine })).rejects.toMatchObject({
+      code: 'failed',
+      message: expect.stringContaining(`Bad ${step}`),
+    })
+    expect(engine.close).toHaveBeenCalledOnce()
+    expect(warn.mock.calls.flat()).toEqual(step === 'check' ? [] : [expect.stringContaining('No fsync')])
+  },
+)
 
 test('a room is copied and deleted with its versions, and is listed only while it exists', async () => {
   const { server } = await start()

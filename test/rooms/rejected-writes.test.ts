@@ -6,6 +6,7 @@ import { action, actionsOf, callsOf, open, rulesOf, type Store } from 'meldkit/s
 import { testRooms } from 'meldkit/testing'
 import { beforeEach, expect, test } from 'vitest'
 import { z } from 'zod'
+import { slow } from '../support/depth'
 import { silence } from './testing/support'
 
 const schema = {
@@ -78,17 +79,21 @@ test.each(checks.flatMap(check => fields.map(field => [field, ...check] as const
   },
 )
 
-test.each(['title', 'note'] as const)('50 offline writes of %s after a lost permission count as 50', async field => {
-  let write = true
-  await using server = await start({ authorize: () => ({ user: { id: 'ann' }, write }) })
-  const ann = await server.client('ann')
-  await server.app.offline()
-  for (let i = 0; i < 50; i++) writes[field](ann, `${i}`)
-  write = false
-  await server.app.online()
-  expect(server.seen[0]).toEqual(byAnn(field, 'no permission'))
-  expect(server.counts()).toEqual({ [field]: 50 })
-})
+test.each(['title', 'note'] as const)(
+  '50 offline writes of %s after a lost permission count as 50',
+  slow,
+  async field => {
+    let write = true
+    await using server = await start({ authorize: () => ({ user: { id: 'ann' }, write }) })
+    const ann = await server.client('ann')
+    await server.app.offline()
+    for (let i = 0; i < 50; i++) writes[field](ann, `${i}`)
+    write = false
+    await server.app.online()
+    expect(server.seen[0]).toEqual(byAnn(field, 'no permission'))
+    expect(server.counts()).toEqual({ [field]: 50 })
+  },
+)
 
 test.each(fields)('a write of %s that arrives after a lost permission is reported', async field => {
   await using server = await start({})

@@ -9,6 +9,7 @@ import { z } from 'zod'
 import { lostWrites } from '../../src/core/base/protocol'
 import { membersOf, membersRecord } from '../../src/protocol/base/members'
 import { encodeMembers } from '../../src/protocol/wire/members-codec'
+import { slow } from '../support/depth'
 import { actions, schema, silence } from './testing/support'
 
 type App = TestRooms<typeof schema>
@@ -75,7 +76,7 @@ test('a closed room is not listed, and only a new server reports it again', asyn
   expect([stopsOf(app), reports.length]).toEqual([[['jazz', allFields]], 2])
 })
 
-test('a waiting follow-up that keeps reopening a stopped room causes no further reports', async () => {
+test('a waiting follow-up that keeps reopening a stopped room causes no further reports', slow, async () => {
   const onOpen = vi.fn()
   const { app, reports } = await start({ actions, onOpen })
   await using _ = app
@@ -161,7 +162,7 @@ test('the report does not fail a test that has no onError', async () => {
   expect(stopsOf(app)).toEqual([['jazz', allFields]])
 })
 
-test('status lists the largest open rooms on request', async () => {
+test('status lists the largest open rooms on request', slow, async () => {
   await using app = await testRooms(schema)
   for (const [room, length] of Object.entries({ small: 1, large: 200_000, medium: 50_000 }))
     (await app.client(room)).note.change(note => note.insert(0, 'x'.repeat(length)))

@@ -38,7 +38,7 @@ describe.each([
 ] as const)('the children of a list that is %s, in a map that is %s,', (parents, children) => {
   const story = inTracker.bind(undefined, parents, children)
 
-  test.each([true, false])('follow the list, and those that stay never leave (on demand: %s)', isOnDemand =>
+  test.each([true, false])('follow the list, and those that stay never leave (on demand: %s)', slow, isOnDemand =>
     story(async ({ tab, add, show, line }, world) => {
       const store = await tab(isOnDemand ? {} : { onDemand: [] })
       const list = newest(store)
@@ -123,6 +123,7 @@ describe.each([
 
   test(
     'do not end the kept children of another list',
+    slow,
     story(async ({ tab, show }, world) => {
       const store = await tab({ keepRows: '7d' })
       ;(await show(textsOf(store, newest(store))))()

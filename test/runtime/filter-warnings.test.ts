@@ -90,22 +90,25 @@ describe.each(guarantees)('on a map that is %s', guarantee => {
     }),
   )
 
-  test.each(['before', 'after'])('an array that arrives %s a filter compares it with a value is reported once', when =>
-    inWorld({}, async world => {
-      const { tab, add, show } = await trackerIn(world, guarantee)
-      const store = await tab()
-      await show(newest(store), store.issues.rows({ where: { labels: null } } as never))
-      if (when === 'before') await add(10, { labels: ['bug'] })
-      expect(world.warnings).toEqual([])
-      const bugs = store.issues.rows({ where: { labels: 'bug' } } as never)
-      await show(bugs, store.issues.rows({ where: { labels: 'docs' } } as never))
-      expect(world.warnings).toHaveLength(Number(when === 'before'))
-      await add(11, { labels: ['bug'] })
-      expect([bugs.value.value.size, ...world.warnings]).toEqual([
-        0,
-        expect.stringMatching(/issues\.rows compares where\.labels .* labels: \{ \$has: "bug" \}/),
-      ])
-    }),
+  test.each(['before', 'after'])(
+    'an array that arrives %s a filter compares it with a value is reported once',
+    slow,
+    when =>
+      inWorld({}, async world => {
+        const { tab, add, show } = await trackerIn(world, guarantee)
+        const store = await tab()
+        await show(newest(store), store.issues.rows({ where: { labels: null } } as never))
+        if (when === 'before') await add(10, { labels: ['bug'] })
+        expect(world.warnings).toEqual([])
+        const bugs = store.issues.rows({ where: { labels: 'bug' } } as never)
+        await show(bugs, store.issues.rows({ where: { labels: 'docs' } } as never))
+        expect(world.warnings).toHaveLength(Number(when === 'before'))
+        await add(11, { labels: ['bug'] })
+        expect([bugs.value.value.size, ...world.warnings]).toEqual([
+          0,
+          expect.stringMatching(/issues\.rows compares where\.labels .* labels: \{ \$has: "bug" \}/),
+        ])
+      }),
   )
 })
 

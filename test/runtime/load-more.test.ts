@@ -1,11 +1,12 @@
 // The total of a window while its limit changes.
 
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inWorld } from '../support/world/world'
 import { guarantees, newest, nothing, trackerIn } from './lists'
 
 describe.each(guarantees)('a window of a map that is %s', guarantee => {
-  test.each([0, 3, 10, 12])('knows its total from the window with the limit %i, also offline', limit =>
+  test.each([0, 3, 10, 12])('knows its total from the window with the limit %i, also offline', slow, limit =>
     inWorld({}, async world => {
       const { tab, show, line, add } = await trackerIn(world, guarantee)
       const store = await tab()

@@ -142,7 +142,7 @@ describe('a storage that does not reopen when the page is restored', () => {
   })
 })
 
-test('a page that is left passes its storage and changes to a waiting tab, and waits when restored', async () => {
+test('a page that is left passes its storage and changes to a waiting tab, and waits when restored', slow, async () => {
   const storage = memoryStorage()
   const { hub, clock, tab, say, soon } = await tabAndFriend({ storage })
   const other = await enter('tab', { clock, storage, peers: [hub.transport('other')] })

@@ -122,7 +122,7 @@ test('a release without this feature can open the storage in between', async () 
   expect(last.cart.value.size).toBe(3)
 })
 
-test('a store gets new writer ids while the record of the old ones cannot be deleted', async () => {
+test('a store gets new writer ids while the record of the old ones cannot be deleted', slow, async () => {
   const storage = uncopied(memoryStorage())
   const first = await enter(storage)
   const names = writersOf(first)

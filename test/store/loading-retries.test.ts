@@ -10,6 +10,7 @@ import { rowsCode } from '../../src/guarantees/eventual/handle'
 import { callsCode, strongCode } from '../../src/guarantees/runtimes'
 import { rowsCode as strongRowsCode } from '../../src/guarantees/strong/handles/lazy-code'
 import { type Lazy, lazy } from '../../src/runtime/lazy'
+import { slow } from '../support/depth'
 import { ownTime } from './support'
 
 // Test files share their modules. A store that an earlier file has left running would load code here too.
@@ -43,7 +44,7 @@ type Opened = Awaited<ReturnType<typeof offlineFor>>['store']
 test.each([
   ['seats', rowsCode],
   ['sold', strongRowsCode],
-] as const)('the subscribers of %s share the retries and the error, and get their rows', async (name, code) => {
+] as const)('the subscribers of %s share the retries and the error, and get their rows', slow, async (name, code) => {
   const { store, network, errors, pass } = await offlineFor(code)
   await store[name].change(seats => void seats.set('A1', 'ann'))
   const sizes = [0, 0]

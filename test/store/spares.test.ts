@@ -15,6 +15,7 @@ import {
 } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
+import { slow } from '../support/depth'
 import { textIn } from '../system/outbox-model/frame-text'
 import { edit, notesIn, schema, type Tab } from './notes'
 import { onPhone, type Phone } from './spare-stories'
@@ -60,6 +61,7 @@ describe('beside a suspended holder', () => {
 
   test(
     'a reload does not write the data again',
+    slow,
     onPhone(async w => {
       const holder = await w.tab()
       for (let i = 0; i < 200; i++) edit(holder, `note ${i} `.repeat(10))
@@ -77,6 +79,7 @@ describe('beside a suspended holder', () => {
 
   test(
     'a tab that was connected saves its edits itself, and the server gets each edit of both tabs once',
+    slow,
     onPhone(async w => {
       const server = await w.serve(schema)
       const [first, second] = [await w.tab(), await w.tab()]
@@ -166,6 +169,7 @@ describe('beside a suspended holder', () => {
 describe('a holder', () => {
   test(
     'that is only hidden saves for the other tab',
+    slow,
     onPhone(async w => {
       const [first, second] = [await w.tab(), await w.tab()]
       await w.pass(500)
@@ -296,6 +300,7 @@ describe('a spare that cannot be loaded', () => {
 
 test(
   'an older schema keeps the new fields of a spare',
+  slow,
   onPhone(async w => {
     const newer = { ...schema, tags: eventual(addWinsSet<string>()) }
     const holder = await sleeper(w)
@@ -414,6 +419,7 @@ test(
 
 test(
   'a window that is loaded beside a suspended holder stays complete in an offline reload',
+  slow,
   onPhone(async w => {
     const rows = { ...schema, cards: eventual(lwwMap<{ rank: number }>()) }
     const server = await w.serve(rows)

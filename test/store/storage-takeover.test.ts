@@ -55,7 +55,7 @@ test('transports that are still starting when the storage becomes free are stopp
   expect([running, now]).toEqual([[1, 1], 0])
 })
 
-test('a storage that never answers when it is opened again does not keep the store from closing', async () => {
+test('a storage that never answers when it is opened again does not keep the store from closing', slow, async () => {
   const disk = memoryStorage()
   let opens = 0
   const storage: Storage = { label: 'disk', open: () => (++opens === 1 ? disk.open() : new Promise(() => {})) }

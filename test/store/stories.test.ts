@@ -22,7 +22,7 @@ describe('two stores', () => {
     expect(a.export()).toEqual(b.export())
   })
 
-  test('without changes still exchange a first message', async () => {
+  test('without changes still exchange a first message', slow, async () => {
     const { hub, open } = shopGroup()
     hub.setDelay(30)
     const [a, b] = [await open('a'), await open('b')]

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, type RunnerTestCase, test } from 'vitest'
 import { retriedLines } from '../../scripts/counts.mjs'
 import { hasTurn, turns } from '../../scripts/turns.mjs'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { positionOf } from '../support/turns'
 
@@ -29,7 +30,7 @@ test('searches follow each other, slow tests on dist/ stay together, and the res
   expect(positions(true)).toEqual([first, undefined, first, first + 1, first])
 })
 
-test('a turn that does not exist is refused', () => {
+test('a turn that does not exist is refused', slow, () => {
   const env = { ...process.env, MELDKIT_TURN: `${turns + 1}` }
   const { status, stderr } = spawnSync(process.execPath, ['scripts/turns.mjs'], { cwd: root, env, encoding: 'utf8' })
   expect([status, stderr]).toEqual([1, expect.stringContaining(`from 1 to ${turns}`)])

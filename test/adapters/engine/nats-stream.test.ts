@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { NatsClient, NatsLink } from '../../../src/adapters/engine/nats-link'
 import { followStream, isAfter, streamAddress } from '../../../src/adapters/engine/nats-stream'
 import { failed, ok } from '../../../src/core/base/outcome'
+import { slow } from '../../support/depth'
 import { inVirtualTime, type VirtualTime } from '../../support/virtual-time'
 import { recorder } from './support'
 
@@ -66,7 +67,7 @@ test('a follower reports a gap before any message that replaced a lost one', asy
 })
 
 // Such a stream may still be under construction, and the request then crashes NATS 2.9.10.
-test('a follower requests no message from an empty stream, also after a reconnect', async () => {
+test('a follower requests no message from an empty stream, also after a reconnect', slow, async () => {
   const { server, events } = follow([])
   await expect.poll(() => events).toEqual(['connected'])
   server.messages.push(1)

@@ -159,21 +159,25 @@ test.each([
   await expect(sqliteNames(database as never)).rejects.toMatchObject(refusal)
 })
 
-test('a value takes a second row beyond a million bytes, and a shorter one or a deletion frees its rows', async () => {
-  const run = newSqlJs()
-  const connect = () => drivers['better-sqlite3']!(run)
-  const session = await sessionOf(connect(), 'a')
-  const key = '\0%00'
-  const sizesAfter = async (value: Uint8Array | undefined) => {
-    await session.write([{ key, value }])
-    return run('SELECT length(value) AS size FROM meldkit_records ORDER BY part').map(({ size }) => size)
-  }
-  // The checksum takes four bytes.
-  expect(await sizesAfter(new Uint8Array(999_997))).toEqual([1_000_000, 1])
-  expect((await sessionOf(connect(), 'a')).records.get(key)?.length).toBe(999_997)
-  expect([await sizesAfter(new Uint8Array(999_996)), await sqliteNames(connect())]).toEqual([[1_000_000], ['a']])
-  expect([await sizesAfter(undefined), await sqliteNames(connect())]).toEqual([[], []])
-})
+test(
+  'a value takes a second row beyond a million bytes, and a shorter one or a deletion frees its rows',
+  slow,
+  async () => {
+    const run = newSqlJs()
+    const connect = () => drivers['better-sqlite3']!(run)
+    const session = await sessionOf(connect(), 'a')
+    const key = '\0%00'
+    const sizesAfter = async (value: Uint8Array | undefined) => {
+      await session.write([{ key, value }])
+      return run('SELECT length(value) AS size FROM meldkit_records ORDER BY part').map(({ size }) => size)
+    }
+    // The checksum takes four bytes.
+    expect(await sizesAfter(new Uint8Array(999_997))).toEqual([1_000_000, 1])
+    expect((await sessionOf(connect(), 'a')).records.get(key)?.length).toBe(999_997)
+    expect([await sizesAfter(new Uint8Array(999_996)), await sqliteNames(connect())]).toEqual([[1_000_000], ['a']])
+    expect([await sizesAfter(undefined), await sqliteNames(connect())]).toEqual([[], []])
+  },
+)
 
 test('node:sqlite prepares each statement once, and a name must be a string', async () => {
   const run = newSqlJs()

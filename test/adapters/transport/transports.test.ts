@@ -47,7 +47,7 @@ test('in-process: frames in flight do not keep the process alive', async () => {
   for (const stop of stops) await stop()
 })
 
-test('message ports', async () => {
+test('message ports', slow, async () => {
   const { port1, port2 } = new MessageChannel()
   await behavesAsTransport({
     a: messagePort(port1, fast),
@@ -56,11 +56,11 @@ test('message ports', async () => {
   })
 })
 
-test('a broadcast channel', async () => {
+test('a broadcast channel', slow, async () => {
   await behavesAsTransport({ a: broadcastChannel('transports', fast), b: broadcastChannel('transports', fast) })
 })
 
-test('a WebSocket and a server on a port', async () => {
+test('a WebSocket and a server on a port', slow, async () => {
   const server = webSocketServer({ port: 0, host: '127.0.0.1' })
   const url = () => `ws://127.0.0.1:${server.address()?.port}`
   await behavesAsTransport({ a: server, b: webSocket('ws://127.0.0.1', { WebSocket, url, ...fast }) })

@@ -407,7 +407,7 @@ describe('nodes over WebSockets', () => {
     flood.terminate()
   })
 
-  test('a client whose network dies silently is dropped, and reconnects', async () => {
+  test('a client whose network dies silently is dropped, and reconnects', slow, async () => {
     const server = await serverNode({ keepAliveMs: 20 })
     const dead = await raw(server.url)
     const writer = new FrameWriter(10_000)

@@ -400,7 +400,7 @@ describe('a difference', () => {
     return result
   }
 
-  test('applied to the old items gives the new ones, in both directions', () => {
+  test('applied to the old items gives the new ones, in both directions', slow, () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 1500 }), edits, (size, history) => {
         const before = deepFreeze(bTree(sum, range(size)))

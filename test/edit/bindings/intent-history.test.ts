@@ -37,7 +37,7 @@ describe('undo', () => {
     }
   })
 
-  test.each([{}, { mark: { overlaps: true } }])('takes back one comment, with the rules %j', async rules => {
+  test.each([{}, { mark: { overlaps: true } }])('takes back one comment, with the rules %j', slow, async rules => {
     const { ann, bob, exchange } = await users('<p>red fox runs</p>', 'tiptap', 'ab', richDocument(rules))
     ann.comment('red fox runs', 'A')
     await exchange()

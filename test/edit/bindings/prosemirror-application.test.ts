@@ -98,7 +98,7 @@ test.each(Object.entries(selections))('undo selects %s again', slow, async (_, s
   expect(ann.state.selection.toJSON()).toEqual(select(ann).toJSON())
 })
 
-test('undo selects no other node in place of one that a peer has deleted', async () => {
+test('undo selects no other node in place of one that a peer has deleted', slow, async () => {
   const { a, b, ann, bob } = await pair('<p>a</p><hr><p>b</p><p>end</p>')
   ann.commands.setNodeSelection(3)
   ann.view.dispatch(ann.state.tr.insertText('!', 1))
@@ -127,7 +127,7 @@ test('with UniqueID, the author of a block gives it the id that everyone sees', 
   expect(bob.getJSON()).toEqual(ann.getJSON())
 })
 
-test('with UniqueID, the trailing paragraph is stored only once a user edits it', async () => {
+test('with UniqueID, the trailing paragraph is stored only once a user edits it', slow, async () => {
   const extensions = [StarterKit, UniqueID.configure({ types: ['paragraph', 'heading'] })]
   const { a, b, ann, bob } = await pair('<p>one</p>', extensions)
   for (const editor of [ann, bob]) editor.chain().setTextSelection(2).setHeading({ level: 2 }).run()

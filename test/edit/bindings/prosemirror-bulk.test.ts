@@ -126,7 +126,7 @@ test('very many changed ranges are listed as one, and still map exactly', () => 
 
 const seeds = Array.from({ length: byDepth(3, 6, 100) }, (_, i) => i + 1)
 
-test.each(seeds)('a bulk step can be inverted, mapped over another edit and serialized, seed %i', seed => {
+test.each(seeds)('a bulk step can be inverted, mapped over another edit and serialized, seed %i', slow, seed => {
   registerSteps()
   const dice = seededDice(seed)
   const some = (make: () => Node) => Array.from({ length: 1 + dice.below(3) }, make)

@@ -258,7 +258,7 @@ test.each<[string, Changes, Op[]]>([
   expect(showing('a\nb\ncd\ne\n').show(...changes)).toEqual(ops)
 })
 
-test('a format of over 200 lines is reported as a format, and an inline one keeps the elements', () => {
+test('a format of over 200 lines is reported as a format, and an inline one keeps the elements', slow, () => {
   const { quill, show } = showing('ab\n'.repeat(201))
   const each = (...steps: Changes) => Array.from({ length: 201 }, () => steps).flat()
   const last = quill.root.lastChild

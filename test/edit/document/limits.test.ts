@@ -131,7 +131,7 @@ describe('tables', () => {
   test.each([
     ['HTML', html(() => `<table>${'<td>a'.repeat(50)}${'<tr><td>b'.repeat(50)}`)],
     ['Markdown', markdown(() => sparse(50, 50))],
-  ])('%s: one cell fills each row of a sparse table', async (_, set) => {
+  ])('%s: one cell fills each row of a sparse table', slow, async (_, set) => {
     const page = await pageWith()
     set(page)
     expect(layoutOf(page)).toBe(`${'a '.repeat(49)}a${'/b _49'.repeat(50)}`)

@@ -65,7 +65,7 @@ test.each(literal)('%j stays literal', async source => {
   expect(getHtml(page)).not.toContain('data-')
 })
 
-test('a document changes from each example to the next, and between syntax and literal text', async () => {
+test('a document changes from each example to the next, and between syntax and literal text', slow, async () => {
   const page = await pageWith()
   const twins = ['$a$', '\\$a\\$', '$a$ b', '---\na: b\n---', '```yaml\na: b\n```', '[^1]: a', '[^2]: a', 'a']
   for (const source of [...kept, ...literal, ...twins]) {

@@ -238,7 +238,7 @@ describe.each(formats)('$name', ({ get, set }) => {
     expect(getBlocks(page).map(block => block.type)).toEqual(['callout', 'callout', 'paragraph'])
   })
 
-  test('with a version, changes that arrived since are kept', async () => {
+  test('with a version, changes that arrived since are kept', slow, async () => {
     const page = await pageOf('Old intro\n\n- [ ] milk\n- [ ] eggs\n\nBye')
     const { version } = editing(page)
     setMarkdown(page, 'Old intro by Ann\n\n- [x] milk\n- [ ] eggs\n- [ ] rice\n\nSo Bye')

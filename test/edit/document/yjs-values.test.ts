@@ -217,7 +217,7 @@ test.each<[unknown, unknown, string[]]>([
   expect([store.values.value.get('a'), dropped.map(report => report.split(' ')[0])]).toEqual([expected, kinds])
 })
 
-test('a plain value cannot hold a document, nor a document a plain value', async () => {
+test('a plain value cannot hold a document, nor a document a plain value', slow, async () => {
   const rich = (op: object) => {
     const text = new Y.Text()
     text.applyDelta([{ insert: 'a' }, op])

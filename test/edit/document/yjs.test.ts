@@ -82,7 +82,7 @@ test('the names of the basic ProseMirror schema become the shared ones', async (
   expect(getMarkdown(store.page)).toBe(markdown)
 })
 
-test('a document that Quill wrote shows the same in Quill', async () => {
+test('a document that Quill wrote shows the same in Quill', slow, async () => {
   const quill = () => new Quill(document.body.appendChild(document.createElement('div')))
   const [doc, old, next] = [new Y.Doc(), quill(), quill()]
   new QuillBinding(doc.getText('page'), old)

@@ -119,7 +119,7 @@ const kinds: [kind: string, useText: (store: Board) => string, loaded: string][]
 ]
 
 describe.each(kinds)('%s', (_, useText, loaded) => {
-  test('suspends on a new device, but not after a reload', async () => {
+  test('suspends on a new device, but not after a reload', slow, async () => {
     const { device } = await server()
     const storage = memoryStorage()
     const { store, connect } = await device({ storage })
@@ -237,7 +237,7 @@ describe.each(maps)('the rows of %s', name => {
     return { store, pass, map: mapOf(store, name) }
   }
 
-  test('stay on the screen during a transition and while more load, with one subscription', async () => {
+  test('stay on the screen during a transition and while more load, with one subscription', slow, async () => {
     const { store, map, pass } = await connected()
     let setFilter = (_: { prefix: string; limit: number }) => {}
     const screen = await mount(() => {
@@ -257,7 +257,7 @@ describe.each(maps)('the rows of %s', name => {
     expect(subscribersOf(store).filter(Boolean)).toEqual([])
   })
 
-  test('lose their subscription after a discarded render', async () => {
+  test('lose their subscription after a discarded render', slow, async () => {
     const { device, pass } = await server()
     const { store, connect } = await device()
     await (await mount(() => useRows(mapOf(store, name).rows({})))).unmount()
@@ -267,7 +267,7 @@ describe.each(maps)('the rows of %s', name => {
     expect(subscribersOf(store)).toEqual([0])
   })
 
-  test('return the reason of a refused filter', async () => {
+  test('return the reason of a refused filter', slow, async () => {
     const { map, pass } = await connected()
     const screen = await mount(() => useRows(map.rows({ limit: 60_000 })))
     await pass(1000)

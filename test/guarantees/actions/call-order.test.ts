@@ -213,6 +213,7 @@ describe('with tabs', () => {
     ['closes', 2, ['ann queued']],
   ])(
     'a queued call waits for the plain call of a tab that %s',
+    slow,
     withShop(async (shop, _, closing, orders) => {
       const server = await shop.server()
       const tabs = await offlineTabs(shop, 3)
@@ -231,6 +232,7 @@ describe('with tabs', () => {
   // Tabs with only some rows exchange accepted changes until both know that the server has saved them.
   test(
     'a change waits for its call when another tab returns an earlier change that is already accepted',
+    slow,
     withShop(async shop => {
       const server = await shop.server({ rules: rulesOf(schema, { cart: { read: () => true } }) })
       let lagMs = 0

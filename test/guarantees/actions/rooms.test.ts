@@ -164,7 +164,7 @@ describe('a follow-up in another room', () => {
 })
 
 describe('the list of rooms with scheduled follow-ups', () => {
-  test('includes a room before it saves a follow-up', async () => {
+  test('includes a room before it saves a follow-up', slow, async () => {
     const { storage, keys } = disks()
     const { calls } = await (await serve({ storage })).join('jazz')
     await calls.who()

@@ -154,6 +154,7 @@ test(
 
 test(
   'a burst of slow calls that fits its deadline runs in order, in short batches',
+  slow,
   inVirtualTime(async time => {
     const shop = await shopOf(time, 25)
     const ids = Array.from({ length: 70 }, (_, id) => id)

@@ -212,6 +212,7 @@ describe('permissions', () => {
     ['a new role', { user: { id: 'ann', role: 'admin' }, actions: true }, { kind: 'ok', value: { number: 1 } }],
   ])(
     'a result that was lost in transit, and %s',
+    slow,
     withShop(async (shop, _, permissions, expected) => {
       const { server, calls } = await connected(shop)
       const sale = await withLostResult(shop, () => calls.buy(A1))
@@ -518,6 +519,7 @@ describe('tabs', () => {
 
   test(
     'a tab that takes over the storage sends the calls of both, and a third tab finds their results',
+    slow,
     withShop(async shop => {
       const { first, second, tab } = await twoTabs(shop)
       const left = await shop.wait(callsTo(first).buy(A1, { ...queue, deadline: 10 }))
@@ -555,6 +557,7 @@ describe('tabs', () => {
 describe('the storage of the server', () => {
   test(
     'holds a call before anybody sees it, and a crash until then runs it once more',
+    slow,
     withShop(async shop => {
       const { server, ann, calls } = await connected(shop)
       const seen: unknown[] = []
@@ -666,6 +669,7 @@ describe('the storage of the server', () => {
 
 test(
   'a backup of a store has its results and follow-ups, and nothing of a call that is not saved',
+  slow,
   withShop(async shop => {
     const { server, calls } = await connected(shop)
     const late = { action: 'note', args: 'late', at: shop.clock.wallMs() + 5000 }

@@ -45,7 +45,7 @@ test('stores without peers converge over a stream, including late joiners', asyn
   await closeAll([...stores, late])
 })
 
-test('the receipt and the status report when the engine has a change', async () => {
+test('the receipt and the status report when the engine has a change', slow, async () => {
   const engine = memoryEngine({ delayMs: 20 })
   const store = await openOne(engine, 'a')
   const receipt = store.likes.change(likes => likes.increment())
@@ -69,7 +69,7 @@ test('the receipt and the status report when the engine has a change', async () 
   await alone.close()
 })
 
-test('changes in quick succession share one message', async () => {
+test('changes in quick succession share one message', slow, async () => {
   const engine = memoryEngine()
   const client = engine.relay()
   const store = await openOne(engine, 'a', { stream: { gatherMs: 30 } })
@@ -112,7 +112,7 @@ test('one store writes snapshots, and a store that was offline for long starts f
   await closeAll([...stores, late])
 })
 
-test('changes made while the engine was away arrive when it is back', async () => {
+test('changes made while the engine was away arrive when it is back', slow, async () => {
   const engine = memoryEngine()
   const stores = await Promise.all(['a', 'b'].map(name => openOne(engine, name)))
   await Promise.all(stores.map(store => store.synced()))

@@ -129,7 +129,7 @@ test.each([
   ['the option user', (user: string) => ({ user })],
   ['replica names', (user: string) => ({ replica: `${user}:pc` })],
   ['the server alone', () => ({})],
-])('values never pass to another user, as known from %s', (_, naming) =>
+])('values never pass to another user, as known from %s', slow, (_, naming) =>
   inWorld({}, async world => {
     const { tab, line, diskText } = await shopIn(world)
     const ann = await tab(naming('ann'))

@@ -3,6 +3,7 @@
 import { operationId } from 'meldkit'
 import { expect, test } from 'vitest'
 import { shopGroup } from '../../store/support'
+import { slow } from '../../support/depth'
 
 const soon = { deadline: '30s' } as const
 
@@ -25,7 +26,7 @@ test('a store that is opened meanwhile is waited for, and made a member', async 
   expect(await added).toMatchObject({ kind: 'ok', value: { members: ['a', 'b'] } })
 })
 
-test('a retried change is unknown while the members are unknown, since it may have succeeded', async () => {
+test('a retried change is unknown while the members are unknown, since it may have succeeded', slow, async () => {
   const { open } = shopGroup()
   const client = await open('client')
   const operation = operationId('client:7', 1)

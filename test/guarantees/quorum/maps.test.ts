@@ -119,6 +119,7 @@ describe('a reader', slow, () => {
 
 test.each([true, false])(
   'a value that was replaced before a read reaches only a reader with history: %s',
+  slow,
   inHall(async (world, history: boolean) => {
     const a = await world.open('a', { ...sole, authorize: () => ({ history }) })
     await world.fill(a.seats, size)
@@ -231,6 +232,7 @@ describe('the log', () => {
   }
   test.each(Object.keys(harms))(
     'with %s counts as lost data, which the member gets back',
+    slow,
     inHall(async (world, harm: string) => {
       const [a] = await world.openMembers()
       await world.fill(a.seats, size)
@@ -254,6 +256,7 @@ describe('the log', () => {
 
 test(
   'new members get the snapshot and the log, and a reader goes on with them',
+  slow,
   inHall(async world => {
     const a = await world.open('a', sole)
     await world.fill(a.seats, size)
@@ -364,6 +367,7 @@ describe('after a reload without a connection', () => {
 
   test(
     'the last values are stale, and a map becomes current with the rows that it lacks',
+    slow,
     inHall(async world => {
       const { a, viewer } = await reloaded(world)
       expect([viewer.motd.value, viewer.votes.value, viewer.exact.value]).toMatchObject([
@@ -385,6 +389,7 @@ describe('after a reload without a connection', () => {
 
   test(
     'a saved row that the member has lost is dropped',
+    slow,
     inHall(async world => {
       const { a, viewer, backup } = await reloaded(world)
       await world.wait(a.close())

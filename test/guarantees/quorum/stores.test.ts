@@ -155,7 +155,7 @@ describe('quorum data', () => {
     },
   )
 
-  test('moves to new members, even if a member that every write needs is down', async () => {
+  test('moves to new members, even if a member that every write needs is down', slow, async () => {
     const All = { motd: quorum(register(''), { read: 1, write: 'all' }) }
     const { open, hub } = world(All)
     const [a, b, c] = await Promise.all(three.map(name => open(name)))

@@ -268,6 +268,7 @@ test(
 
 test(
   'on slow links, a member with an older copy waits for its witness before it votes',
+  slow,
   withStores(async stores => {
     const { c, older, reopen } = await afterFour(stores)
     stores.hub.setDelay(400)

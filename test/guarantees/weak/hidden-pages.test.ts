@@ -5,6 +5,7 @@ import { type Clock, open, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, onTestFinished, test } from 'vitest'
 import { ownTime } from '../../store/support'
+import { slow } from '../../support/depth'
 
 const schemaOf = (expire: number) => ({
   online: weak(presence<string>(), { expire }),
@@ -76,10 +77,14 @@ test.each<[string, Layout, string[], number?]>([
   ['between hidden tabs', tabs, ['ann', 'bob']],
   ['between hidden tabs, with a short expiry', tabs, ['ann', 'bob'], 2000],
   ['through a hidden tab', { ann: 'tab', tab: 'server', bob: 'server', server: undefined }, ['ann', 'tab']],
-])('the values of a hidden page stay %s, except those that are not repeated', async (_, layout, hidden, expire) => {
-  const { watch } = await world(layout, hidden, expire)
-  expect(await watch(130_000)).toEqual(['here 7 true', 'here 7 undefined'])
-})
+])(
+  'the values of a hidden page stay %s, except those that are not repeated',
+  slow,
+  async (_, layout, hidden, expire) => {
+    const { watch } = await world(layout, hidden, expire)
+    expect(await watch(130_000)).toEqual(['here 7 true', 'here 7 undefined'])
+  },
+)
 
 test.each([
   ['a server', throughServer, ['ann', 'bob'], 30_000],

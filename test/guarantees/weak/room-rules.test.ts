@@ -6,6 +6,7 @@ import { open, type RoomRules, rulesOf, type Store } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import { slow } from '../../support/depth'
 import { naming } from '../../support/naming'
 
 const Team = z.enum(['red', 'blue']).catch('red')
@@ -83,16 +84,20 @@ test('a membership that the validator replaces shows nothing', async () => {
   expect(await after(() => cy.teams.change(teams => teams.set('cy', 'green')))).toBe('')
 })
 
-test.each(['seats', 'viewing'])('reading %s hides the entries, even if the rule catches the error', async name => {
-  const { cy, errors } = await office(({ value }) => {
-    try {
-      return Reflect.get(value, name) !== undefined
-    } catch {
-      return true
-    }
-  })
-  expect([seen(cy), errors]).toEqual(['', [expect.stringMatching(naming(name, 'eventual and causal'))]])
-})
+test.each(['seats', 'viewing'])(
+  'reading %s hides the entries, even if the rule catches the error',
+  slow,
+  async name => {
+    const { cy, errors } = await office(({ value }) => {
+      try {
+        return Reflect.get(value, name) !== undefined
+      } catch {
+        return true
+      }
+    })
+    expect([seen(cy), errors]).toEqual(['', [expect.stringMatching(naming(name, 'eventual and causal'))]])
+  },
+)
 
 test('a rule that fails for one reader hides nothing from the next', async () => {
   const read: Read = ({ user, other, value }) =>

@@ -11,6 +11,7 @@ import { indexFor } from '../../../src/inspect/panel/key-index'
 import { type Shown, sections } from '../../../src/inspect/panel/sections'
 import { newBranch, valueTag } from '../../../src/inspect/panel/values'
 import { summaryOf } from '../../../src/inspect/snapshot'
+import { slow } from '../../support/depth'
 import { preload } from '../../support/lazy-code'
 import { naming } from '../../support/naming'
 import { inVirtualTime } from '../../support/virtual-time'
@@ -83,7 +84,7 @@ describe('the panel', () => {
     expect([again.root === root, again.texts('button')]).toEqual([false, ['Meldkit']])
   })
 
-  test('lists live and kept filters, and shows their text as text', async () => {
+  test('lists live and kept filters, and shows their text as text', slow, async () => {
     const { app, ann, bob } = await shop({ onDemand: ['prices'] })
     bob.prices.change(prices => ['tea', 'jam'].map(key => prices.set(key, 1)))
     ann.prices.rows({ limit: 1 }).subscribe(() => {})
@@ -141,6 +142,7 @@ describe('the panel', () => {
 
   test(
     'draws a burst of changes later and at once, and leaves no timer',
+    slow,
     inVirtualTime(async ({ pass, pending }) => {
       await preload()
       const store = await counter()
@@ -185,7 +187,7 @@ describe('the panel', () => {
     }),
   )
 
-  test('takes a client offline, and shows its pending work and then its rejections', async () => {
+  test('takes a client offline, and shows its pending work and then its rejections', slow, async () => {
     const { app, ann } = await shop()
     const { texts, all, one, click, input } = inspected(ann)
     const badges = () => texts('[role=tab] .badge')
@@ -245,7 +247,7 @@ describe('the panel', () => {
     await app.settle()
   })
 
-  test('reads a strong or quorum field on request, unless it is current or loads on demand', async () => {
+  test('reads a strong or quorum field on request, unless it is current or loads on demand', slow, async () => {
     const { app, ann } = await shop({ onDemand: ['seats'] })
     const { all, click } = inspected(ann)
     const buttons = () =>

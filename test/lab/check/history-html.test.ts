@@ -132,7 +132,7 @@ describe('the layout', () => {
     ])
   })
 
-  test('a long history is cropped around the violation, with a note', () => {
+  test('a long history is cropped around the violation, with a note', slow, () => {
     const long = Array.from({ length: 10_000 }, (_, at): Operation => {
       return {
         ...base,

@@ -155,7 +155,7 @@ describe('removing a group of operations', () => {
     stays(({ model }, history) => checkLinearizable(model, history))
   })
 
-  test('preserves sequential consistency, as does removing a key', () => {
+  test('preserves sequential consistency, as does removing a key', slow, () => {
     stays(({ model }, history) => checkSequential(model, history))
     each(naiveObjects, (object, history) => {
       if (sequential(object, history) !== 'ok') return
@@ -168,7 +168,7 @@ describe('removing a group of operations', () => {
     })
   })
 
-  test('preserves a staleness of two versions', () => {
+  test('preserves a staleness of two versions', slow, () => {
     stays(({ model }, history) => versionStaleness(model, history, { kMax: 2 }))
   })
 })

@@ -168,7 +168,7 @@ describe('changes that keep the verdict', () => {
           ...(output !== undefined && { output: each(output) }),
         })),
     ],
-  ])('%s', (_, change) => {
+  ])('%s', slow, (_, change) => {
     const dice = diceFrom(seed + 2)
     for (let run = 0; run < runs / 4; run++) {
       const history = smallHistory(dice)

@@ -44,7 +44,7 @@ describe('explain', () => {
     expect(out).toContain('| stock | strong')
   })
 
-  test('a topology in a file is taken as it is', async () => {
+  test('a topology in a file is taken as it is', slow, async () => {
     const topology = { members: ['a', 'b'], latency: 7, links: [{ between: ['a', 'b'], latency: 70 }] }
     const { out } = await meldkit('explain shop.ts --topology t.json --json', {
       modules,

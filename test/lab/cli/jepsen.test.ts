@@ -198,7 +198,7 @@ test('random runs on independent keys pass, and fail with one wrong read', slow,
   }
 })
 
-test('a damaged file gets a verdict or one line of advice', async () => {
+test('a damaged file gets a verdict or one line of advice', slow, async () => {
   const dice = diceFrom(seed)
   const noise = [...'{}[]()"\\;:#\n 0', '#_', '#{', '#tag', 'nil', '', '{"toString" 1}', '"__proto__"']
   for (let run = 0; run < 1500; run++) {

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { command } from '../../../src/lab/cli/command'
 import { loadModule } from '../../../src/lab/cli/node-shell'
 import type { AnyScenario } from '../../../src/lab/simulate/scenario'
+import { slow } from '../../support/depth'
 import { relayScenario } from '../simulate/fixtures/relay'
 import { type FakeMachine, fakeShell } from './fake-shell'
 import { fixtures } from './fixtures'
@@ -66,7 +67,7 @@ describe('a failing scenario', () => {
     expect(again.err).toBe('')
   })
 
-  test('saves and replays a stall with its capacity, and rejects a file with invalid limits', async () => {
+  test('saves and replays a stall with its capacity, and rejects a file with invalid limits', slow, async () => {
     const modules = { 'm.mjs': { relay: relayScenario(Infinity, [{ perSecond: 400, forMs: 500 }]) } }
     const { written } = await meldkit('simulate m.mjs', { modules })
     const saved = [...written].find(([path]) => path.endsWith('.json'))![1]

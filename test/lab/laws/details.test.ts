@@ -17,6 +17,7 @@ import {
 } from 'meldkit/laws'
 import { expect, test } from 'vitest'
 import { differing } from '../../../src/lab/laws/law'
+import { slow } from '../../support/depth'
 
 const subject: AnySubject = {
   name: 'tags',
@@ -226,7 +227,7 @@ test('assertLaws names all broken laws, and lawTests fails only their tests', ()
   expect(c!.run).toThrow('bad c')
 })
 
-test('twoVersions passes a set through deliveries and a compaction', () => {
+test('twoVersions passes a set through deliveries and a compaction', slow, () => {
   const steps = [
     ...history.steps,
     { kind: 'send', to: 2, deltas: [1], grouped: true },

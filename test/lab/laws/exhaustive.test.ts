@@ -140,7 +140,7 @@ test.each([
   expect(exhaustive(subject, ops).issue).toBeDefined()
 })
 
-test('the count is that of the executions: authors up to renaming, subsets of deltas, edits', () => {
+test('the count is that of the executions: authors up to renaming, subsets of deltas, edits', slow, () => {
   // One edit: one author. Two: the same author, or another one with the first delta or without it.
   expect(exhaustive(flagFixture, [true], { edits: 1 }).executions).toBe(1)
   expect(exhaustive(flagFixture, [true], { edits: 2 }).executions).toBe(1 + 3)

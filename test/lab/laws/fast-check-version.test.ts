@@ -2,6 +2,7 @@
 
 import fc from 'fast-check'
 import { afterEach, expect, test, vi } from 'vitest'
+import { slow } from '../../support/depth'
 
 /** Loads the modules again with a changed fast-check. Data types must come from the same load as the laws. */
 async function loadWith(changes: object) {
@@ -29,7 +30,7 @@ test('a later version that works is accepted, and a broken law is reported as su
 test.each([
   ['has no class Random', { Random: undefined }],
   ['generates asynchronously', { nat: () => ({ generate: async () => new fc.Value(50, undefined) }) }],
-])('each function names the tested versions if a later one %s', async (_, changes) => {
+])('each function names the tested versions if a later one %s', slow, async (_, changes) => {
   const { laws, counter, likes } = await loadWith(changes)
   for (const use of [
     () => laws.checkLaws(counter),
@@ -41,12 +42,12 @@ test.each([
     expect(use).toThrow(explanation)
 })
 
-test('the explanation keeps the original error', async () => {
+test('the explanation keeps the original error', slow, async () => {
   const { laws, counter } = await loadWith({ oneof: undefined })
   expect(() => laws.checkLaws(counter)).toThrow(/fast-check@5`\. The error was: .*oneof/)
 })
 
-test('a type from another copy of Meldkit is refused, and does not pass untested', async () => {
+test('a type from another copy of Meldkit is refused, and does not pass untested', slow, async () => {
   const { counter } = await loadWith({ __version: '5.0.0' })
   const { laws } = await loadWith({ __version: '5.0.0' })
   expect(() => laws.assertLaws(counter)).toThrow(/^The type comes from/)

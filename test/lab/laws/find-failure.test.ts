@@ -4,17 +4,18 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { findFailure } from '../../../src/lab/laws/find-failure'
 import { randomSources } from '../../../src/lab/laws/random-sources'
+import { slow } from '../../support/depth'
 
 const lists = fc.nat(50).chain(max => fc.array(fc.integer({ min: -max, max: 1000 }), { minLength: 1 }))
 const isLarge = (list: readonly number[]) => list.length > 2 && list.some(item => item > 500)
 
-test.each([1, 0, -7, 2 ** 32 + 5, 1.5])('seed %d gives the values of fc.sample', seed => {
+test.each([1, 0, -7, 2 ** 32 + 5, 1.5])('seed %d gives the values of fc.sample', slow, seed => {
   const values: unknown[] = []
   findFailure(lists, { seed, runs: 1100, shrink: false }, list => values.push(list) < 0)
   expect(values).toEqual(fc.sample(lists, { seed, numRuns: 1100 }))
 })
 
-test.each([1, 2, 3, 4, 5])('seed %i shrinks along the path of fc.check, and each part of it replays', seed => {
+test.each([1, 2, 3, 4, 5])('seed %i shrinks along the path of fc.check, and each part of it replays', slow, seed => {
   const property = fc.property(lists, list => !isLarge(list))
   const whole = fc.check(property, { seed }).counterexamplePath?.split(':') ?? []
   expect(whole.length).toBeGreaterThan(1)
@@ -47,7 +48,7 @@ test.each(['one', '0:999:0'])('the path %s is refused', path => {
   expect(() => findFailure(fc.nat(9), { seed: 1, path, runs: 1, shrink: true }, () => true)).toThrow('Cannot replay')
 })
 
-test('each run has the bias that fast-check gives it', () => {
+test('each run has the bias that fast-check gives it', slow, () => {
   const biases: fc.Arbitrary<unknown> = Object.create(fc.nat(), {
     generate: { value: (_: fc.Random, bias: number) => new fc.Value(bias, undefined) },
   })

@@ -51,7 +51,7 @@ describe.each([
     expect(skipped.map(({ law }) => law)).toEqual(['oracle', 'observed remove', 'inverse'])
   })
 
-  test('can be added to a schema', () => {
+  test('can be added to a schema', slow, () => {
     expect(checkLaws(subject, { histories: byDepth(3, 20, 100), laws: [twoVersions] }).issues).toEqual([])
   })
 })
@@ -112,7 +112,7 @@ describe('without reconciles and undoes, the laws catch', () => {
     expect(broken({ ...stage, type: withFacets(stage.type, { inverse }) }, among('inverse'))).toEqual(['inverse'])
   })
 
-  test('a broken undo beside a field that only grows', () => {
+  test('a broken undo beside a field that only grows', slow, () => {
     const subject = (tags: AnyCrdt): AnySubject => ({
       name: 'row',
       type: struct({ most: latticeRegister(maxLattice), tags }),

@@ -66,7 +66,7 @@ describe('the check of progress', () => {
     expect(runOf(relayScenario(0)).problem?.text).toMatch(/0 calls succeeded and 4\d\d failed/)
   })
 
-  test('finds a backlog that outlasts a rush or a pause', () => {
+  test('finds a backlog that outlasts a rush or a pause', slow, () => {
     const text = 'From 2,000 to 2,500 ms, 0 calls succeeded'
     expect(runOf({ ...ungated, progress: { fromMs: 2000, windowMs: 500, okMin: 1 } }).problem?.text).toContain(text)
     expect(runOf(relayScenario(Infinity, steady)).problem).toBeUndefined()

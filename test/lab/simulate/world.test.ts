@@ -276,7 +276,7 @@ describe('many seeds', () => {
     )
   })
 
-  test('addReports of two seed ranges equals the report of their union', () => {
+  test('addReports of two seed ranges equals the report of their union', slow, () => {
     const all = simulate(register, { seeds: 60 })
     expect(addReports(simulate(register, { seeds: 25 }), simulate(register, { from: 26, seeds: 35 }))).toEqual(all)
     expect(faultsText(all.faults)).toMatch(/loss \d+, duplication \d+/)

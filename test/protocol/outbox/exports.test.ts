@@ -177,6 +177,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
     test(
       'gives its offline author the right receipts and rejections if the verdicts arrive in an export of the server',
+      slow,
       story(true, async w => {
         const { server, ann, line, bytes, operations, reported } = await offline(w)
         const ben = await w.open(schema, { name: 'ben', peers: [w.at.line()] })

@@ -91,6 +91,7 @@ test(
 
 test(
   'a hidden row goes when the server refuses the pending change that has kept it',
+  slow,
   story(true, async w => {
     let permissions = { write: true, user: { id: 'ann' } }
     const server = await w.serve(schema, { rules, authorize: () => permissions })
@@ -205,6 +206,7 @@ test(
 
 test(
   'a tab with a late line sees no transaction in part when a tab that is ahead starts to follow it',
+  slow,
   story(true, async w => {
     await w.serve(schema, asAnn)
     const [tabs, quick, late] = [w.channel(), w.at.line(), w.at.line()]
@@ -327,6 +329,7 @@ test(
 
 test(
   'a row that is edited during a reset stays while that change is pending, also if the new state lacks it',
+  slow,
   rowStory(async w => {
     // This client keeps a partial copy from before the card, so the server sends its writer only with the row.
     await w.client('ben', { onDemand })

@@ -3,6 +3,7 @@
 import { eventual, lwwMap } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { inWorld, type OpenOptions, type World } from '../../support/world/world'
 import { browserIn } from '../outbox/tabs/browser'
 
@@ -75,7 +76,7 @@ describe('tabs that meet offline', () => {
       { edit: closed, hasFilter: true },
       'b | a1,b1 | a1,b1',
     ],
-  ])('%s', (_, meeting, keys) =>
+  ])('%s', slow, (_, meeting, keys) =>
     inWorld({}, async world => {
       const { before, old, young } = await meet(world, meeting)
       expect([before, keysIn(old), keysIn(young), world.errors]).toEqual(['a,b | a1,b1 | a1,b1', keys, keys, []])

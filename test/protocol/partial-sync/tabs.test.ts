@@ -3,6 +3,7 @@
 import { causal, eventual, lwwMap, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import type { Line, Peer } from '../../support/world/network'
 import { inWorld, type OpenOptions, type World } from '../../support/world/world'
 import { browserIn } from '../outbox/tabs/browser'
@@ -72,7 +73,7 @@ function sleeper(channel: Peer) {
 const withLatency = (line: Line, latencyMs: number): Line => Object.assign(line, { latencyMs })
 
 describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', name => {
-  test.each(['close', 'leave', 'crash'] as const)('keeps the rows of a second tab for 30 s after its %s', how =>
+  test.each(['close', 'leave', 'crash'] as const)('keeps the rows of a second tab for 30 s after its %s', slow, how =>
     inWorld({}, async world => {
       const { tab, watch, shown, set, room } = await trackerIn(world, name)
       const [first, second] = [await tab(), await tab()]
@@ -88,7 +89,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }),
   )
 
-  test.each(['online', 'offline'])('shows the rows of a reloaded second tab at once, %s', state =>
+  test.each(['online', 'offline'])('shows the rows of a reloaded second tab at once, %s', slow, state =>
     inWorld({}, async world => {
       const { tab, watch, line } = await trackerIn(world, name)
       await tab()
@@ -104,7 +105,7 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
     }),
   )
 
-  test('drops the rows that no tab uses, although tabs have opened and closed meanwhile', () =>
+  test('drops the rows that no tab uses, although tabs have opened and closed meanwhile', slow, () =>
     inWorld({}, async world => {
       const { tab, watch, shown } = await trackerIn(world, name)
       const first = await tab()
@@ -115,9 +116,10 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       await world.close(third)
       await world.pass(65_000)
       expect([shown(first), shown(second)]).toEqual(['loading', 'loading'])
-    }))
+    }),
+  )
 
-  test('does not grant the time of keepRows again when a tab closes', () =>
+  test('does not grant the time of keepRows again when a tab closes', slow, () =>
     inWorld({}, async world => {
       const { tab, watch, shown } = await trackerIn(world, name, { keepRows: '2m' })
       const [first, second] = [await tab(), await tab()]
@@ -128,9 +130,10 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       await world.close(second)
       await world.pass(35_000)
       expect(shown(first)).toBe('loading')
-    }))
+    }),
+  )
 
-  test('drops the rows of a suspended tab once it is disconnected', () =>
+  test('drops the rows of a suspended tab once it is disconnected', slow, () =>
     inWorld({}, async world => {
       const { tab, tabs, line, watch, shown } = await trackerIn(world, name)
       const { peer, sleep } = sleeper(tabs)
@@ -142,12 +145,14 @@ describe.each(['eventual', 'causal', 'strong'] as const)('a map that is %s', nam
       expect(shown(first)).toBe('i0,i1 of 9')
       await world.pass(60_000)
       expect(shown(first)).toBe('loading')
-    }))
+    }),
+  )
 })
 
 describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', name => {
   test.each([{ replica: 'ann:laptop', channelMs: 1 }, { replica: 'ann:laptop', channelMs: 200 }, { channelMs: 1 }])(
     'counts the changes of another tab once, with %j',
+    slow,
     ({ channelMs, ...options }) =>
       inWorld({}, async world => {
         const { tab, at, watch, set } = await trackerIn(world, name, options)
@@ -166,7 +171,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       }),
   )
 
-  test('counts a pending change once that the server accepted while this tab was offline', () =>
+  test('counts a pending change once that the server accepted while this tab was offline', slow, () =>
     inWorld({}, async world => {
       const { tab, tabs, at, room, watch, set } = await trackerIn(world, name)
       // While a client with the same rights stays connected, the server goes on skipping dots for all of them.
@@ -185,7 +190,8 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       near.heal()
       await world.pass(5000)
       expect(seen).toEqual(['loading', 'i0,i1 of 9', 'i1 of 9', 'i1,i2 of 9'])
-    }))
+    }),
+  )
 
   test('stays complete if its subscriber returns while the server is ending it', () =>
     inWorld({}, async world => {
@@ -201,7 +207,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       expect(seen).toEqual(['i0,i1 of 9'])
     }))
 
-  test('in a tab without a socket never shows the hidden row of a rejected change', () =>
+  test('in a tab without a socket never shows the hidden row of a rejected change', slow, () =>
     inWorld({}, async world => {
       const { tab, tabs, line, room, watch, set } = await trackerIn(world, name)
       const first = await tab()
@@ -214,9 +220,10 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       expect(world.rejections).toHaveLength(1)
       expect(seen.slice(2).filter(text => text.includes('i0'))).toEqual([])
       expect(seen.at(-1)).toBe('i1,i2 of 8')
-    }))
+    }),
+  )
 
-  test('does not end at a hidden row that the tab with the socket only keeps', () =>
+  test('does not end at a hidden row that the tab with the socket only keeps', slow, () =>
     inWorld({}, async world => {
       const { tab, tabs, line, room, watch, set } = await trackerIn(world, name)
       const first = await tab()
@@ -229,9 +236,10 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       await world.pass(3000)
       expect(world.rejections).toHaveLength(1)
       expect(seen.slice(1)).toEqual(['i0,i1,i2,i3,i4,i5,i6,i7 of 9', 'i0,i1,i2,i3,i4,i5,i6,i8 of 8'])
-    }))
+    }),
+  )
 
-  test('is loaded although the windows of another tab take the whole budget', () =>
+  test('is loaded although the windows of another tab take the whole budget', slow, () =>
     inWorld({}, async world => {
       const { tab, watch, shown } = await trackerIn(world, name)
       const [first, second] = [await tab(), await tab()]
@@ -241,7 +249,8 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       list.subscribe(() => {})
       await world.pass(1000)
       expect([list.value.keys, list.value.reason, shown(second)]).toEqual([['i8'], undefined, 'i0,i1 of 9'])
-    }))
+    }),
+  )
 
   test('loads no further rows for a tab that has asked just before the server answered', () =>
     inWorld({}, async world => {
@@ -262,7 +271,7 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       expect(mapOf(first).value.size).toBe(2)
     }))
 
-  test('reaches a new tab offline beside a suspended one, which catches up when it wakes', () =>
+  test('reaches a new tab offline beside a suspended one, which catches up when it wakes', slow, () =>
     inWorld({}, async world => {
       const { tab, tabs, at, line, watch, shown, set, saved, mapOf } = await trackerIn(world, name)
       const { peer, sleep, wake } = sleeper(tabs)
@@ -282,10 +291,11 @@ describe.each(['eventual', 'causal'] as const)('a window on a map that is %s', n
       await set(second, 'i1', 50)
       await world.pass(3000)
       expect([first, second, third].map(each => shown(each))).toEqual(Array(3).fill('i2,i3 of 8'))
-    }))
+    }),
+  )
 })
 
-test("a longer strong window keeps the rows that it shows, although another tab's are fewer", () =>
+test("a longer strong window keeps the rows that it shows, although another tab's are fewer", slow, () =>
   inWorld({}, async world => {
     const { tab, tabs, at, watch } = await trackerIn(world, 'strong')
     const line = at.line()
@@ -298,4 +308,5 @@ test("a longer strong window keeps the rows that it shows, although another tab'
     stop()
     await world.pass(35_000)
     expect(seen).toEqual(['loading i0,i1,i2'])
-  }))
+  }),
+)

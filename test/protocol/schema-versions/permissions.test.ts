@@ -32,6 +32,7 @@ const restricting = (permissions: Permissions): StoreOptions => ({
 
 test.each(['before', 'after'])(
   'a read list with all fields of an old server hides newer fields (client connects %s they arrive)',
+  slow,
   withVersions(async ({ start, pass }, when) => {
     const net = address()
     const all = { ...second, alarm: weak(lwwRegister('')) }
@@ -65,6 +66,7 @@ test.each(['before', 'after'])(
 
 test(
   'an old client keeps the unknown fields that it may read, and does not empty the rest',
+  slow,
   withVersions(async ({ start, stop, pass }) => {
     const [net, storage] = [address(), memoryStorage()]
     const rules = restricting(reading('chat', 'cart', 'likes'))

@@ -223,12 +223,13 @@ const syncsDifferences = (count: number, saving: number, options = {}, padding =
 describe.each(['a', 'z'])('states travel in fragments, then only their differences (old store %s)', name => {
   const padding = Array.from({ length: 8000 }, (_, i) => (i * 7919) % 10_007).join()
   const options = { members: [name, 'new'], sync: { largeEntries: 1 } }
-  test('between members with a low threshold', () => syncsDifferences(40, 3, options, padding)(name))
+  test('between members with a low threshold', slow, () => syncsDifferences(40, 3, options, padding)(name))
   test('with large states', slow, () => syncsDifferences(5500, 20)(name))
 })
 
 test(
   'status lists other versions, and what is kept for them',
+  slow,
   withVersions(async ({ start, stop, pass }) => {
     const [old, now] = [await start(first, 'old'), await start(second, 'new')]
     await start(second, 'same')

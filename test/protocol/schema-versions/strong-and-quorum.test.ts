@@ -139,6 +139,7 @@ describe.each([
 
   test(
     'survives restarts and a change of members among stores that lack it',
+    slow,
     withVersions(async ({ start, stop, wait, pass }) => {
       const storage = memoryStorage()
       const a = await start({ x: agreed(Old) }, 'a', { members })

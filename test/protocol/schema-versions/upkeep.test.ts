@@ -123,6 +123,7 @@ test.each([
   ['new', 'old'],
 ] as const)(
   'the storage of an %s tab goes to a %s tab with another edition',
+  slow,
   withVersions(async ({ start, stop, pass }, holder, waiter) => {
     const [net, storage] = [address(), memoryStorage()]
     const server = await start(versions.new, 'server', { members, storage: memoryStorage(), peers: [net.listen()] })

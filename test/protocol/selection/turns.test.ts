@@ -91,6 +91,7 @@ const times = <Item>(length: number, make: (at: number) => Item) => Array.from({
 describe.each(['eventual', 'strong'] as const)('on %s maps', guarantee => {
   test(
     'opening windows, deleting their rows and changing their rights never test many rows in one step',
+    slow,
     inSlices(async w => {
       const { server, client, watch, write, setTeams } = await tracker(w, schemas[guarantee])
       const ann = await client('ann')
@@ -113,6 +114,7 @@ describe.each(['eventual', 'strong'] as const)('on %s maps', guarantee => {
 
   test(
     "one client's window is not behind the many of another",
+    slow,
     inSlices(async w => {
       const { client, watch } = await tracker(w, schemas[guarantee])
       const [ann, bob] = [await client('ann'), await client('bob')]
@@ -132,6 +134,7 @@ describe.each(['eventual', 'strong'] as const)('on %s maps', guarantee => {
 
 test(
   'many rows of a strong map are encoded in slices, without those that are hidden meanwhile',
+  slow,
   inSlices(async w => {
     const { server, client, watch, write } = await tracker(w, schemas.strong)
     const line = w.at.line()
@@ -162,6 +165,7 @@ test(
 
 test(
   'a window that is counted again changes together with the other fields, however fast the rows change',
+  slow,
   inSlices(async w => {
     const { server, client, watch } = await tracker(w)
     const ann = await client('ann')
@@ -209,6 +213,7 @@ test(
 
 test(
   'a write costs nothing for the counts of a client that has left',
+  slow,
   inSlices(async w => {
     const { server, client, watch, write } = await tracker(w)
     const ann = await client('ann')
@@ -249,6 +254,7 @@ describe('a kept window', () => {
 
   test(
     'stays complete if it can start from a shared count',
+    slow,
     inSlices(async w => {
       const { list } = await kept(w, 1)
       expect([summary(list), list.value.isComplete, tested.all < 20]).toEqual(['n0 i399 i398 of 401', true, true])
@@ -257,6 +263,7 @@ describe('a kept window', () => {
 
   test(
     'is otherwise not counted until it has a subscriber, but its rows still change and leave',
+    slow,
     inSlices(async w => {
       const { ann, list, errors, watch, setTeams } = await kept(w)
       expect(snapshotOf(ann).filters).toMatchObject([{ state: 'uncounted', rowCount: 3 }])
@@ -273,6 +280,7 @@ describe('a kept window', () => {
 
   test(
     'keeps its rows across further reloads, until its time is over',
+    slow,
     inSlices(async w => {
       const { ann, client, options } = await kept(w)
       await w.close(ann)

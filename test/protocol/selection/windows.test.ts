@@ -191,6 +191,7 @@ test.each<[string, WindowQuery<Issue>[], WindowQuery<Issue>]>([
 
 test(
   'a filter that does not fit on an edge fails alone on its client',
+  slow,
   story(true, async w => {
     const { client, watch } = await tracker(w, 20, { authorize: () => ({ write: true, forward: true }) })
     const near = w.address()
@@ -255,6 +256,7 @@ test(
 
 test(
   'an index finds conflicting values, and strings that a validator shows as dates',
+  slow,
   story(true, async w => {
     const dated = z.object({ due: z.coerce.date() })
     const stored = { drafts: eventual(mvMap<{ n: number }>()), plans: eventual(lwwMap<{ due: string }>()) }

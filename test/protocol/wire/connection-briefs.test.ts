@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import type { ReplicaId } from '../../../src/clocks/replica-id'
 import { DecodeError } from '../../../src/codec/format'
 import { lastShort } from '../../../src/protocol/wire/connection-codec'
+import { slow } from '../../support/depth'
 import type { NodeMessage } from '../support/full-node'
 import { connectionCodec } from '../support/full-node'
 
@@ -73,7 +74,7 @@ test.each([
   expect(Math.abs(length - size)).toBeLessThan(5)
 })
 
-test('connections of any level and age share the encoding of a broadcast only where it is right for them', () => {
+test('connections of any level and age share the encoding of a broadcast only where it is right for them', slow, () => {
   const step = fc.record({ by: fc.nat(19), state: fc.array(fc.nat(2), { maxLength: 4 }), skips: fc.nat(7) })
   fc.assert(
     fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), fc.integer({ min: 2, max: 20 }), (steps, count) => {

@@ -2,6 +2,7 @@
 
 import { memoryBackend, quorumKv } from 'meldkit/quorum'
 import { expect, test } from 'vitest'
+import { slow } from '../../support/depth'
 import { errorNaming, naming } from '../../support/naming'
 import { inVirtualTime } from '../../support/virtual-time'
 import { allKeys, emptiable, never, upTo, wait } from '../support/kv'
@@ -48,6 +49,7 @@ test(
 
 test(
   'a key that is written again keeps its value and loses its notes',
+  slow,
   staged(async ({ client, done, purges, putAndDelete, stored }) => {
     for (const runs of [1, 2, 3]) {
       await putAndDelete()
@@ -93,6 +95,7 @@ test(
 
 test(
   'a run scans each server once, works on 32 keys at a time, and adds one listener to its signal',
+  slow,
   staged(async ({ client, done }) => {
     const kv = client()
     await Promise.all(upTo(70).map(at => done(kv.delete(`${at}`))))

@@ -281,7 +281,7 @@ describe('is linearizable, does everything once, and ends when faults stop', () 
     expect(usual.filter(note => report.notes[note] === undefined)).toEqual([])
   })
 
-  test('reports `unknown` instead of applying an operation twice, if few rows are kept', () => {
+  test('reports `unknown` instead of applying an operation twice, if few rows are kept', slow, () => {
     const scenario = removalCluster('one row', { keys: ['x'], clients: 4, parts: { erasedRowsMax: 1 }, timeoutMs: 150 })
     let forgotten = 0
     for (let seed = 1; seed <= byDepth(6, 30, 2000); seed++) {

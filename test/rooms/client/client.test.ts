@@ -200,7 +200,7 @@ describe('unsent changes', () => {
     await eventually(browser.tab().unsent).toEqual({ jazz: 1 })
   })
 
-  test('of rooms that refuse the client stay, and do not block other rooms', async () => {
+  test('of rooms that refuse the client stay, and do not block other rooms', slow, async () => {
     const { browser, onServer } = await offline({
       authorize: ({ room }) => room === 'z' || { refuse: 'Not yours', retry: room !== 'a' },
     })
@@ -216,7 +216,7 @@ describe('unsent changes', () => {
     expect((await onServer('z')).count).toBe(1)
   })
 
-  test('of a deleted room stay until the room is discarded', async () => {
+  test('of a deleted room stay until the room is discarded', slow, async () => {
     const { url, server } = await serve()
     const browser = newBrowser(url)
     const before = browser.tab()

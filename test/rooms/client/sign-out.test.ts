@@ -59,7 +59,7 @@ test('it closes and deletes everything in all tabs, and keeps the data of other 
 test.each([
   ['a change', add],
   ['a queued call', queue],
-])('it fails while any tab has %s, and the tabs go on', async (_, write) => {
+])('it fails while any tab has %s, and the tabs go on', slow, async (_, write) => {
   const { browser, one, two, rooms, onServer } = await twoTabs()
   browser.setOnline(false)
   void write(await two.client.events.open('rock'), 'a')
@@ -164,7 +164,7 @@ test('two tabs can sign out at once, while a room is opening', slow, async () =>
   await isEmpty(browser)
 })
 
-test.each(['hide', 'freeze'] as const)('a tab learns of it when it returns after "%s"', async event => {
+test.each(['hide', 'freeze'] as const)('a tab learns of it when it returns after "%s"', slow, async event => {
   const { browser, one, two, rooms } = await twoTabs()
   one.emit(event)
   await eventually(() => rooms[1].status().storage.kind).toBe('open')

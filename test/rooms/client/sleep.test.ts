@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { KeptRoom } from '../../../src/rooms/client/pool'
+import { slow } from '../../support/depth'
 import { newBrowser, type Tab } from './browser'
 import { add, eventually, queue, type Schema, serve } from './server'
 
@@ -41,7 +42,7 @@ test('a change or a call wakes the room, and it sleeps again', async () => {
   await eventually(tab.unsent).toEqual({})
 })
 
-test('a room with unsent changes stays awake until they are saved', async () => {
+test('a room with unsent changes stays awake until they are saved', slow, async () => {
   const { browser, room, sleeps, saved, tab } = await start()
   browser.setOnline(false)
   add(room, 'offline')
@@ -82,7 +83,7 @@ test('closing a sleeping room does not hide the unsent changes of another tab', 
   expect(tab.unsent()).toEqual({ jazz: 1 })
 })
 
-test('it sleeps on when its page returns, and wakes only with its page', async () => {
+test('it sleeps on when its page returns, and wakes only with its page', slow, async () => {
   const { browser, tab, room, saved } = await start()
   for (const event of ['hide', 'show'] as const) tab.emit(event)
   await tab.client.events.open('rock')

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { notesIn, schema, type Tab } from '../../store/notes'
 import { onPhone, type Phone } from '../../store/spare-stories'
+import { slow } from '../../support/depth'
 import type { DocClient } from '../../support/world/world'
 
 const newClient = (w: Phone): DocClient =>
@@ -81,6 +82,7 @@ test.each(['the woken holder', 'a later tab'])(
 
 test(
   'a tab that saves to a spare takes part in a sign-out',
+  slow,
   onPhone(async w => {
     const holder = await leaveSpare(w, 'old')
     const second = newClient(w)
@@ -123,6 +125,7 @@ test(
 
 test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
   'a tab that is suspended %i ms after its start blocks no other, and the list stays right',
+  slow,
   onPhone(async (w, ms: number) => {
     const first = newClient(w)
     await w.add(await enter(w, first), 'old')

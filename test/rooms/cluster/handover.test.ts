@@ -13,6 +13,7 @@ import { outranks, profileOf } from '../../../src/rooms/cluster/notices'
 import { revisionIn } from '../../../src/rooms/records'
 import type { RoomSession } from '../../../src/rooms/saved-storage'
 import { planOf } from '../../../src/store/make-plan'
+import { slow } from '../../support/depth'
 import { errorNaming } from '../../support/naming'
 import { fakeClock, finish, pass, stopwatch } from '../fake-time'
 import { schema } from '../schema'
@@ -90,7 +91,7 @@ test.each([
   expect([first.errors, second.errors, first.evict.mock.calls]).toEqual([[], [], []])
 })
 
-test('a live owner that does not close its room is asked every 2 s, and keeps it', async () => {
+test('a live owner that does not close its room is asked every 2 s, and keeps it', slow, async () => {
   const { first, second } = await twoProcesses()
   first.retire.mockImplementation(async () => {})
   await expect(second.find(true)).rejects.toThrow(/has not handed over "a"/)

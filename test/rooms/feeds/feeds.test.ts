@@ -61,7 +61,7 @@ test.each<[string, () => Options]>([
   ['a storage', disks],
   ['load and save', () => ({ ...revisionTable().hooks, saveAfter: 0 })],
   ['an engine', () => ({ engine: memoryEngine().relay() })],
-])('a feed of a room in %s receives each changed row once, also after the room has closed', async (_, kept) => {
+])('a feed of a room in %s receives each changed row once, also after the room has closed', slow, async (_, kept) => {
   const { options, has, taken, rowsOf, batches } = copy()
   const { join, server } = await serve({ ...kept(), ...options, idle: 0 })
   const ann = await join('a')
@@ -86,7 +86,7 @@ test.each<[string, () => Options]>([
   expect([rowsOf('a'), batches.at(-1)]).toMatchObject([{}, { room: 'a', isDeleted: true, rows: [] }])
 })
 
-test('a feed receives only what is saved, one call at a time, and close waits for it', async () => {
+test('a feed receives only what is saved, one call at a time, and close waits for it', slow, async () => {
   const [{ options, has, taken, faults, rowsOf }, kept, slow] = [copy(), disks(), gate()]
   const { join, server } = await serve({ ...kept, ...options })
   const ann = await join('a')
@@ -118,7 +118,7 @@ test.each(['before', 'after'] as const)('a call that fails %s its commit has one
   expect([taken().join(), errors.splice(0)]).toEqual(['whole,cart/milk,cart/tea', [new Error('down')]])
 })
 
-test('the next server wakes a room whose feed is behind, and sends only its changed rows', async () => {
+test('the next server wakes a room whose feed is behind, and sends only its changed rows', slow, async () => {
   const [{ options, has, taken, faults }, kept] = [copy(), disks()]
   const first = await serve({ ...kept, ...options, onError() {} })
   const ann = await first.join('a')
@@ -141,7 +141,7 @@ test('the next server wakes a room whose feed is behind, and sends only its chan
   expect([taken(), onOpen.mock.calls]).toEqual([['cart/milk,cart/tea'], []])
 })
 
-test('a storage that fails and returns leaves no row out', async () => {
+test('a storage that fails and returns leaves no row out', slow, async () => {
   const [{ options, has }, kept] = [copy(), disks()]
   const { join } = await serve({ ...kept, ...options })
   const ann = await join('a')
@@ -339,7 +339,7 @@ describe('a journal', () => {
 })
 
 describe('readRoom', () => {
-  test('returns the saved values of a room in an engine, and writes nothing', async () => {
+  test('returns the saved values of a room in an engine, and writes nothing', slow, async () => {
     const engine = memoryEngine()
     const ann = await (await member(engine)).join('a')
     const relay = engine.relay()

@@ -41,7 +41,7 @@ describe('a purge erases deleted content', () => {
     await purgeRoom(served, served)
   })
 
-  test('in LevelDB', async () => {
+  test('in LevelDB', slow, async () => {
     const db = new MemoryLevel<string, Uint8Array>({ valueEncoding: 'view' })
     const served = await serve({ storage: room => levelStorage(db.sublevel(room) as never) })
     await purgeRoom(served, served, async () => Buffer.concat(await db.values().all()))
@@ -111,7 +111,7 @@ describe('while a purge runs', () => {
     await until(() => listener.mock.lastCall?.[0] === `!${secretOf(2)}`)
   })
 
-  test.each(['room', 'server'] as const)('closing the %s waits until the changes are saved', async what => {
+  test.each(['room', 'server'] as const)('closing the %s waits until the changes are saved', slow, async what => {
     const started = await halfPurged()
     started.room.note.change(note => note.insert(0, secretOf(2)))
     const closing = started[what].close().then(started.stored)
@@ -158,7 +158,7 @@ describe('while a purge runs', () => {
   })
 })
 
-test('a store closes without an error once its changes are saved, although more purges wait', () =>
+test('a store closes without an error once its changes are saved, although more purges wait', slow, () =>
   inWorld({}, async world => {
     const [disk, onError] = [world.disk(), vi.fn()]
     const server = (await world.rooms(schema, { at: world.address(), disk, onError })) as OperatedRoomServer<
@@ -175,9 +175,10 @@ test('a store closes without an error once its changes are saved, although more 
     const copy = await world.rooms(schema, { at: world.address(), disk: disk.copy() })
     await world.wait(Promise.all(purges))
     expect((await world.wait(copy.open('doc'))).notes.value.get('b')).toBe('new')
-  }))
+  }),
+)
 
-test('a server in memory still expects the loss of what its predecessor had sold', async () => {
+test('a server in memory still expects the loss of what its predecessor had sold', slow, async () => {
   const storage = memoryStorage()
   const ann = await (await serve()).join('a', { storage })
   await ann.stock.update(sellOne, deadline)
@@ -202,23 +203,27 @@ test('with keepVersions, only the removed versions are erased', async () => {
   expect((await versions.at((await versions.list())[0]!.id)).notes.size).toBe(room.notes.value.size)
 })
 
-test.each(['open', 'closed'])('a feed that is behind loses the keys of deleted rows if the room is %s', async state => {
-  const copy = feedTable<typeof schema>(['notes'])
-  const errors: unknown[] = []
-  const options = { feeds: { copy: copy.feed }, idle: 0, onError: (error: unknown) => errors.push(error) }
-  const { server, room, storage } = await withSecret(options)
-  room.notes.change(notes => notes.set(secretOf(2), 'row'))
-  await until(() => Object.keys(copy.rowsOf('a')).length === 2)
-  copy.faults.before = () => Promise.reject(new Error('down'))
-  await room.notes.change(notes => notes.delete(secretOf(2))).reached('saved', deadline)
-  await until(() => errors.length > 0)
-  if (state === 'closed') await room.close()
-  await until(() => state === 'open' || server.openRooms().length === 0)
-  copy.faults.before = () => {}
-  await server.purge('a')
-  await until(() => Object.keys(copy.rowsOf('a')).join() === 'notes/b')
-  expect([secretsIn(bytesIn(storage.records())), new Set(errors.map(String))]).toEqual([[], new Set(['Error: down'])])
-})
+test.each(['open', 'closed'])(
+  'a feed that is behind loses the keys of deleted rows if the room is %s',
+  slow,
+  async state => {
+    const copy = feedTable<typeof schema>(['notes'])
+    const errors: unknown[] = []
+    const options = { feeds: { copy: copy.feed }, idle: 0, onError: (error: unknown) => errors.push(error) }
+    const { server, room, storage } = await withSecret(options)
+    room.notes.change(notes => notes.set(secretOf(2), 'row'))
+    await until(() => Object.keys(copy.rowsOf('a')).length === 2)
+    copy.faults.before = () => Promise.reject(new Error('down'))
+    await room.notes.change(notes => notes.delete(secretOf(2))).reached('saved', deadline)
+    await until(() => errors.length > 0)
+    if (state === 'closed') await room.close()
+    await until(() => state === 'open' || server.openRooms().length === 0)
+    copy.faults.before = () => {}
+    await server.purge('a')
+    await until(() => Object.keys(copy.rowsOf('a')).join() === 'notes/b')
+    expect([secretsIn(bytesIn(storage.records())), new Set(errors.map(String))]).toEqual([[], new Set(['Error: down'])])
+  },
+)
 
 test('the results of calls are erased, and a call whose result was erased does not run again', async () => {
   let runs = 0
@@ -333,7 +338,7 @@ describe('a purge changes nothing', () => {
     expect(storage.records()).toEqual(before)
   })
 
-  test('if the storage fails, and the room continues once it works again', async () => {
+  test('if the storage fails, and the room continues once it works again', slow, async () => {
     const [reached, resumed] = [gate(), gate()]
     let isPurging = false
     const clock = slicingClock(() => isPurging && Promise.resolve(reached.open()).then(() => resumed.opened))

@@ -75,7 +75,7 @@ describe('the server', () => {
     expect([ann.likes.value, reasons]).toEqual([1, [expect.stringContaining('Enough')]])
   })
 
-  test('limits connections and rates', async () => {
+  test('limits connections and rates', slow, async () => {
     fakeTimers()
     await using app = await testRooms(schema, { connectionsMax: 2, rateLimits: { room: { messages: 5 } } })
     const [ann, bob, cat] = [await app.client('jazz'), await app.client('jazz'), await app.client('jazz')]
@@ -110,7 +110,7 @@ describe('the server', () => {
     expect([app.server.openRooms(), events.at(-1), await app.server.list()]).toEqual([[], 'close', ['jazz']])
   })
 
-  test('runs a follow-up that became due while it was down', async () => {
+  test('runs a follow-up that became due while it was down', slow, async () => {
     await using app = await testRooms(schema, { actions })
     const ann = await app.client('jazz')
     await callsOf<typeof actions>(ann).hold('A1')
@@ -215,7 +215,7 @@ describe('errors', () => {
     expect(logged).toHaveBeenCalledOnce()
   })
 
-  test('of listeners reject close, unless the client has onError', async () => {
+  test('of listeners reject close, unless the client has onError', slow, async () => {
     silence()
     const app = await testRooms(schema)
     const onError = vi.fn()

@@ -137,7 +137,7 @@ describe('fake timers', () => {
     expect(app.clock.wallMs()).toBeGreaterThanOrEqual(beforeMs)
   })
 
-  test('do not block a receipt that waits for saveAfter', async () => {
+  test('do not block a receipt that waits for saveAfter', slow, async () => {
     fakeTimers()
     const saved: string[] = []
     await using app = await testRooms(schema, { load: () => null, save: room => saved.push(room), saveAfter: 80 })

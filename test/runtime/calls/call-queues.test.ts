@@ -7,6 +7,7 @@ import { NodeOperations } from '../../../src/runtime/calls/node-operations'
 import type { Protocol, Reply } from '../../../src/runtime/calls/round'
 import { sharesMax } from '../../../src/runtime/calls/shared-ids'
 import { Waiters } from '../../../src/runtime/waiters'
+import { slow } from '../../support/depth'
 import { fakeClock } from '../fake-clock'
 import { microtasks } from '../microtasks'
 
@@ -270,7 +271,7 @@ describe('calls that give up', () => {
     expect([outcomes.hopeless, outcomes.later]).toEqual([failedWith('overloaded'), undefined])
   })
 
-  test('a guarantee has at most 1000 calls that watch the connection, and they end when it is lost', async () => {
+  test('a guarantee has at most 1000 calls that watch the connection, and they end when it is lost', slow, async () => {
     const { call, many, outcomes, pass, waiters } = queuesWith()
     let isLost = false
     const isDisconnected = () => isLost

@@ -63,7 +63,7 @@ describe('a store without a name', () => {
     expect(second.status().replica).toBe(replica)
   })
 
-  test('keeps its name when the storage fails and works again', async () => {
+  test('keeps its name when the storage fails and works again', slow, async () => {
     const storage = memoryStorage()
     storage.failWith(new Error('disk full'))
     const store = await start({ storage })

@@ -75,7 +75,7 @@ describe('a restart', () => {
 })
 
 describe('a disk that fails', () => {
-  test('shows in the status, confirms no write, and is used again once it recovers', async () => {
+  test('shows in the status, confirms no write, and is used again once it recovers', slow, async () => {
     const made = shopGroup('a')
     const a = await made.open('a')
     const storage = made.storageOf('a')

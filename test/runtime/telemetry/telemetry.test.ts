@@ -27,6 +27,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { z } from 'zod'
 import { instruments } from '../../../src/runtime/telemetry/instruments'
 import { withStores } from '../../store/virtual-stores'
+import { slow } from '../../support/depth'
 
 class Reader extends MetricReader {
   protected async onForceFlush(): Promise<void> {}
@@ -100,7 +101,7 @@ test('waiting calls, bytes, engine calls and the totals of closed servers are re
 })
 
 describe('a store with peers', () => {
-  test('reports reads, changes, operations with their outcomes, rounds, bytes and lagging peers', async () => {
+  test('reports reads, changes, operations with their outcomes, rounds, bytes and lagging peers', slow, async () => {
     const { observer, series, metrics } = collector()
     const hub = inProcessHub()
     const members = ['one', 'two', 'three']

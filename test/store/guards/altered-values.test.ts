@@ -95,7 +95,7 @@ test('a value with many converted properties takes a bounded number of validatio
   expect(runsFor(400)).toBe(runsFor(100))
 })
 
-test('whatever a validator with fallbacks gets, the rules see it', () => {
+test('whatever a validator with fallbacks gets, the rules see it', slow, () => {
   const inner = z.object({ level, n: z.number().catch(0) }).catch({ level: 'public', n: 0 })
   const schema = z.object({ level, inner, tags: z.array(level).catch([]) })
   const anything = fc.jsonValue({ maxDepth: 2 }).map(value => JSON.parse(JSON.stringify(value)))

@@ -151,6 +151,7 @@ test.each([
   ['new', ['bob', 'ann']],
 ])(
   'an import of the row %s waits for the rows too',
+  slow,
   story(true, async (w, key: string, expected: unknown) => {
     const { edge, line, owners, rules } = await site(w, 'write')
     line.cut()
@@ -172,6 +173,7 @@ test.each([
   ['has yet to load them', true],
 ])(
   'an edge gets all ruled rows through an edge that %s',
+  slow,
   story(true, async (w, _: string, isNew: boolean) => {
     const { edge, client, line, owners, rules } = await site(w)
     const between = w.address()

@@ -99,7 +99,7 @@ describe('after a restored backup', () => {
     expect([await stored(), rejections, errors]).toEqual(['e,h,n | e1,h1,n1,x1 | e1,h1,n1,x1', [], []])
   })
 
-  test('rows that allow each other return in their order', async () => {
+  test('rows that allow each other return in their order', slow, async () => {
     const teams: Rules['teams'] = { read: () => true, write: ({ after, value }) => value.teams.has(after![0]!) }
     const { ann, edit, restore, rejections } = await losing({ teams })
     for (let i = 0; i < 40; i++) edit(ann, ({ teams }) => teams.set(`u${i}`, [i === 0 ? 'ann' : `u${i - 1}`]))
@@ -107,7 +107,7 @@ describe('after a restored backup', () => {
     expect([ann.teams.value.size, ann.status().server.pending, rejections]).toEqual([42, 0, []])
   })
 
-  test('returned rows cannot pass a quota together', async () => {
+  test('returned rows cannot pass a quota together', slow, async () => {
     const issues: Rules['issues'] = { ...trackerRules.issues, write: ({ value }) => value.issues.size < 4 || 'Full' }
     const { app, ann, change, restore, stored, rejections } = await losing({ issues })
     for (const key of 'ab') await change(ann, edit => edit.issues.set(key, { team: 'ENG' }))
@@ -124,7 +124,7 @@ describe('after a restored backup', () => {
   test.each<[string, Rules]>([
     ['rows', {}],
     ['other whole field', { issues: {} }],
-  ])('a whole field returns after the %s that its rule reads', async (_, more) => {
+  ])('a whole field returns after the %s that its rule reads', slow, async (_, more) => {
     const { app, ann, change, restore, rejections } = await losing({
       ...more,
       attachments: ({ value }) => value.issues.has('n'),

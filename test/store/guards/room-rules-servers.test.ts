@@ -156,6 +156,7 @@ test.each([
 
 test(
   'two members decide about joined changes one by one, and need each other only to reject',
+  slow,
   story(true, async w => {
     const members = ['server', 'server2']
     const between = w.at.line()

@@ -77,7 +77,7 @@ describe.each(guarantees)('%s maps', of => {
     expect(errors).toEqual([])
   })
 
-  test('the key of a parent can be a nested property', async () => {
+  test('the key of a parent can be a nested property', slow, async () => {
     const { ann, change, keys } = await tracker(of, {
       comments: { parent: { map: 'issues', by: 'on.issue' as never } },
     })
@@ -114,7 +114,7 @@ describe.each(guarantees)('%s maps', of => {
     expect([(await read).value.size, errors]).toEqual([0, [expect.stringMatching(/comments need issues, which a/)]])
   })
 
-  test('a write rule that reads another guarantee or group rejects, with one error', async () => {
+  test('a write rule that reads another guarantee or group rejects, with one error', slow, async () => {
     const write = ({ value }: { value: object }) => Reflect.get(value, 'other') === 0
     const { ann, change, errors } = await tracker(of, { teams: write }, { schema: { other: strong(pnCounter()) } })
     for (const key of 'ab') expect(await change(ann, ({ teams }) => teams.set(key, []))).toMatch('A rule has failed')
@@ -134,7 +134,7 @@ describe.each(guarantees)('%s maps', of => {
   })
 })
 
-test('a written row needs a readable parent, and a new parent needs a key without orphans', async () => {
+test('a written row needs a readable parent, and a new parent needs a key without orphans', slow, async () => {
   const { ann, change, keys } = await tracker('eventual')
   const steps: [Recipe, RegExp][] = [
     [e => e.issues.set('h', { team: 'ENG' }), hidden],

@@ -148,6 +148,7 @@ describe('a private row that is deleted during an edit', () => {
 
   test(
     'is not readable through its defaults if a server has stored it already',
+    slow,
     story(true, async w => {
       const disk = w.disk()
       const lax = await serve(w, schema, {}, { disk })

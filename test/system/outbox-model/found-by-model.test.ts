@@ -256,6 +256,7 @@ describe('a rejected change of another tab, which the author had not seen,', () 
 
   test(
     'does not widen a reset',
+    slow,
     story(true, async w => {
       const reset: Recipe = ({ score }) => score.reset()
       const add =
@@ -268,6 +269,7 @@ describe('a rejected change of another tab, which the author had not seen,', () 
 
   test(
     'does not widen a reset that follows an own rejected one',
+    slow,
     story(true, async w => {
       const reset: Recipe = ({ score }) => score.reset()
       const add =
@@ -281,6 +283,7 @@ describe('a rejected change of another tab, which the author had not seen,', () 
 
   test(
     'does not widen the deletion of a row',
+    slow,
     story(true, async w => {
       const remove: Recipe = ({ cards }) => cards.delete('card')
       const add =
@@ -381,6 +384,7 @@ test.each([
 
 test.each([false, true])(
   'lost changes that were accepted only together are restored together, also before one that is forbidden by now: %s',
+  slow,
   story(true, async (w, hasThird: boolean) => {
     let words = /bad/
     const options = {
@@ -524,6 +528,7 @@ test.each([
   ['follows that tab if the user may not restore it', false],
 ])(
   'a tab without a server connection has the only copy of lost content, and %s',
+  slow,
   story(true, async (w, _: string, mayRestore: boolean) => {
     let isAllowed = true
     const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({
@@ -906,6 +911,7 @@ describe.each(variants)(
 
 test.each(variants)(
   'a removal stays when the same one before it and its undo are rejected in turn: %s',
+  slow,
   (_, of, schema, hasRoles) =>
     story(hasRoles, async w => {
       let write: true | string[] = true

@@ -134,7 +134,7 @@ describe('an interrupted download', () => {
   })
 })
 
-test('a range comparison continues after a break, and sends no text that the peer has', () => {
+test('a range comparison continues after a break, and sends no text that the peer has', slow, () => {
   const net = afterVisit({ largeEntries: 100 }, ({ fill, change, noise }) => {
     fill(500, 10)
     change('hub', ({ doc }) => doc.insert(0, noise(20_000)))

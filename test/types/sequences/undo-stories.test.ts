@@ -23,6 +23,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { cursorOf, indexOf } from '../../../src/types/sequences/cursor'
 import { textChanges } from '../../../src/types/sequences/text/text-changes'
+import { slow } from '../../support/depth'
 import { pair, User } from '../users'
 import { subjects } from './undo-subjects'
 import { undoWorld } from './undo-world'
@@ -113,7 +114,7 @@ test('an edit of a row is undone after another writer has deleted and revived th
 test.each([
   [30, 'history'],
   [78, 'tombstones'],
-] as const)('revived rows survive the compactions of history %i', (seed, forgets) => {
+] as const)('revived rows survive the compactions of history %i', slow, (seed, forgets) => {
   expect(() => undoWorld(subjects['list of records'], seed, forgets)).not.toThrow()
 })
 

@@ -409,7 +409,7 @@ describe('a custom type', () => {
     expect(brokenBy({})).toBe(0)
   })
 
-  test('breaks that law if its blank keeps content, or if it does not rebase', () => {
+  test('breaks that law if its blank keeps content, or if it does not rebase', slow, () => {
     const mutants: Partial<AnyCrdt>[] = [{ blank: d => d }, { rebase: d => d }]
     expect(mutants.map(brokenBy)).toEqual([1, 1])
   })

@@ -85,7 +85,7 @@ test('a resumed update is applied once, and returns its own result or none', asy
   await store.close()
 })
 
-test('among members, messages do not grow with the number of writers', async () => {
+test('among members, messages do not grow with the number of writers', slow, async () => {
   const hub = inProcessHub()
   const members = ['a', 'b', 'c']
   let largest = 0

@@ -118,6 +118,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'a limit on the size holds, although each buyer writes another key',
+    slow,
     inHall(async world => {
       const { ann, bob, stores } = await openShop(world, names, 10)
       const take = (store: ShopStore, id: string) =>

@@ -122,7 +122,7 @@ describe('the records of a register', () => {
     expect(most).toBeLessThan(30)
   })
 
-  test('are damaged if one is missing that a later one builds on, or has changed', () => {
+  test('are damaged if one is missing that a later one builds on, or has changed', slow, () => {
     const [below, first, second] = [dice(5), 'strong/\u00011 seats', 'strong/\u00012 seats']
     let checked = 0
     for (const [disk, vote] of written(5)) {

@@ -128,6 +128,7 @@ test(
 
 test(
   'a subscriber goes on at another member, and is stale without a majority',
+  slow,
   inHall(async world => {
     const { openClient, servers } = await openShop(world, members)
     const block = (await openClient('ann', { onDemand })).orders.rows({ prefix: 'B-' })

@@ -127,6 +127,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test.each([true, false])(
     'a new user changes the rows, also on disk (subscribed: %s)',
+    slow,
     inHall(async (world, isSubscribed) => {
       const { ann, server, servers } = await openShop(world, names)
       const stop = ann.orders.subscribe(() => {})

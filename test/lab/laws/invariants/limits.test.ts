@@ -15,6 +15,7 @@ import { itemsRead } from '../../../../src/lab/laws/invariants/meter'
 import { atLeast, type ByField, keyOf, modelOf, ruleOf } from '../../../../src/lab/laws/invariants/model'
 import { preparedPlans, singlePlans, smallStepPlans, variantOf } from '../../../../src/lab/laws/invariants/plans'
 import { drawMove, type Move, type Point, pointAfter, surveyOf } from '../../../../src/lab/laws/invariants/survey'
+import { slow } from '../../../support/depth'
 
 const schema = { n: eventual(pnCounter()), items: eventual(addWinsSet<string>()), status: eventual(lwwRegister('')) }
 type Operation<Input = unknown> = InvariantOperation<typeof schema, Input>
@@ -76,7 +77,7 @@ describe('a climb', () => {
       expect(climbed([adding(({ items }) => items.size >= 0)], 110)).toEqual(through(110))
     })
 
-    test('only looks ahead if the guard scans, and goes on if something changes there', () => {
+    test('only looks ahead if the guard scans, and goes on if something changes there', slow, () => {
       expect(climbed([scanning], 110)).toEqual({ ...through(100), reach: 110 })
       expect(climbed([adding(values => scanned(values) < 106)], 110)).toEqual(stoppedAt(106))
       expect(climbed([scanning, allowedIf(({ items }) => items.size > 106)], 110)).toEqual(through(110, 106))

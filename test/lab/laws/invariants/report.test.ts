@@ -77,7 +77,7 @@ describe('the story', () => {
     ])
   })
 
-  test('escapes names and inputs', () => {
+  test('escapes names and inputs', slow, () => {
     const name = 'line\n\u001b[31m'
     const { story, needs } = checkInvariant(
       { ['__proto__']: eventual(pnCounter()) },
@@ -96,7 +96,7 @@ describe('the story', () => {
     expect(Object.entries(needs)).toEqual([['__proto__', 'strong']])
   })
 
-  test('includes the error of an invariant that throws', () => {
+  test('includes the error of an invariant that throws', slow, () => {
     const invariant = ({ guests }: { guests: ReadonlySet<string> }) => {
       if (guests.size > 2) throw new RangeError('overbooked')
       return true
@@ -119,7 +119,7 @@ describe('the coverage of a search', () => {
     expect(story).toMatch(/book changed something [\d,]+ times, and did nothing [\d,]+ times/)
   })
 
-  test('has no warning if every operation ran often and met its limit', () => {
+  test('has no warning if every operation ran often and met its limit', slow, () => {
     expect(checkInvariant(schema, holding).warnings).toEqual([])
   })
 
@@ -153,11 +153,11 @@ describe('the coverage of a search', () => {
 })
 
 describe('no guarantee helps', () => {
-  test('if a guard is off by one at a high limit', () => {
+  test('if a guard is off by one at a high limit', slow, () => {
     expect(stock(700, -1).check({ histories: 20 }).cause).toBe('operations')
   })
 
-  test('if a high limit has no guard, and the story shortens the large value', () => {
+  test('if a high limit has no guard, and the story shortens the large value', slow, () => {
     const { cause, story } = checkInvariant(schema, {
       operations: { book: { input: fc.string(), run: ({ guests }, name) => guests.add(name) } },
       invariant: ({ guests }) => guests.size <= 700,
@@ -211,7 +211,7 @@ test('a weak value that is not repeated expires on its own replica', slow, () =>
   expect(check(false).story).toContain('2. Replica A loses the value of A in open, because it expires.')
 })
 
-test('a migrated schema is checked under its latest names and guarantees', () => {
+test('a migrated schema is checked under its latest names and guarantees', slow, () => {
   const first = { names: eventual(addWinsSet<string>()) }
   const second = evolve(first, { guests: renamed('names'), likes: added(causal(pnCounter())) })
   expect(checkInvariant(second, seats).needs).toEqual({ guests: 'strong' })
@@ -236,7 +236,7 @@ describe('an operation that throws', () => {
     expect(report.story).toMatch(/evidence, not proof.*crash never changed anything.*crash threw Error: refused/s)
   })
 
-  test('then fails assertInvariant', () => {
+  test('then fails assertInvariant', slow, () => {
     expect(errorOf(() => assertInvariant(schema, options)).message).toContain('was not tested with every operation')
   })
 
@@ -255,7 +255,7 @@ test('assertInvariant throws the story and the report, and returns if the rule h
   expect(assertInvariant(schema, { ...seats, invariant: ({ guests }) => guests.size >= 0 })).toBeUndefined()
 })
 
-test('inputs stay inside their arbitraries, although they borrow from each other', () => {
+test('inputs stay inside their arbitraries, although they borrow from each other', slow, () => {
   const inputs: { size: string; count: number }[] = []
   checkInvariant(
     { last: eventual(register('')) },

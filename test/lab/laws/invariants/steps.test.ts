@@ -190,7 +190,7 @@ test.each([
   'a strong and an eventual field do not change together',
   'separate strong registers allow write skew',
   'a weak value travels alone, and expires',
-])('a small search finds that %s', name => {
+])('a small search finds that %s', slow, name => {
   const { check, needs, together = [] } = guarantees[name]!
   const report = check({ histories: 30, prefixMax: 3, replicasMax: 3 })
   expect([report.cause, report.needs, report.together]).toEqual(['replication', needs, together])

@@ -227,6 +227,7 @@ test(
 
 test(
   'a guest converges after removing a key whose text an ended undo still shows',
+  slow,
   story(true, async w => {
     const rows = { doc: causal(orMap(text())) }
     const server = await w.serve(rows, { authorize })

@@ -168,6 +168,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a receipt fails if another server rejects the change while its own server is still saving the same rejection',
+    slow,
     story(hasRoles, async w => {
       const [stream, tabs, slow] = [w.relay(), w.channel(), w.disk()]
       const open = async (replica: string, disk = w.disk()) => {
@@ -188,6 +189,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'servers that decide differently during a partition report it, and all replicas converge',
+    slow,
     story(hasRoles, async w => {
       const errors: unknown[] = []
       const [a, b] = await onRelay(w, errors)
@@ -240,6 +242,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a client of two servers on a relay submits a change again that both lack, also if it has a read list',
+    slow,
     story(hasRoles, async w => {
       const [stream, disk, atA, atB] = [w.relay(), w.disk(), w.address(), w.address()]
       const [relayOfA, toB] = [stream.line(), atB.line()]

@@ -83,7 +83,7 @@ describe('after a restored backup', () => {
     expect(reports).toMatchObject([{ data: ['notes'], reason: expect.stringContaining('Not this text'), rows }])
   })
 
-  test('a user who may no longer write receives rows whose text or counter was newer', async () => {
+  test('a user who may no longer write receives rows whose text or counter was newer', slow, async () => {
     const { app, ann, restore, reports, state } = await room()
     for (const key of 'abc') ann.cards.change(cards => cards.at(key).column.set('todo'))
     await app.advance('5s')
@@ -114,7 +114,7 @@ describe('after a restored backup', () => {
   })
 })
 
-test('a server that reopens its full disk still knows which changes it lacks', async () => {
+test('a server that reopens its full disk still knows which changes it lacks', slow, async () => {
   const disks = new Map<string, ReturnType<typeof memoryStorage>>()
   const storage = (name: string) => disks.get(name) ?? disks.set(name, memoryStorage()).get(name)!
   const { app, ann, client, write, texts } = await room({ storage })
@@ -139,6 +139,7 @@ test('a server that reopens its full disk still knows which changes it lacks', a
 
 test.each([false, true])(
   'a row that only a pending change has kept removes nothing from the server (reloaded: %s)',
+  slow,
   story(true, async (w, isReloaded: boolean) => {
     const disk = w.disk()
     const first = await w.serve(schema, { disk })
@@ -168,6 +169,7 @@ test.each([false, true])(
 
 test(
   'the tab with the storage keeps a change that the server accepted before it arrived there',
+  slow,
   story(true, async w => {
     const disk = w.disk()
     const first = await w.serve(schema, { disk })

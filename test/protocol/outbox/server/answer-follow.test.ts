@@ -23,6 +23,7 @@ import { voidsToSend } from '../../../../src/protocol/outbox/server/voids-to-sen
 import type { DeferredRepair } from '../../../../src/protocol/state/link'
 import type { Claim, Follow, Verdict } from '../../../../src/protocol/wire/outbox-messages'
 import { emptyChains } from '../../../../src/replica/chain'
+import { slow } from '../../../support/depth'
 import {
   asAuthority,
   dots,
@@ -154,7 +155,7 @@ describe('a server of an old room, with a client that holds some rows,', () => {
     expect(sent).toEqual(isSent ? voids : none)
   })
 
-  test('gives the verdict that it would give with all voids', () => {
+  test('gives the verdict that it would give with all voids', slow, () => {
     const changes = [dots(1), dots(2), rangeContext(replicaId('bob'), 1, 1)]
     const subsetOf = (all: typeof changes) =>
       fc.subarray(all, { maxLength: 3 }).map(some => unionOf(some, each => each))

@@ -31,6 +31,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'text next to provisional content survives if its client drops that content, which warns about the order',
+    slow,
     story(hasRoles, async w => {
       const { server, edge, client, uplink, forbid, at } = await behindEdge(w)
       const [toEdge, toServer] = [at.line(), w.at.line()]
@@ -88,6 +89,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'a change that the server has lost and then rejected does not return through an edge',
+    slow,
     story(hasRoles, async w => {
       const [disk, at, uplink, toBob, toReader] = [w.disk(), w.address(), w.at.line(), w.at.line(), w.at.line()]
       const toEdge = at.line()

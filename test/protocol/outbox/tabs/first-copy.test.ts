@@ -99,7 +99,7 @@ describe.each([
     }),
   )
 
-  test('the second tab of a room client downloads little', () =>
+  test('the second tab of a room client downloads little', slow, () =>
     inWorld({}, async world => {
       const { usual, meteredLine, show } = await trackerIn(world, kind)
       const browser = world.browser()
@@ -119,7 +119,8 @@ describe.each([
         expect(sizesOf(store)).toEqual([count, count])
       }
       expect(lines[1].bytes).toBeLessThan(lines[0].bytes / 10)
-    }))
+    }),
+  )
 })
 
 test.each([0, 2, 3, 4, 5, 6, 8])(
@@ -152,7 +153,7 @@ test.each([30, 150, 230, 300])('a first tab that closes after %i ms leaves its r
   }),
 )
 
-test('a second tab takes a window with its total, and downloads only the rows that it adds', () =>
+test('a second tab takes a window with its total, and downloads only the rows that it adds', slow, () =>
   inWorld({}, async world => {
     const { tab } = await trackerIn(world, { isOnDemand: true })
     const bytes: number[] = []
@@ -165,7 +166,8 @@ test('a second tab takes a window with its total, and downloads only the rows th
       bytes.push(line.bytes)
     }
     expect(Math.max(...bytes.slice(1))).toBeLessThan(bytes[0]! / 5)
-  }))
+  }),
+)
 
 test('a tab with its own storage does not wait, and downloads all rows', () =>
   inWorld({}, async world => {
@@ -209,7 +211,7 @@ test.each([{}, { onDemand: ['seats'] }])('a second tab with %j downloads few row
   }),
 )
 
-test('a tab that closes while it waits still sends its changes', () =>
+test('a tab that closes while it waits still sends its changes', slow, () =>
   inWorld({}, async world => {
     const { tab, room } = await trackerIn(world)
     await tab({}, line => [line])
@@ -218,9 +220,10 @@ test('a tab that closes while it waits still sends its changes', () =>
     store.issues.change(rows => rows.set('new', { owner: 'ann', title: '' }))
     await world.close(store)
     expect(room.issues.value.has('new')).toBe(true)
-  }))
+  }),
+)
 
-test('a tab that its server knows as another user never shows the rows of the first', () =>
+test('a tab that its server knows as another user never shows the rows of the first', slow, () =>
   inWorld({}, async world => {
     const { tab, show } = await trackerIn(world)
     await show((await tab()).store)
@@ -230,4 +233,5 @@ test('a tab that its server knows as another user never shows the rows of the fi
     expect((await world.wait(store.synced({ deadline: 700 }))).kind).toBe('ok')
     await show(store)
     expect(Math.max(...sizes)).toBe(0)
-  }))
+  }),
+)

@@ -236,7 +236,7 @@ test('repeating interrupted steps gives an identical trace', slow, () => {
   expect(loads).toEqual(expect.arrayContaining(['ranges by answer', 'fragments by fragment']))
 })
 
-test('under faults, only timers and messages of an extension load it', () => {
+test('under faults, only timers and messages of an extension load it', slow, () => {
   const { machineOf, loads } = onDemand()
   traces(machineOf)
   expect(loads).toEqual(expect.arrayContaining(['ranges by batch', 'fragments by batch']))

@@ -251,7 +251,7 @@ describe('a peer', () => {
   })
 })
 
-test('at most 1,000 non-members are tracked, and they never evict members', () => {
+test('at most 1,000 non-members are tracked, and they never evict members', slow, () => {
   const net = pair()
   const hello = net.effects('bob').find(effect => effect.kind === 'send')
   if (hello?.kind !== 'send') throw new Error('Bob said no hello.')

@@ -158,7 +158,7 @@ describe('two schema versions', () => {
   const Later = openStruct({ ...(Object.fromEntries(Board.children) as typeof fields), note: lwwRegister('') })
   const fields = { likes: pnCounter(), tags: addWinsSet<string>(), todos: lwwMap<string>() }
 
-  test('unreadable data is not merged, and sets needsUpgrade', () => {
+  test('unreadable data is not merged, and sets needsUpgrade', slow, () => {
     const [noted] = change(Later, replica(Later, 'carol', decode(Later, encode(Board, full))), ({ note }) =>
       note.set('hi'),
     )

@@ -167,7 +167,7 @@ describe('lanes', () => {
     expect(server.closes).toEqual([expect.stringContaining('more than 100000 bytes wait')])
   })
 
-  test('arbitrary frames of transfers close at most their connection, and leave no memory', () => {
+  test('arbitrary frames of transfers close at most their connection, and leave no memory', slow, () => {
     const kind = fc.constantFrom('piece', 'copy', 'progress', 'received', 'kept')
     const frame = fc.tuple(kind, fc.uint8Array({ maxLength: 28, max: 12, size: 'max' }))
     fc.assert(
