@@ -180,6 +180,8 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   let cancelLinger = ignore
   let unwatch = ignore
   let isPublishing = false
+  /** True after a watch has reported another end. The next write is read back, so a wrong report does not repeat. */
+  let isEndInDoubt = false
   let checkDone = ignore
 
   function unfollow(): void {
@@ -214,20 +216,25 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   /** Notices that a failover has lost a write. Only an answer ends the watch, so it outlasts an outage. */
   function watch(mark: RelayMark): void {
     const endMs = clock.monotonicMs() + lingerMs
-    const unwatchEarlier = unwatch
-    const onAnswer = (isSame: boolean): void => {
+    let isOver = false
+    const watching = engine.inspector?.watchEnd?.({ ...mark, stream }, isSame => {
       // The next write changes the end, and makes the same comparison.
-      if (isPublishing) return
-      if (!isSame || clock.monotonicMs() >= endMs) unwatch()
-      if (!isSame) log.onOtherEnd()
+      if (isOver || isPublishing) return
+      isEndInDoubt = !isSame
+      if (isEndInDoubt || clock.monotonicMs() >= endMs) unwatch()
+      if (isEndInDoubt) log.onOtherEnd()
+    })
+    // The earlier watch ends only now, since an engine without subscriptions gives up its listening connection.
+    unwatch()
+    unwatch = () => {
+      if (!isOver) void watching?.then(end => end())
+      isOver = true
     }
-    unwatch = engine.inspector?.watchEnd?.({ ...mark, stream }, onAnswer) ?? ignore
-    // An engine without any subscription would give up its listening connection.
-    unwatchEarlier()
   }
 
   function follow(): void {
     unwatch()
+    isEndInDoubt = false
     let repeated = last
     // An engine may deliver messages until its subscription has been ended.
     const ifCurrent = (run: () => void): void => {
@@ -290,7 +297,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
       if (sent.kind !== 'ok' || !before || before !== last || log.problem !== undefined) return sent
       // A subscription would resume after this position, and so never see the message.
       if (sent.value === before.after) gap()
-      if (!sent.isNext) return sent
+      if (!sent.isNext || isEndInDoubt) return sent
       unfollow()
       read(message, sent.value)
       watch(last.mark)

@@ -222,12 +222,13 @@ export interface RelayInspector {
   /** Resolves to the position of a stream's last message, or undefined if it has none. */
   readonly end: (stream: string, deadline: EngineDeadline) => Promise<Ok<EnginePosition | undefined> | Failed>
   /**
-   * Reports again and again whether a stream still ends with the given message. Returns an unsubscribe function.
+   * Reports again and again whether a stream still ends with the given message. Resolves immediately to an unsubscribe
+   * function.
    *
    * It reports a loss as soon as `follow` would report a gap, and nothing while the server does not answer. A room
    * server watches the writes that it has not read back. Without this method, it reads back every write.
    */
-  readonly watchEnd?: (end: RelayEnd, listener: (isSame: boolean) => void) => () => void
+  readonly watchEnd?: (end: RelayEnd, listener: (isSame: boolean) => void) => Promise<() => void>
 }
 
 /** Identifies a message of a stream. An engine that has lost data may reuse positions, so it compares both parts. */

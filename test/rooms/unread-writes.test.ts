@@ -1,6 +1,6 @@
 // An owner does not read a write back if the engine reports that it follows the owner's last message.
 
-import type { RelayEngine } from 'meldkit/store'
+import type { RelayEngine, RelayInspector } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
 import { claimRoom } from '../../src/rooms/log-storage'
 import { encodeEntry, readLog } from '../../src/rooms/room-log'
@@ -133,6 +133,38 @@ describe('after its last write', () => {
     await takeOver()
     await pass(2000)
     expect(lost.mock.calls).toMatchObject([[{ code: 'locked' }]])
+  })
+
+  // As behind a wrapper that renames streams in the methods that it knows.
+  test('a watch that always reports another end causes one empty write', async () => {
+    const { publish, onError, stored } = await owning(engine => {
+      const { watchEnd } = engine.inspector!
+      const inspector: RelayInspector = {
+        ...engine.inspector!,
+        watchEnd: (end, listener) => watchEnd!({ ...end, stream: 'other' }, listener),
+      }
+      return { ...engine, inspector }
+    })
+    await pass(60_000)
+    expect([publish.mock.calls.length, vi.getTimerCount(), onError.mock.calls]).toEqual([1, 0, []])
+    expect(await stored()).toEqual(['first'])
+  })
+
+  test('a watch that ends late reports nothing more', async () => {
+    const { session, publish } = await owning(engine => {
+      const inspector: RelayInspector = {
+        ...engine.inspector!,
+        async watchEnd(...args) {
+          const end = await engine.inspector!.watchEnd!(...args)
+          await new Promise(done => setTimeout(done, 3 * pollMs))
+          return end
+        },
+      }
+      return { ...engine, inspector }
+    })
+    await session.write(record('a'))
+    await pass(60_000)
+    expect([publish.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0])
   })
 
   test('a closed room is not watched', async () => {

@@ -28,7 +28,7 @@ export function markingEngine(): MemoryEngine {
       },
       inspector: {
         ...inspector,
-        watchEnd(end, listener) {
+        async watchEnd(end, listener) {
           let timer = setTimeout(poll, pollMs)
           const stop = () => void (watches.delete(stop) && clearTimeout(timer))
           async function poll(): Promise<void> {

@@ -30,7 +30,7 @@ export function endWatcher({ read }: Executor, { on }: Wake): NonNullable<RelayI
   }
   const { wake } = poller(compareAll, () => {})
 
-  return (end, listener) => {
+  return async (end, listener) => {
     const watch: Watch = { end, listener }
     if (watches.size === 0) unsubscribe = on(subscriptionName, wake)
     watches.add(watch)

@@ -286,7 +286,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
         ],
       ] as const
       const reports: boolean[][] = cases.map(() => [])
-      const [stopOlder] = cases.map(([, end], at) => inspector.watchEnd!(end, isSame => void reports[at]!.push(isSame)))
+      const watches = cases.map(([, end], at) => inspector.watchEnd!(end, isSame => void reports[at]!.push(isSame)))
+      const [stopOlder] = await Promise.all(watches)
       await until(world, 'a report for each end', () => reports.every(({ length }) => length > 0))
       for (const [at, [what, , expected]] of cases.entries())
         demand(!reports[at]!.includes(!expected), `the result for ${what} was ${!expected}`)

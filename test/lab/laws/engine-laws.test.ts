@@ -105,9 +105,10 @@ const afterMark =
 const nextFor = (text: string) =>
   afterMark(async (send, message) => ({ ...(await send()), ...(String(message).startsWith(text) && { isNext: true }) }))
 type EndListener = (isSame: boolean) => void
+type Watching = Promise<() => void>
 /** Changes the watch with this number, counted from 0. */
 const endWatch =
-  (at: number, change: (watch: (listener: EndListener) => () => void, listener: EndListener) => () => void): Patch =>
+  (at: number, change: (watch: (listener: EndListener) => Watching, listener: EndListener) => Watching): Patch =>
   ({ inspector }) => {
     let count = 0
     const watchEnd = (end: RelayEnd, listener: EndListener) => {
@@ -213,9 +214,9 @@ test.each<[string, string, Patch]>([
   ['relay: ends', 'the last message was false', comparedAs(1, false)],
   ['relay: ends', 'another start was true', comparedAs(2, true)],
   ['relay: ends', 'without messages was true', comparedAs(3, true)],
-  ['relay: ends', 'a report for each end', endWatch(4, noUnsubscribe)],
+  ['relay: ends', 'a report for each end', endWatch(4, async () => noUnsubscribe())],
   ['relay: ends', 'the report of a changed end', comparedAs(1, true)],
-  ['relay: ends', 'after it was unsubscribed', endWatch(0, (watch, listener) => watch(listener) && (() => {}))],
+  ['relay: ends', 'after it was unsubscribed', endWatch(0, (watch, listener) => watch(listener).then(noUnsubscribe))],
   ['relay: each', 'under a stall was answered', afterMark(async () => ok('2'))],
   ['relay: each', 'had a deadline of 200 ms', afterMark(send => send().finally(() => sleep(2700)))],
   ['relay: each', '1 times after its publish was failed', afterMark(send => send().then(() => failed('timeout')))],
