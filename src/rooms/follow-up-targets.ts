@@ -7,7 +7,8 @@ import { entryOf, type WithCalls } from '../guarantees/actions/calls'
 import { callerFor } from '../guarantees/actions/handle-caller'
 import { failure } from '../guarantees/actions/messages'
 import type { FollowUpsHost } from './follow-ups'
-import type { Lent } from './room-handle'
+import { keepingDeleted } from './registry'
+import { DeletedRoom, type Lend, type Lent } from './room-handle'
 import { ignore } from './scheduling'
 import type { Lobby } from './visit'
 
@@ -28,19 +29,23 @@ const attemptMs = 10_000
 /** A client of a room in another process has to sync it first, so it is kept for further follow-ups. */
 const keptMs = 5000
 
-export function targets(lobby: Lobby, lend: (room: string) => Promise<Lent>): Targets {
+export function targets(lobby: Lobby, lend: Lend): Targets {
   const all = new Map<string, Target>()
 
   async function find(room: string): Promise<Found> {
     if (!(await lobby.exists(room))) return `There is no room ${room}.`
-    // The empty identity matches no room, so a deleted room is not created again.
-    const held = await lobby.registry.hold(room, { identity: '' })
-    const { opened, identity } = held.room
+    const deleted = `The room ${room} is deleted.`
+    const held = await lobby.registry.hold(room, keepingDeleted)
+    const { opened, isDeleted } = held.room
     if (held.room.isGone()) {
       await held.evict()
-      return opened === undefined && identity !== undefined ? `The room ${room} is deleted.` : find(room)
+      return isDeleted ? deleted : find(room)
     }
-    return opened ? { opened, release: () => held.release() } : lend(room).finally(() => held.release())
+    if (opened) return { opened, release: () => held.release() }
+    // The other process may own the room only to delete it, or to find that it is deleted.
+    return lend(room, true)
+      .catch(error => (error instanceof DeletedRoom ? deleted : Promise.reject(error)))
+      .finally(() => held.release())
   }
 
   async function drop(room: string, target: Target): Promise<void> {

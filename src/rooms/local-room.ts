@@ -93,7 +93,7 @@ export async function openRoom(
     if (isRefused || (isClient && (kind.budget.isFull() || !kind.intake.hasRoomFor(storedBytes(session))))) {
       endTurn()
       await session.close()
-      return { ...unopened, identity, lacksMemory: !isRefused }
+      return { ...unopened, identity, isDeleted: isRefused, lacksMemory: !isRefused }
     }
     if (isDeleted) await kind.revived?.(name)
     const room = new LocalRoom(kind, name, identity, storage, session, evict)

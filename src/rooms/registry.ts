@@ -58,6 +58,9 @@ export interface Opener {
   readonly identity?: string | undefined
 }
 
+/** The empty identity matches no room, so a deleted one is not created again. */
+export const keepingDeleted: Opener = { identity: '' }
+
 export interface Registry<Room> {
   /** Opens a room if it is not open, and keeps it open until `release`. */
   readonly hold: (name: string, opener?: Opener) => Promise<Held<Room>>

@@ -27,15 +27,15 @@ import { afterTurn } from '../runtime/platform'
 import { type Opened, openWithParts } from '../store/open'
 import { storageFailure } from './errors'
 import type { RoomKind } from './local-room'
-import type { Held, Opener } from './registry'
+import { type Held, keepingDeleted, type Opener } from './registry'
 import type { Room } from './room'
-import { type Lent, saveMs } from './room-handle'
-import { ignore } from './scheduling'
-import { type Lobby, type Ticket, visit } from './visit'
+import { DeletedRoom, type Lend, type Lent, saveMs } from './room-handle'
+import { ignore, signal } from './scheduling'
+import { type Lobby, roomDeleted, type Ticket, visit } from './visit'
 
 export interface RoomCopies {
   /** Resolves to a copy with all changes that the room had at the time of the call. */
-  readonly lend: (room: string) => Promise<Lent>
+  readonly lend: Lend
   readonly closeUnused: () => Promise<unknown>
 }
 
@@ -51,13 +51,14 @@ const callsMs = 3000
 export function roomCopies(lobby: Lobby, kindOf: (room: string) => RoomKind): RoomCopies {
   const copies = new Map<string, RoomCopy>()
   return {
-    async lend(room) {
+    async lend(room, keepsDeleted = false) {
       const endMs = lobby.clock.monotonicMs() + openMs
       do {
         // Errors of the engine are thrown here, not only reported.
-        const held = await lobby.registry.hold(room)
+        const held = await lobby.registry.hold(room, keepsDeleted ? keepingDeleted : {})
         const known = copies.get(room)
-        const lent = await (known ? known.join(held, endMs) : addCopy(lobby, room, copies).open(held, kindOf(room)))
+        if (known === undefined) return addCopy(lobby, room, copies, keepsDeleted).open(held, kindOf(room))
+        const lent = await known.join(held, endMs)
         if (lent !== undefined) return lent
       } while (lobby.clock.monotonicMs() < endMs)
       throw storageFailure(`rooms: the room ${room} cannot be opened. Its owner has not answered within ${openMs} ms.`)
@@ -73,7 +74,7 @@ interface RoomCopy {
 }
 
 /** Adds a new copy to `copies`. It removes itself when it ends. */
-function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): RoomCopy {
+function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>, keepsDeleted: boolean): RoomCopy {
   const label = `room ${room}`
   let opening: Promise<Opened>
   let loaded: Opened | undefined
@@ -83,6 +84,8 @@ function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): Roo
   let isConnected = false
   /** False until this connection has carried a poll. Those of an earlier one get no answer. */
   let hasPolled = false
+  /** Ends the first sync, which would wait for its deadline. */
+  const refused = signal<'deleted'>()
   let uncount = ignore
 
   /** Loads the room for the first user. Takes over `held`. */
@@ -110,6 +113,10 @@ function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): Roo
       isTaken = kept === undefined
       kept ??= held
       return lend(opened)
+    } catch (error) {
+      // This user may create the room again.
+      if (error instanceof DeletedRoom) return undefined
+      throw error
     } finally {
       if (!isTaken) held.release()
     }
@@ -125,7 +132,8 @@ function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): Roo
   /** Keeps one in-process connection to this server. */
   async function start(host: TransportHost): Promise<() => Promise<void>> {
     let cancelRetry = ignore
-    const ended = (code: CloseCode): void => {
+    const ended: Ended = (reason, code) => {
+      if (keepsDeleted && reason === roomDeleted) refused.resolve('deleted')
       isConnected = false
       hasPolled = false
       keep(undefined)
@@ -143,7 +151,7 @@ function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): Roo
       connectionPair(
         label,
         connection => host.connected(connection),
-        connection => visit(lobby, connection, room, trusted, hold),
+        connection => visit(lobby, connection, room, { ...trusted, keepsDeleted }, hold),
         ended,
       )
     }
@@ -160,7 +168,8 @@ function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): Roo
       onError: error => kind.onError(error, room),
       onRefused: ignore,
     })
-    const synced = await loaded.store.synced({ deadline: openMs })
+    const synced = await Promise.race([loaded.store.synced({ deadline: openMs }), refused.promise])
+    if (synced === 'deleted') throw new DeletedRoom()
     if (synced.kind !== 'ok') throw storageFailure(`rooms: the room ${room} cannot be opened. ${synced.reason}`)
     uncount = kind.budget.follow(loaded.context, ignore)
     return loaded
@@ -269,9 +278,10 @@ function saverOf({ store, context }: Opened): Lent['save'] {
 }
 
 type Accept = (connection: Connection) => ConnectionHandlers
+type Ended = (reason: string, code: CloseCode) => void
 
 /** Connects a client and a server in this process. */
-function connectionPair(label: string, client: Accept, server: Accept, ended: (code: CloseCode) => void): void {
+function connectionPair(label: string, client: Accept, server: Accept, ended: Ended): void {
   const handlers: ConnectionHandlers[] = []
   let isOver = false
   const close = (reason: string, code: CloseCode = 'ended'): void =>
@@ -279,7 +289,7 @@ function connectionPair(label: string, client: Accept, server: Accept, ended: (c
       if (isOver) return
       isOver = true
       for (const each of handlers) each.closed(reason, code)
-      ended(code)
+      ended(reason, code)
     })
   for (const [side, accept] of [server, client].entries()) {
     const send = (frame: Uint8Array): void => afterTurn(() => void (isOver || handlers[1 - side]?.frame(frame)))

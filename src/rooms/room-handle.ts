@@ -19,6 +19,11 @@ export interface Lent {
   readonly release: () => unknown
 }
 
+/** Opens a room for the server itself. With `keepsDeleted`, it throws `DeletedRoom` instead of creating one again. */
+export type Lend = (room: string, keepsDeleted?: boolean) => Promise<Lent>
+
+export class DeletedRoom extends Error {}
+
 /** How long `close` waits for a storage. */
 export const saveMs = 15_000
 

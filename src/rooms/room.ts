@@ -20,6 +20,8 @@ export interface Admitted extends Connection {
   readonly permissions: Permissions
   /** True for a store of `server.open`, in this process or another. No limits apply to it. */
   readonly isServer: boolean
+  /** True if it must not create a deleted room again. */
+  readonly keepsDeleted?: boolean
 }
 
 /** A room, in this process or in another. */
@@ -28,6 +30,8 @@ export interface Room extends Closable {
   readonly opened?: Opened | undefined
   /** Its name and generation (a suffix that changes with each deletion), unless it is in another process. */
   readonly identity?: string
+  /** True if it was not opened, because it is deleted. */
+  readonly isDeleted?: boolean
   /** True if it was not opened, because the memory budget is used up. */
   readonly lacksMemory?: boolean
   /** Set once it takes no more input from clients. */

@@ -11,14 +11,13 @@ import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
 import { storageFailure } from './errors'
 import type { RoomCopies } from './room-copies'
-import { type Lent, roomHandle, saveMs } from './room-handle'
+import { type Lend, type Lent, roomHandle, saveMs } from './room-handle'
 import { ignore, within } from './scheduling'
 import type { Lobby } from './visit'
 
 export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
-  /** Opens a room for the server itself, which has to release it. */
-  readonly lend: (room: string) => Promise<Lent>
+  readonly lend: Lend
   /** Resolves to false unless the open stores of a room have saved their changes. */
   readonly save: (room: string) => Promise<boolean>
   /** Closes the stores that are still open. */

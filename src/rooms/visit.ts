@@ -31,7 +31,7 @@ import { checkedGrant, checkedRefusal } from '../store/guards/permissions'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import type { ClientFilter, RoomPermissions, RoomRequest, RoomServerOptions } from './options'
 import { type Limiter, Throttle } from './rate-limits'
-import type { Held, Registry } from './registry'
+import { type Held, keepingDeleted, type Registry } from './registry'
 import type { Admitted, Room } from './room'
 import { tooManyConnections, type UserConnections } from './user-connections'
 
@@ -42,6 +42,8 @@ export interface Ticket {
   readonly untilMs?: number | undefined
   /** True for a store of `server.open`. */
   readonly isServer?: boolean
+  /** True if the client must not create a deleted room again, although it has no data yet. */
+  readonly keepsDeleted?: boolean
   /** True if the process that forwards the client also forwards datagrams. */
   readonly hasDatagrams?: boolean
 }
@@ -277,7 +279,7 @@ class RoomVisit implements Visit {
     if (this.#ticket === undefined || this.#isOver) return
     if (hello.room !== undefined && roomNameIn(hello.room) !== this.#room)
       return this.#refuse(otherRoom(hello.room, this.#room), 'invalid', 'final')
-    const { permissions, untilMs, isServer = false } = this.#ticket
+    const { permissions, untilMs, isServer = false, keepsDeleted } = this.#ticket
     if (!isServer && this.#lobby.budget.isExhausted()) return this.#refuse(outOfMemory, 'memory')
     if (!this.#tryCount(permissions.user, hello)) return this.#refuse(tooManyConnections, 'connections')
     this.#stranger?.gone()
@@ -285,6 +287,7 @@ class RoomVisit implements Visit {
     this.#cancelTimer?.()
     this.#expireAt(untilMs)
     const admitted = Object.assign(this.#connection, { storeName: hello.store, permissions, isServer, info: noInfo })
+    if (keepsDeleted) Object.assign(admitted, { keepsDeleted })
     for (let attempt = 0; attempt < attemptsMax && !this.#isOver; attempt++) {
       if (this.#lobby.isClosing && !isServer) return this.#end(closing)
       await this.#connect(admitted, hello.room)
@@ -305,12 +308,14 @@ class RoomVisit implements Visit {
 
   /** Keeps the room only if it takes the connection. @param identity the room and generation of the client's data. */
   async #connect(connection: Admitted, identity: string | undefined): Promise<void> {
-    const held = await this.#hold(this.#room, { isClient: !connection.isServer, identity })
+    const { isServer } = connection
+    const keepsDeleted = connection.keepsDeleted && identity === undefined
+    const held = await this.#hold(this.#room, { isClient: !isServer, identity, ...(keepsDeleted && keepingDeleted) })
     const { room } = held
     try {
-      if (identity !== undefined && identity !== (room.identity ?? identity))
-        this.#refuse('the room was deleted', 'deleted', 'final')
-      else if (room.lacksMemory && !connection.isServer) this.#refuse(outOfMemory, 'memory')
+      const isOther = identity !== undefined && identity !== (room.identity ?? identity)
+      if (isOther || (keepsDeleted && room.isDeleted)) this.#refuse(roomDeleted, 'deleted', 'final')
+      else if (room.lacksMemory && !isServer) this.#refuse(outOfMemory, 'memory')
       const handlers = this.#isOver ? undefined : await room.connect(connection)
       if (this.#isOver) handlers?.closed('the connection was lost', 'ended')
       else this.#handlers = handlers
@@ -394,5 +399,6 @@ class RoomVisit implements Visit {
 
 /** Frees the headers, which only `authorize` needs. */
 const noInfo = {}
+export const roomDeleted = 'the room was deleted'
 const closing = 'the server closes'
 const expired = 'the credentials have expired'

@@ -72,7 +72,8 @@ test('a room is released at once if the call throws or its store is closed', asy
 test.each([true, false])('a closed room is opened again, unless it is deleted: %s', async isDeleted => {
   const { deliver, room, held } = target()
   room.isGone.mockReturnValueOnce(true)
-  if (isDeleted) room.opened = undefined
+  // A room that lacks memory is not open either.
+  Object.assign(room, { opened: undefined, isDeleted })
   expect((await deliver()).result?.kind).toBe(isDeleted ? 'failed' : 'ok')
   expect(held.evict).toHaveBeenCalledOnce()
 })

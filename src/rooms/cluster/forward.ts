@@ -69,10 +69,11 @@ export function remoteRoom(
   let isGone = false
 
   function dial(connection: Admitted): WebSocket {
-    const { permissions, isServer, sendDatagram } = connection
+    const { permissions, isServer, keepsDeleted, sendDatagram } = connection
     const ticket = encodeValue({
       permissions: grantOf(permissions),
       isServer,
+      ...(keepsDeleted && { keepsDeleted }),
       hasDatagrams: sendDatagram !== undefined,
     })
     const text = `${self} ${owner.id} ${Buffer.from(ticket).toString('base64url')}`

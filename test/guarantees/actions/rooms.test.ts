@@ -4,11 +4,12 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, readRoom, rooms } from 'meldkit/rooms'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { open } from 'meldkit/store'
+import { open, type RelayEngine } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { decodeEntry } from '../../../src/rooms/room-log'
 import { systemClock } from '../../../src/runtime/platform'
 import { deadline, gate, pause, revisionTable, socketTo, until, urlOf } from '../../rooms/support'
 import { slow } from '../../support/depth'
@@ -259,6 +260,54 @@ describe('two processes', () => {
     const remote = await a.server.open('fest')
     expect(await callsTo(remote).note('paid', { user: { id: 'bank' }, ...deadline })).toMatchObject({ kind: 'ok' })
     expect([a.server.openRooms(), [...remote.orders.value]]).toEqual([['jazz'], ['ann A1', 'bank paid']])
+  })
+
+  /** Process `b` deletes the room `gone`, and `a` takes it for the owner of that room until `finish` is called. */
+  async function duringDeletion(delayed: 'release' | 'notice') {
+    const engine = memoryEngine()
+    const relay = engine.relay()
+    const [releasing, finishing, asked] = [gate(), gate(), gate()]
+    let isReleasing = false
+    const publish: RelayEngine['publish'] = async (stream, message, by) => {
+      const isRelease = !isReleasing && stream.endsWith('/gone') && decodeEntry(message).kind === 'release'
+      isReleasing ||= isRelease
+      if (isRelease) releasing.open()
+      if (delayed === 'release' ? isRelease : isReleasing && stream.endsWith('~notices')) await finishing.opened
+      return relay.publish(stream, message, by)
+    }
+    function exists(room: string): boolean {
+      if (room === 'gone') asked.open()
+      return true
+    }
+    const [a, b] = [await serve({ engine: engine.relay(), exists }), await serve({ engine: { ...relay, publish } })]
+    const jazz = await a.join('jazz')
+    await jazz.calls.who()
+    await (await b.server.open('gone')).close()
+    const deleted = b.server.delete('gone')
+    await releasing.opened
+    await jazz.calls.plan([sell('gone')])
+    await asked.opened
+    await pause(200)
+    return { ...a, jazz, finish: () => Promise.all([finishing.open(), deleted]) }
+  }
+
+  test.each(['release', 'notice'] as const)(
+    'do not create a deleted room again for a follow-up, if the %s of its last owner is late',
+    slow,
+    async delayed => {
+      const { server, jazz, finish, orders } = await duringDeletion(delayed)
+      await finish()
+      await hasOrders(jazz.store, 'ann refund')
+      expect([await server.list(), await orders('gone')]).toEqual([['jazz'], []])
+    },
+  )
+
+  test('create a deleted room again for `open`, while a follow-up is refused there', slow, async () => {
+    const { jazz, finish, orders } = await duringDeletion('release')
+    const opened = orders('gone')
+    await finish()
+    await opened
+    await expect.poll(async () => [...jazz.store.orders.value, ...(await orders('gone'))]).toHaveLength(1)
   })
 
   test('run each call once while the owner changes', slow, async () => {
