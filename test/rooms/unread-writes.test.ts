@@ -43,7 +43,7 @@ describe('a write', () => {
     expect(await stored()).toEqual([...'abcd', 'first'])
   })
 
-  test('is not mistaken for a loss while its answer is on the way', async () => {
+  test('is not mistaken for a loss before its answer arrives', async () => {
     const { session, server, publish } = await owning()
     const plain = server.relay().publish
     publish.mockImplementationOnce(async (...args) => {
