@@ -13,7 +13,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Clock } from '../runtime/platform'
 import type { Cluster } from './cluster/cluster'
-import type { Registration, Registry } from './registry'
+import { keepingDeleted, type Registration, type Registry } from './registry'
 import type { Room } from './room'
 import { ignore, type Lanes, signal, sleep } from './scheduling'
 import type { NameSet } from './server-stores'
@@ -65,11 +65,10 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
 
   /** Opens a room for its unfinished work. Resolves to true if the room's entry in the list is no longer needed. */
   async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
-    // The empty identity matches no room, so a deleted room is not created again.
-    const held = await registry.hold(room, { identity: '' })
-    const { feeds, followUps, opened, identity } = held.room
+    const held = await registry.hold(room, keepingDeleted)
+    const { feeds, followUps, opened, isDeleted = false } = held.room
     try {
-      if (opened === undefined) return identity !== undefined
+      if (opened === undefined) return isDeleted
       // The room stays open until its follow-ups have run, and has an entry of its own for them.
       if (work === 'follow-ups') return await (followUps?.registered() ?? false)
       await held.room.settle?.()

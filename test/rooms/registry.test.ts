@@ -154,10 +154,12 @@ describe('the list of rooms with unfinished work', () => {
     expect(vi.getTimerCount()).toBe(0)
   })
 
-  test('counts a deleted room as done, but not one in another process', async () => {
+  test('counts a deleted room as done, but not one that lacks memory or is in another process', async () => {
     const { due, room } = listing([])
-    room.opened = undefined
+    Object.assign(room, { opened: undefined, isDeleted: true })
     expect(await due.wake('a')).toBe(true)
+    Object.assign(room, { isDeleted: false, lacksMemory: true })
+    expect(await due.wake('a')).toBe(false)
     room.identity = undefined
     expect(await due.wake('a')).toBe(false)
   })
