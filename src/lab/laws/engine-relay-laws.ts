@@ -290,7 +290,7 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
       const [stopOlder] = await Promise.all(watches)
       await until(world, 'a report for each end', () => reports.every(({ length }) => length > 0))
       for (const [at, [what, , expected]] of cases.entries())
-        demand(!reports[at]!.includes(!expected), `the result for ${what} was ${!expected}`)
+        for (const found of reports[at]!) demand(found === expected, `the result for ${what} was ${found}`)
       const [ofOlder = [], ofLast = []] = reports
       stopOlder!()
       const count = ofOlder.length
