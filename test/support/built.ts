@@ -29,8 +29,8 @@ const excluded = [
 
 const startsWithAny = (path: string, starts: readonly string[]) => starts.some(each => path.startsWith(`test/${each}`))
 
-/** An import of code from src/, except for the system's clock and the names of records. */
-const internalImport = /^import (?!type)[^']*'[./]*\/src\/(?!runtime\/platform|core\/base\/protocol)/m
+/** A static or dynamic import of code from src/, except for the system's clock and the names of records. */
+const internalImport = /(?:^import (?!type)[^']*|\bimport\()'[./]*\/src\/(?!runtime\/platform|core\/base\/protocol)/m
 
 /** True if a file uses only the public API, or marks its other tests as `internal`. */
 function isPublic(path: string): boolean {
