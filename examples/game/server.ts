@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { build } from 'esbuild'
 import { rooms } from 'meldkit/rooms'
 import { open } from 'meldkit/store'
@@ -14,6 +15,7 @@ import { WebSocket } from 'ws'
 import { newPlayer, prizeOf, rules, schema, stepMs } from './game'
 
 const bots = 12
+const stepsPerRoundTrip = 5
 
 export async function serve(port: number, host: string): Promise<{ url: string; close: () => Promise<void> }> {
   const html = await readFile('examples/game/index.html')
@@ -46,12 +48,21 @@ async function startBot(url: string, number: number): Promise<() => Promise<void
   const name = `bot-${number}`
   const game = await open(schema, { replica: name, members: ['server'], peers: [webSocket(url, { WebSocket })] })
   const bot = newPlayer(game, name)
-  const timer = setInterval(() => {
-    const prize = prizeOf(game)
-    bot.step(prize.round % 4 === number % 4 ? prize : bot.coin)
-  }, stepMs)
+  let isPlaying = true
+
+  async function play(): Promise<void> {
+    for (let step = 1; isPlaying; step++) {
+      const prize = prizeOf(game)
+      bot.step(prize.round % 4 === number % 4 ? prize : bot.coin)
+      // The bots share the server's thread. Without a round trip now and then, they outrun it on a busy machine.
+      await Promise.all([sleep(stepMs), step % stepsPerRoundTrip === 0 && game.prize.read()])
+    }
+  }
+
+  const playing = play()
   return async () => {
-    clearInterval(timer)
+    isPlaying = false
+    await playing
     await game.synced()
     await game.close()
   }
