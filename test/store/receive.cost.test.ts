@@ -1,11 +1,11 @@
 // The cost of receiving one typed character.
 // @module-tag slow
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { change, decode, encode, eventual, merge, replica, text } from '../../src/index'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../src/runtime/adapter'
 import { open } from '../../src/store/index'
-import { stepsOf, stepsOfAsync } from '../support/steps'
+import { stepsOf, stepsOfAsync, stopOptimizer } from '../support/steps'
 import { ownTime } from './support'
 
 /**
@@ -111,11 +111,11 @@ function bareSteps(): number {
 }
 
 test('a character costs each client little, and the server a little per client', async () => {
+  onTestFinished(stopOptimizer())
   const [few, many] = [await costWith(11), await costWith(41)]
   const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30
   const receiving = perClient('others')
   expect(receiving / bareSteps()).toBeLessThan(2.2)
-  // Optimized functions count fewer steps. The code of stores warms up together, so its ratios vary the least.
   expect(perClient('server') / receiving).toBeLessThan(0.075)
   expect(perClient('acks') / receiving).toBeLessThan(0.65)
   expect([many.each, many.after]).toEqual([expect.closeTo(14, 0), expect.closeTo(14, 0)])

@@ -1,15 +1,28 @@
 // Counts work instead of measuring time: how often the functions, loops and branches of src/ run, from V8's coverage
-// counters. The count is the same on every machine. Work inside a built-in, such as copying an array, is not counted.
+// counters. The count hardly depends on the machine. Work inside a built-in, such as copying an array, is not counted.
 //
 // V8 only counts code that it compiles after coverage has started. So `*.cost.test.ts` files are a separate project,
 // which loads this file before src/.
 
 import { type Profiler, Session } from 'node:inspector'
+import { setFlagsFromString } from 'node:v8'
 
 const session = new Session()
 session.connect()
 session.post('Profiler.enable')
-session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+const startCounting = () => session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+startCounting()
+
+/**
+ * Stops V8's optimizer, and returns a function that starts it again. Optimized functions count a few percent fewer
+ * steps, and the machine's load decides when they are ready.
+ */
+export function stopOptimizer(): () => void {
+  setFlagsFromString('--no-opt')
+  // This discards the code that is optimized already.
+  startCounting()
+  return () => setFlagsFromString('--opt')
+}
 
 /** Returns the steps since the last call. `isCounted` selects scripts by their URL. */
 export function stepsSinceLastCount(isCounted = (url: string) => url.includes('/src/')): number {
